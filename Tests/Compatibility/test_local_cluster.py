@@ -5,7 +5,7 @@ import shutil
 import subprocess
 
 import pytest
-from cluster import PATIENCE, free_port, is_listening
+from cluster import PATIENCE, free_port, is_listening, wait_until
 from command_line import Shell
 
 
@@ -87,11 +87,27 @@ def test_a_careless_move_is_refused_and_a_node_without_its_file_is_found(local, 
 
 
 @pytest.mark.long
-def test_the_cloud_demo_deletes_no_disk_with_a_topic_of_the_user(apus, local):
+@pytest.mark.parametrize("topic", ["demo-mine", "__mine"])
+def test_the_cloud_demo_deletes_no_disk_with_a_topic_of_the_user(apus, local, topic):
     port = free_port()
     local("demo").run("demo-cloud --records 2000 --rate 1000 --port", port, seconds=120)
-    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --topic demo-mine --replication-factor 1")
-    assert "has your topic demo-mine" in local("demo").error("demo-cloud")
+    Shell(apus, "-b", f"127.0.0.1:{port}").run("topics create --replication-factor 1 --topic", topic)
+    assert f"has your topic {topic}" in local("demo").error("demo-cloud")
+
+
+def test_a_demo_locks_its_directory_and_with_stop_leaves_no_node_when_killed(apus, local, tmp_path):
+    port = free_port()
+    demo = subprocess.Popen([apus, "demo", "--stop", "--rate", "1", "--port", str(port), "--dir", tmp_path / "demo"])
+    try:
+        wait_until(lambda: all(is_listening(port + node) for node in range(3)), 60, "the nodes listen")
+        with subprocess.Popen([apus, "cluster", "up", "--dir", tmp_path / "demo"], stderr=subprocess.PIPE, text=True) as up:
+            complaint = up.stderr.readline()
+            up.kill()
+    finally:
+        demo.kill()
+        demo.wait()
+    wait_until(lambda: not any(is_listening(port + node) for node in range(3)), 60, "the nodes have ended")
+    assert "waiting for another command" in complaint
 
 
 def test_growth_says_what_stays_and_health_asks_every_node(local):

@@ -203,6 +203,7 @@ def test_its_authorities_apply_only_if_the_system_has_none(guest):
     bundled = guest.folder / "copy/share/apus/fallback/etc/ssl/certs/ca-certificates.crt"
     public = bundled.read_text()
     assert (public.count("-----BEGIN CERTIFICATE-----\n") > 50, trusted()) == (True, [False, False])
+    assert "name its certificate authority with --ca-file" in guest.attempt(f"copy/bin/apus {commands[1]}")[1]
     bundled.write_text(public + (guest.folder / "node.crt").read_text())
     wait_until(lambda: trusted() == [True, True], 15, f"both commands trust the node; see {guest.host.folder}", 0.2)
 

@@ -35,7 +35,7 @@ struct FolderMove {
     /// - Throws: `folder` if the node would still write to the data of the original.
     func rewritten(_ bytes: [UInt8], of node: Int) throws(LocalClusterError) -> [UInt8] {
         try LocalCluster.check(folder: self.cluster.folder)
-        let result = self.replacingPaths(in: bytes)
+        let result = self.replacingPaths(in: FileText.narrowed(bytes))
         let file = self.cluster.propertiesFile(of: node)
         for original in self.formerPaths {
             let taken = self.cluster.nodes.flatMap {
@@ -52,6 +52,19 @@ struct FolderMove {
                     + "\(file), set \(shared.key) to a copy of that data")
         }
         return result
+    }
+
+    /// Checks that the object store of these rewritten configs has come along.
+    ///
+    /// - Throws: `folder` if it has stayed in the former directory.
+    func checkStore(in bytes: [UInt8]) throws(LocalClusterError) {
+        let exists = FileManager.default.fileExists(atPath:)
+        let folder = self.cluster.folder
+        guard let store = ClusterFiles.properties(bytes)["apus.cloud.store"]?.value.trimmed,
+            store.hasPrefix("\(folder)/"), !exists(store),
+            let original = self.formerPaths.map({ $0 + store.dropFirst(folder.count) }).first(where: exists)
+        else { return }
+        throw LocalClusterError(.folder, "\(folder) lacks the cluster's object store; copy \(original) to \(store)")
     }
 
     /// Where a node with these configs writes outside of the directory. Empty if the original still exists, because
@@ -122,7 +135,8 @@ extension LocalCluster {
     ///
     /// Each file is replaced atomically, and `cluster.json` last. After kill -9 or a power loss, the next call continues.
     ///
-    /// - Throws: `folder` if a file cannot be written, or, before any is, if the copy shares data with its original.
+    /// - Throws: `folder` if a file cannot be written, or, before any is, if the copy shares data with its original
+    ///   or lacks its store.
     @discardableResult
     package func followMove() throws(LocalClusterError) -> (former: String, outside: [String])? {
         let recorded = try Self.description(in: self.folder).directory
@@ -141,6 +155,7 @@ extension LocalCluster {
             }
             contents.append((file, try move.rewritten(Array(bytes), of: node)))
         }
+        for (_, bytes) in contents { try move.checkStore(in: bytes) }
         for (file, bytes) in contents { try ClusterFiles.replace(file, with: Data(bytes)) }
         try self.describe()
         return (move.formerPaths[0], Set(contents.flatMap { move.outsidePaths(in: $0.bytes) }).sorted())

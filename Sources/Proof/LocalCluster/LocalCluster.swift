@@ -9,6 +9,8 @@ package struct LocalCluster: Sendable {
     package private(set) var layout: ClusterLayout
     /// The broker program: `PROGRAM storage format ...` and `PROGRAM server FILE`.
     package let program: String
+    /// Whether a node is killed when the thread that has started it ends. Ctrl-C and kill -9 end all threads.
+    package var bindsNodes = false
 
     /// Opens the cluster in `folder`.
     ///
@@ -95,9 +97,9 @@ package struct LocalCluster: Sendable {
         } catch {
             throw self.unwritable(folder, error)
         }
-        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        if descriptor >= 0, flock(descriptor, LOCK_EX | LOCK_NB) != 0 { waiting() }
-        guard descriptor >= 0, flock(descriptor, LOCK_EX) == 0 else {
+        if FolderLock(folder) != nil { return }
+        if errno == EWOULDBLOCK { waiting() }
+        guard FolderLock(folder, waits: true) != nil else {
             throw LocalClusterError(.folder, "cannot lock \(folder): \(String(cString: strerror(errno)))")
         }
     }
@@ -134,7 +136,8 @@ package struct LocalCluster: Sendable {
         var grown = self
         grown.layout.nodeCount = count
         grown.layout.extraProperties =
-            self.layout.sharedProperties(in: String(decoding: first, as: UTF8.self)) + extraProperties
+            self.layout.sharedProperties(in: String(decoding: FileText.narrowed(Array(first)), as: UTF8.self))
+            + extraProperties
         for node in self.layout.nodeCount..<count {
             try grown.checkPorts(of: node)
             do {
@@ -218,9 +221,13 @@ package struct LocalCluster: Sendable {
         try self.followMove()
         try self.completeCreation()
         try self.checkPorts(of: node)
-        let process = try NodeProcess.start(
-            program: self.program, arguments: ["server", self.propertiesFile(of: node)], logFile: self.logFile(of: node)
-        )
+        let arguments = ["server", self.propertiesFile(of: node)]
+        let process =
+            if self.bindsNodes {
+                try NodeProcess.startBound(program: self.program, arguments: arguments, logFile: self.logFile(of: node))
+            } else {
+                try NodeProcess.start(program: self.program, arguments: arguments, logFile: self.logFile(of: node))
+            }
         do {
             try "\(process.pid) \(process.startTicks)\n".write(
                 toFile: "\(self.path(of: node))/process", atomically: true, encoding: .utf8)

@@ -75,6 +75,37 @@ final class FolderMoveTests {
         #expect(mode as? Int == 0o600)
     }
 
+    @Test("keeps the values of a file in UTF-16 or UTF-32", arguments: [String.Encoding.utf16, .utf32BigEndian])
+    func wideFile(encoding: String.Encoding) throws {
+        try self.create("a", [#"broker.rack=ü\ü\\ü🐦"#], isOld: false)
+        let copy = try self.copy("a", to: "b")
+        let file = copy.propertiesFile(of: 0)
+        try String(contentsOfFile: file, encoding: .utf8).write(toFile: file, atomically: false, encoding: encoding)
+        try copy.followMove()
+        #expect(copy.config("log.dirs", of: 0) == "\(copy.folder)/0/data")
+        #expect(copy.config("broker.rack", of: 0) == #"üü\ü🐦"#)
+    }
+
+    @Test("gives a new broker the values of a file in UTF-16")
+    func growthFromWideFile() throws {
+        try self.create("a", ["num.partitions=7"], isOld: false)
+        var cluster = try LocalCluster(opening: "\(self.root)/a", program: "/bin/true")
+        let file = cluster.propertiesFile(of: 0)
+        try String(contentsOfFile: file, encoding: .utf8).write(toFile: file, atomically: false, encoding: .utf16)
+        try cluster.grow(to: 2, extraProperties: [])
+        #expect(cluster.config("num.partitions", of: 1) == "7")
+    }
+
+    @Test("is refused until it has the object store of its original")
+    func missingStore() throws {
+        try self.create("a", ["apus.cloud.store=\(self.root)/a/store"], isOld: false)
+        try FileManager.default.createDirectory(atPath: "\(self.root)/a/store", withIntermediateDirectories: true)
+        let copy = try self.copy("a", to: "b")
+        #expect(throws: LocalClusterError(.folder, "")) { try copy.followMove() }
+        try FileManager.default.copyItem(atPath: "\(self.root)/a/store", toPath: "\(copy.folder)/store")
+        #expect(try copy.followMove()?.former == "\(self.root)/a")
+    }
+
     @Test("is not confused with a link to it, or with a disk that the user has chosen")
     func noMove() throws {
         try FileManager.default.createDirectory(atPath: "\(self.root)/disk/0/data", withIntermediateDirectories: true)

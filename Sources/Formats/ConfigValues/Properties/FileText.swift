@@ -49,6 +49,20 @@ package enum FileText {
         return nil
     }
 
+    /// A properties file in UTF-16 or UTF-32 as one in ASCII with the same values. Other files are unchanged.
+    package static func narrowed(_ bytes: [UInt8]) -> [UInt8] {
+        guard let text = self.wide(bytes) else { return bytes }
+        var result: [UInt8] = []
+        var isEscaped = false
+        for scalar in text.unicodeScalars {
+            // A backslash before such a character means nothing, and must not escape the one that is added.
+            if isEscaped, !scalar.isASCII { result.removeLast() }
+            result += (scalar.isASCII ? String(scalar) : self.escaped(String(scalar))).utf8
+            isEscaped = scalar == "\\" && !isEscaped
+        }
+        return result
+    }
+
     /// `text` with an escape of a properties file for each character that is not visible ASCII.
     package static func escaped(_ text: String) -> String {
         text.utf16.map { unit in

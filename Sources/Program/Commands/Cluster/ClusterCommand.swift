@@ -96,20 +96,12 @@ enum ClusterCommand {
     /// The program of the nodes: this one, unless --program is given.
     static func program(_ parsed: ParsedCommand) throws -> String {
         if let program = parsed.value("--program") { return program }
-        return try self.thisProgram()
-    }
-
-    private static func thisProgram() throws -> String {
-        do {
-            return try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        } catch {
-            throw CommandFailure("cannot determine the path of this program: \(error)")
-        }
+        return try Installation().program
     }
 
     /// This program as a word for a shell: `apus` if it is in the search path, otherwise its path.
     static func programWord() throws -> String {
-        let path = try self.thisProgram()
+        let path = try Installation().program
         let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
         let name = path.split(separator: "/").last.map(String.init) ?? path
         return folders.contains { "\($0)/\(name)" == path } ? name : ShellWord.quoted(path)
@@ -159,6 +151,11 @@ enum ClusterCommand {
         return prefix + FileText.escaped(self.absolute(store))
     }
 
+    /// Waits for other commands that create or start the cluster in `folder`, and keeps them out until this one ends.
+    static func lock(_ folder: String, _ terminal: Terminal) throws {
+        try LocalCluster.lock(folder: folder) { terminal.complain("waiting for another command that uses \(folder)") }
+    }
+
     /// Tells the user if the configs of a copied or moved cluster had to change.
     static func followMove(of cluster: LocalCluster, _ terminal: Terminal) throws {
         guard let (former, outside) = try cluster.followMove() else { return }
@@ -173,9 +170,7 @@ enum ClusterCommand {
         let nodes = try parsed.integer("--nodes", least: 1, most: 99)
         let port = try parsed.integer("--port", least: 1024, most: 65_000)
         let configs = try self.configs(parsed).map(self.withAbsoluteStore)
-        try LocalCluster.lock(folder: self.folder(parsed)) {
-            terminal.complain("waiting for another command that uses \(self.folder(parsed))")
-        }
+        try self.lock(self.folder(parsed), terminal)
         var cluster: LocalCluster
         var added: [Int] = []
         if self.exists(parsed) {
@@ -291,6 +286,7 @@ enum ClusterCommand {
 
     private static func restart(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let (cluster, node) = (try self.open(parsed), try self.node(parsed))
+        try self.lock(cluster.folder, terminal)
         try self.followMove(of: cluster, terminal)
         if cluster.process(of: node) != nil { cluster.stop([node]) }
         try cluster.start(node)

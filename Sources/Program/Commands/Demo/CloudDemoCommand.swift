@@ -72,7 +72,7 @@ struct CloudDemoCommand {
     private func refuseOtherTopics(in cluster: LocalCluster, _ session: ClientSession) throws {
         let topics = try session.administer(self.parsed) { try await $0.topics() }
         func isOfDemo(_ name: String) -> Bool { name.hasPrefix("demo-") && Int(name.dropFirst(5)) != nil }
-        guard let topic = topics.first(where: { !isOfDemo($0.name) && !$0.name.hasPrefix("__") }) else { return }
+        guard let topic = topics.first(where: { !isOfDemo($0.name) && !$0.isInternal }) else { return }
         throw CommandFailure(
             "this demo deletes a disk, but \(cluster.folder) has your topic \(topic.name); specify another directory with --dir"
         )

@@ -44,16 +44,18 @@ struct DemoStage {
     ///   - hasStore: whether the cluster has an object store in its directory. An earlier demo may have added brokers then.
     ///   - properties: further configs of a new cluster that has a console or is one of several.
     ///   - part: for one of several clusters, its directory within the demo's, and how much higher its ports are.
+    ///   - alwaysStops: whether the cluster ends with the demo even without `--stop`.
     func startCluster(
         nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = [],
-        part: (name: String, portDistance: Int)? = nil
+        part: (name: String, portDistance: Int)? = nil, alwaysStops: Bool = false
     ) throws -> LocalCluster {
         let base = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
         let folder = part.map { "\(base)/\($0.name)" } ?? base
         let program = try ClusterCommand.program(self.parsed)
+        try ClusterCommand.lock(folder, self.terminal)
         self.terminal.line("starting \(nodeCount) nodes in \(folder)")
         let store = "\(folder)/store"
-        let cluster: LocalCluster
+        var cluster: LocalCluster
         if FileManager.default.fileExists(atPath: "\(folder)/cluster.json") {
             cluster = try LocalCluster(opening: folder, program: program)
             try ClusterCommand.followMove(of: cluster, self.terminal)
@@ -77,6 +79,7 @@ struct DemoStage {
             cluster = try LocalCluster(creating: layout, in: folder, program: program)
             if hasStore { try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true) }
         }
+        cluster.bindsNodes = alwaysStops || self.parsed.has("--stop")
         do throws(LocalClusterError) {
             try cluster.startAll()
         } catch {

@@ -36,7 +36,7 @@ struct MirrorDemoCommand {
 
     private func run() throws -> Int32 {
         let stage = DemoStage(self.parsed, self.terminal, folder: Self.folder)
-        let old = try stage.startCluster(nodeCount: Self.nodeCount, part: ("old", 0))
+        let old = try stage.startCluster(nodeCount: Self.nodeCount, part: ("old", 0), alwaysStops: true)
         defer { old.stop(old.nodes) }
         try Data("bootstrap.servers=\(old.layout.bootstrapServers)\n".utf8)
             .write(to: URL(filePath: "\(old.folder)/old.properties"))

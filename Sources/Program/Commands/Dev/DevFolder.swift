@@ -27,7 +27,7 @@ struct DevFolder {
         } catch {
             throw CommandFailure("cannot create \(path): \(FileFailure.reason(error)); specify another --dir")
         }
-        guard Self.lock(path) != nil else {
+        guard FolderLock(path) != nil else {
             let cause = errno == EWOULDBLOCK ? "another 'apus dev' uses it" : String(cString: strerror(errno))
             throw CommandFailure("cannot use \(path): \(cause); specify another --dir")
         }
@@ -42,7 +42,7 @@ struct DevFolder {
         let parent = ClusterCommand.absolute(FileManager.default.temporaryDirectory.path)
         try LocalCluster.check(folder: parent)
         let path = "\(parent)/\(Self.prefix)\(RandomUUID.next())"
-        guard mkdir(path, 0o700) == 0, Self.lock(path) != nil else {
+        guard mkdir(path, 0o700) == 0, FolderLock(path) != nil else {
             throw CommandFailure(
                 "cannot create a directory in \(parent): \(String(cString: strerror(errno))); set TMPDIR, or use --dir")
         }
@@ -67,8 +67,8 @@ struct DevFolder {
         }
         for name in names where name.hasPrefix(self.prefix) {
             let path = "\(parent)/\(name)"
-            guard self.isMarked(path), let descriptor = self.lock(path) else { continue }
-            defer { Glibc.close(descriptor) }
+            guard self.isMarked(path), let lock = FolderLock(path) else { continue }
+            defer { lock.release() }
             // Another process may have deleted or kept it before this one had the lock.
             guard self.isMarked(path) else { continue }
             terminal.complain("deleting \(path), the temporary data of a killed 'apus dev'")
@@ -92,17 +92,4 @@ struct DevFolder {
     }
 
     private static func identity(of path: String) -> String { "\(URL(filePath: path).lastPathComponent)\n" }
-
-    /// Returns the descriptor that holds the lock, or nil with the cause in `errno`.
-    private static func lock(_ path: String) -> Int32? {
-        let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-            let cause = errno
-            Glibc.close(descriptor)
-            errno = cause
-            return nil
-        }
-        return descriptor
-    }
 }

@@ -9,13 +9,12 @@ import FoundationEssentials
 /// | fault libraries | `PREFIX/lib/apus` | beside the program |
 /// | `chaos`, `cluster-configs`, `scripts/kafka` | `PREFIX/share/apus` | `CHECKOUT` |
 struct Installation {
-    /// The directory of the program, without symbolic links.
-    private let programFolder: String
+    /// The absolute path of this program, without symbolic links.
+    let program: String
 
     init() throws(CommandFailure) {
         do {
-            let program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-            self.programFolder = Self.parent(of: program)
+            self.program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         } catch {
             throw CommandFailure("cannot determine the path of this program: \(error)")
         }
@@ -54,6 +53,8 @@ struct Installation {
             "\(name) is neither in \(self.programFolder) nor in \(self.libraryFolder); build it with 'make release', "
                 + "or install Apus from its package or with 'make install'")
     }
+
+    private var programFolder: String { Self.parent(of: self.program) }
 
     private var sharedFolder: String { "\(Self.parent(of: self.programFolder))/share/apus" }
 
