@@ -122,7 +122,7 @@ package struct LossReport: Hashable, Sendable {
         let known = self.surpluses.map(\.offsets).filter { uncertain(from: $0.lowerBound) < $0.upperBound }
         let starts = known.map { uncertain(from: $0.lowerBound) }
         guard !self.replicas.contains(where: self.mayHaveHadMore) else {
-            let ends = [self.endOffset.map(uncertain) ?? certain?.upperBound].compactMap(\.self)
+            let ends = [self.agreedEnd.map(uncertain) ?? certain?.upperBound].compactMap(\.self)
             return Span(firstOffset: (starts + ends).min(), endOffset: nil)
         }
         return known.isEmpty ? nil : Span(firstOffset: starts.min(), endOffset: known.map(\.upperBound).max())
@@ -170,11 +170,24 @@ package struct LossReport: Hashable, Sendable {
         return true
     }
 
+    /// The end of the leader's records that no other replica can have replaced; nil if it did not answer.
+    private var agreedEnd: Offset? {
+        guard let leader = self.replicas.first(where: { $0.id == self.leader }), let log = leader.answer else {
+            return nil
+        }
+        // One epoch had no leader. In any other, a leader may have acknowledged other records above the high watermark.
+        let hasMissedEpochs = Int64(log.lastEpoch.rawValue) + 2 < Int64(self.leaderEpoch.rawValue)
+        return hasMissedEpochs && !leader.wasInSync ? log.highWatermark : log.endOffset
+    }
+
     /// For each replica with records that the leader lacks, their offsets and how far they are known to be acknowledged.
     private var surpluses: [(offsets: Range<Offset>, highWatermark: Offset)] {
         self.replicas.compactMap { replica in
             if let tail = replica.tail, tail.firstOffset < tail.endOffset {
-                return (tail.firstOffset..<tail.endOffset, max(tail.highWatermark, replica.answer?.highWatermark ?? 0))
+                // The replica may have compacted or deleted the first records that the leader lacks.
+                let lacking = self.isTiered ? nil : replica.answer?.divergence ?? self.endOffset
+                let first = min(tail.firstOffset, lacking ?? tail.firstOffset)
+                return (first..<tail.endOffset, max(tail.highWatermark, replica.answer?.highWatermark ?? 0))
             }
             guard let answer = replica.answer, let first = answer.divergence, first < answer.endOffset else {
                 return nil

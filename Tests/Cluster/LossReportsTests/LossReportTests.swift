@@ -103,8 +103,22 @@ struct LossReportTests {
         #expect(report([self.long, self.short, self.long]).verdict == .noneFound)
         let open = report([self.long, nil, self.long])
         #expect(open.verdict == .possible)
-        #expect(open.possible == LossReport.Span(firstOffset: 10, endOffset: nil))
+        #expect(open.possible == LossReport.Span(firstOffset: 8, endOffset: nil))
         #expect(report([nil, self.long]).possible == LossReport.Span(firstOffset: nil, endOffset: nil))
+    }
+
+    @Test("A leader that has missed an epoch may lack records below its end")
+    func missedEpoch() {
+        #expect(report([log([7: 0], end: 10, highWatermark: 8), nil]).possible?.firstOffset == 10)
+        #expect(report([log([6: 0], end: 10, highWatermark: 8), nil]).possible?.firstOffset == 8)
+    }
+
+    @Test("Offsets that the returning replica has compacted away are lost too")
+    func compactedTail() {
+        var report = report([self.short, nil])
+        _ = report.complete(
+            by: 1, tail: LostTail(firstOffset: 8, endOffset: 10, lastEpoch: 0, highWatermark: 10), at: 2000)
+        #expect(report.certain == 5..<10)
     }
 
     @Test("A returning replica completes the report once")

@@ -171,9 +171,17 @@ extension Controller {
         let chosen = decided.uncleanLeader
         guard let record = decided.record() else { return nil }
         draft.append(.partitionChange(record))
-        guard let topic = draft.image.topic(id: change.topic), let after = topic[change.partition], after.hasLeader
-        else { return nil }
-        guard after.leader == chosen else { return after.leader }
+        guard let after = draft.image.partition(change.id), after.hasLeader else { return nil }
+        if after.leader == chosen {
+            let isLastLeader = trigger == .config && choice?.lastLeader != nil
+            self.report(change, trigger: isLastLeader ? .lastLeader : trigger, time: time, in: &draft)
+        }
+        return after.leader
+    }
+
+    /// Adds the report of an unclean election whose record is in the draft.
+    func report(_ change: PartitionChange, trigger: LossReport.Trigger, time: Timestamp, in draft: inout RecordDraft) {
+        guard let topic = draft.image.topic(id: change.topic), let after = topic[change.partition] else { return }
         let before = change.before
         let inSync = before.isr + before.eligibleLeaders + before.lastKnownEligibleLeaders
         let leaderLog = self.answers.log(of: after.leader, change.id, self.image)
@@ -187,9 +195,8 @@ extension Controller {
         draft.lossReports.append(
             LossReport(
                 partition: change.id, topic: topic.name, leaderEpoch: after.leaderEpoch, leader: after.leader,
-                trigger: trigger == .config && choice?.lastLeader != nil ? .lastLeader : trigger, time: time,
+                trigger: trigger, time: time,
                 isTiered: draft.image.needsObjectStore(topic: topic.name), replicas: replicas))
-        return after.leader
     }
 
     /// The replica with the highest epoch and then the longest log. Those without an answer come last, and the order of

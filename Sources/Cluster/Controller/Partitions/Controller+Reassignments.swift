@@ -2,6 +2,7 @@ import ApusCore
 package import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
+import LossReports
 package import StateMachine
 
 extension Controller {
@@ -33,7 +34,7 @@ extension Controller {
                 answer.errorMessage = nil
                 do throws(ControllerError) {
                     try self.reassign(
-                        partition, of: topic.name, in: &draft,
+                        partition, of: topic.name, at: context.time, in: &draft,
                         mayChangeReplicationFactor: request.allowReplicationFactorChange)
                 } catch {
                     answer.errorCode = error.code
@@ -48,7 +49,7 @@ extension Controller {
     }
 
     private func reassign(
-        _ request: AlterPartitionReassignmentsRequest.ReassignablePartition, of name: String,
+        _ request: AlterPartitionReassignmentsRequest.ReassignablePartition, of name: String, at time: Timestamp,
         in draft: inout RecordDraft, mayChangeReplicationFactor: Bool
     ) throws(ControllerError) {
         guard let topic = draft.image.topic(named: name) else {
@@ -74,7 +75,12 @@ extension Controller {
         } else {
             try self.revert(&change, of: name)
         }
-        if let record = change.record() { draft.append(.partitionChange(record)) }
+        guard let record = change.record() else { return }
+        draft.append(.partitionChange(record))
+        // Only a cancellation puts a replica into the ISR that was not in sync.
+        if !change.targetISR.allSatisfy(change.before.isr.contains) {
+            self.report(change, trigger: .request, time: time, in: &draft)
+        }
     }
 
     private static func move(_ change: inout PartitionChange, to target: [NodeID], keepsFactor: Bool) {
@@ -106,7 +112,7 @@ extension Controller {
                     "Unable to revert partition assignment for \(topic):\(change.partition) because it would require "
                         + "an unclean leader election.")
             }
-            // If no replica is deleted, unclean recovery can still elect the best log and report the loss.
+            // If no replica is deleted, unclean recovery can still elect the best log.
             if replicas != before.replicas {
                 isr = [living]
                 change.targetRecoveryState = .recovering

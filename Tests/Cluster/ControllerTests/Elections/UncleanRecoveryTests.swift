@@ -92,6 +92,23 @@ struct UncleanRecoveryTests {
         #expect(LossReportStore.all(in: try outage.test.replay()) == [report])
     }
 
+    @Test("A cancellation that deletes added replicas and elects one that is not in sync is reported")
+    func cancellation() throws {
+        var outage = try Outage(isAllowed: true)
+        try outage.test.start([3])
+        for replicas: [NodeID]? in [[1, 2, 3], nil] {
+            var request = AlterPartitionReassignmentsRequest()
+            request.topics = [.init()]
+            request.topics[0].name = "t"
+            request.topics[0].partitions = [.init()]
+            request.topics[0].partitions[0].replicas = replicas
+            try outage.test.run { $0.alterPartitionReassignments(request, context: $1) }
+        }
+        #expect(outage.reports.map(\.leader) == [1])
+        #expect(outage.reports.map(\.isAlarming) == [true])
+        #expect(outage.reports.first?.replicas.map(\.id) == [1, 2, 3, 0])
+    }
+
     @Test("A replica that does not answer within five seconds comes last")
     func silence() throws {
         var outage = try Outage(isAllowed: true)
