@@ -14,6 +14,8 @@ final class SeedSweep: Sendable {
         var worlds = 0
         var events: UInt64 = 0
         var failures = 0
+        /// Nil before the first seed.
+        var sight: SightTable?
     }
 
     private struct Progress {
@@ -110,13 +112,19 @@ final class SeedSweep: Sendable {
             }
         }
         self.terminal.progress("")
-        self.terminal.line(self.line)
         let saved = self.progress.withLock { $0.saved }
+        let sight = saved.sight ?? SightTable()
+        for line in sight.lines + [self.line] { self.terminal.line(line) }
+        for invariant in sight.blind {
+            self.terminal.complain(
+                "\(invariant.rawValue) could fail in less than \(SightTable.percentMin) % of its seeds; narrow what excuses it"
+            )
+        }
         guard saved.worlds > 0 else {
             self.terminal.complain("no simulation has run; give more seeds or more time")
             return 1
         }
-        return saved.failures == 0 ? 0 : 1
+        return saved.failures == 0 && sight.blind.isEmpty ? 0 : 1
     }
 
     private var line: String {
@@ -238,6 +246,7 @@ final class SeedSweep: Sendable {
         let isFailure = report.broken != nil
         self.progress.withLock { progress in
             progress.saved.worlds += 1
+            progress.saved.sight = report.sight.adding(progress.saved.sight ?? SightTable())
             progress.saved.events += report.events
             progress.virtualSeconds += report.virtualSeconds
             if isFailure { progress.saved.failures += 1 }

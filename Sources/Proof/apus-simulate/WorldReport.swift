@@ -22,6 +22,7 @@ struct WorldReport: Codable {
     var read = 0
     /// The number of batches that consumers read from followers.
     var nearby = 0
+    var sight = SightTable()
     var lastEvents: [String] = []
 
     init(_ outcome: Outcome, _ narrowing: Narrowing, seconds: Double) {
@@ -38,6 +39,7 @@ struct WorldReport: Codable {
         self.faults = outcome.faults
         self.acknowledged = outcome.verdict?.sentOK ?? 0
         self.read = outcome.verdict?.readOK ?? 0
+        self.sight = outcome.sight
         self.nearby = outcome.nearbyReads
         if outcome.violation != nil { self.lastEvents = outcome.lastEvents }
     }

@@ -6,8 +6,8 @@ package import ApusCore
 /// A process executes one operation at a time. Each value is sent only once to a partition.
 package struct ClientHistory: Hashable, Sendable {
     package private(set) var operations: [ClientOperation] = []
-    /// Partitions with an unclean leader election. The loss of acknowledged records has another anomaly class there.
-    package private(set) var uncleanElections: Set<TopicPartition> = []
+    /// The offsets that unclean leader elections have given up. Anomalies at these offsets have another class.
+    package private(set) var losses: [TopicPartition: [Range<Offset>]] = [:]
 
     package init() {}
 
@@ -22,12 +22,12 @@ package struct ClientHistory: Hashable, Sendable {
     /// Appends all operations of another history, for clients on separate threads.
     package mutating func append(contentsOf other: ClientHistory) {
         self.operations.append(contentsOf: other.operations)
-        self.uncleanElections.formUnion(other.uncleanElections)
+        self.losses.merge(other.losses, uniquingKeysWith: +)
     }
 
-    /// A replica outside the ISR became leader of the partition.
-    package mutating func noteUncleanElection(of key: TopicPartition) {
-        self.uncleanElections.insert(key)
+    /// A replica that lacked these offsets became leader of the partition.
+    package mutating func noteLoss(of offsets: Range<Offset>, in key: TopicPartition) {
+        self.losses[key, default: []].append(offsets)
     }
 
     package subscript(_ id: OperationID) -> ClientOperation { self.operations[Int(id.rawValue)] }

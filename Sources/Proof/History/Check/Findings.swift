@@ -8,8 +8,8 @@ struct Findings {
     }
 
     private let options: CheckOptions
-    /// Partitions with an unclean leader election, whose logs may have lost records.
-    let uncleanElections: Set<TopicPartition>
+    /// See `ClientHistory.losses`.
+    let losses: [TopicPartition: [Range<Offset>]]
     private var counts: [Group: Int] = [:]
     private var details: [Group: [Anomaly]] = [:]
 
@@ -19,14 +19,20 @@ struct Findings {
         .highWatermarkRegression,
     ]
 
-    init(_ options: CheckOptions, uncleanElections: Set<TopicPartition>) {
+    init(_ options: CheckOptions, losses: [TopicPartition: [Range<Offset>]]) {
         self.options = options
-        self.uncleanElections = uncleanElections
+        self.losses = losses
+    }
+
+    /// Whether an offset from the lowest to the highest of `offsets` was given up.
+    func touchesLoss(_ offsets: [Offset], in key: TopicPartition) -> Bool {
+        guard let losses = self.losses[key], let first = offsets.min(), let last = offsets.max() else { return false }
+        return losses.contains { $0.overlaps(first...last) }
     }
 
     mutating func add(_ anomaly: Anomaly) {
         var anomaly = anomaly
-        if let key = anomaly.key, self.uncleanElections.contains(key), Self.lossClasses.contains(anomaly.kind) {
+        if let key = anomaly.key, Self.lossClasses.contains(anomaly.kind), self.touchesLoss(anomaly.offsets, in: key) {
             anomaly.kind = .lossAfterUncleanElection
         }
         let group = Group(kind: anomaly.kind, key: anomaly.key)

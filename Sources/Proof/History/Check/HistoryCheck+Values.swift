@@ -13,11 +13,13 @@ extension HistoryCheck {
         }
         guard !self.logs[place].duplicates.isEmpty else { return }
         // After an unclean leader election, lost records may be stored again at another offset. They count as
-        // duplicates only if a reader found both in one log.
-        let readTwice = self.findings.uncleanElections.contains(key) ? self.valuesReadTwice(at: place) : nil
+        // duplicates if a reader found both in one log, or if neither offset was lost.
+        let readTwice = self.findings.losses[key] == nil ? [] : self.valuesReadTwice(at: place)
         for duplicate in self.logs[place].duplicates {
             let writer = self.index.writer(of: duplicate.value, at: place)
-            let isInOneLog = readTwice?.contains(duplicate.value) ?? true
+            let isInOneLog =
+                readTwice.contains(duplicate.value)
+                || duplicate.offsets.count { !self.findings.touchesLoss([$0], in: key) } > 1
             self.findings.add(
                 Anomaly(
                     kind: isInOneLog ? .duplicate : .lossAfterUncleanElection, key: key, offsets: duplicate.offsets,

@@ -13,7 +13,7 @@ struct HistoryCheck {
         let index = HistoryIndex(history.operations)
         self.index = index
         self.logs = index.partitions.map { KeyLog($0, isCommitted: index.isCommitted) }
-        self.findings = Findings(options, uncleanElections: history.uncleanElections)
+        self.findings = Findings(options, losses: history.losses)
     }
 
     consuming func verdict() -> Verdict {

@@ -40,8 +40,6 @@ extension HistoryCheck {
     private func dependencies() -> DependencyGraph {
         var graph = DependencyGraph(vertexCount: self.index.operations.count)
         for place in self.index.partitions.indices {
-            // After an unclean leader election, a partition has two different orders.
-            guard !self.findings.uncleanElections.contains(self.index.partitions[place].key) else { continue }
             self.connectWrites(at: place, in: &graph)
             self.connectReads(at: place, in: &graph)
         }
@@ -52,7 +50,10 @@ extension HistoryCheck {
 
     private func connectWrites(at place: Int, in graph: inout DependencyGraph) {
         var before: Int32?
-        for value in self.logs[place].versions {
+        let key = self.index.partitions[place].key
+        // Offsets that were given up have two different orders.
+        for (offset, value) in zip(self.logs[place].offsets, self.logs[place].versions)
+        where !self.findings.touchesLoss([offset], in: key) {
             // A duplicate value has no unique position. It is reported as another anomaly.
             guard !self.logs[place].isTwice(value), let writer = self.index.writer(of: value, at: place),
                 self.outcome(writer) != .fail

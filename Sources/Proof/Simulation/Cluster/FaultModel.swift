@@ -10,9 +10,8 @@ package final class FaultModel {
     package var misdirectsWrites = false
     /// Brokers that have lost records and are not yet back in the ISR of all their partitions.
     package private(set) var damaged: Set<NodeID> = []
-    /// Whether any broker has ever lost records. A partition may then lose records if its other replicas were killed
-    /// meanwhile, because the controller treats killed brokers as if they had lost unflushed records.
-    package private(set) var hasDamaged = false
+    /// The brokers that have ever lost records.
+    private(set) var everDamaged: Set<NodeID> = []
     /// The maximum number of damaged brokers: less than the smallest `min.insync.replicas` of all topics.
     package var damagedMax: Int
 
@@ -55,11 +54,8 @@ package final class FaultModel {
 
     package func damage(_ id: NodeID) {
         self.damaged.insert(id)
-        self.hasDamaged = true
+        self.everDamaged.insert(id)
     }
-
-    /// An operator gives records up, or takes them away from the store.
-    func expectLoss() { self.hasDamaged = true }
 
     /// The node has all records of its partitions again.
     package func repaired(_ id: NodeID) { self.damaged.remove(id) }

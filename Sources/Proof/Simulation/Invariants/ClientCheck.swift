@@ -25,8 +25,9 @@ package final class ClientCheck: Check {
     private func check(_ served: ServedBatch, _ memory: ClusterMemory) throws(Violation) {
         let (id, batch) = (served.partition, served.batch)
         let place = Place(partition: id, offset: batch.baseOffset)
-        // Records fetched before an unclean election may be lost.
-        if !memory.mayHaveLost.contains(id), let before = self.served[place], before != batch {
+        // A replica that has not heard of an unclean election still serves what that has given up.
+        if memory.isGivenUp(batch, of: id), memory.hasLost(batch.baseOffset..<batch.endOffset, of: id) { return }
+        if let before = self.served[place], before != batch, !memory.isGivenUp(before, of: id) {
             throw Violation(.servedCommitted, "\(memory.name(id)) served \(before) and then \(batch)")
         }
         self.served[place] = batch
@@ -48,9 +49,8 @@ package final class ClientCheck: Check {
 
     /// The offset is in the committed log or is its end. A client may wait for it, so it must stay valid.
     private func check(_ offset: Offset, told id: TopicIDPartition, _ memory: ClusterMemory) throws(Violation) {
-        guard memory.committed[id] != nil, offset > max(memory.committedEnd(id), memory.claimed[id] ?? 0) else {
-            return
-        }
+        guard memory.committed[id] != nil, offset > memory.claimedEnd(id), !memory.hasLost(offset - 1..<offset, of: id)
+        else { return }
         throw Violation(
             .servedCommitted,
             "\(memory.name(id)) returned offset \(offset), committed is up to \(memory.committedEnd(id))")
@@ -60,6 +60,7 @@ package final class ClientCheck: Check {
         guard write.baseOffset >= 0, let committed = memory.committed[write.partition] else { return }
         let end = write.baseOffset + Int64(write.recordCount)
         if self.cannotBeCompared(end, write.partition, memory) { return }
+        if memory.hasLost(write.baseOffset..<end, of: write.partition) { return }
         guard let known = committed.batch(at: write.baseOffset), known.baseOffset == write.baseOffset,
             known.endOffset == end
         else {

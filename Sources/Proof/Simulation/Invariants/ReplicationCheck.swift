@@ -16,10 +16,11 @@ package final class ReplicationCheck: Check {
         case .replica(let node, let was, let now):
             try self.checkHighWatermark(node, was, now, memory)
             try self.checkPrefix(node, now, memory)
+            try self.checkEligible(node, now, memory)
+            guard !memory.predatesElection(now, on: node) else { return }
             if now.role == .leader, was?.role != .leader || was?.leaderEpoch != now.leaderEpoch {
                 try self.checkLeader(node, now, memory)
             }
-            try self.checkEligible(node, now, memory)
             if was?.logEndOffset ?? 0 > now.logEndOffset { try self.checkMember(node, now, memory) }
         case .committed(let id, _, _): try self.checkMembers(of: id, memory)
         case .partition(let id, _): self.changed.append(id)
@@ -33,7 +34,10 @@ package final class ReplicationCheck: Check {
 
     private func checkMembers(of id: TopicIDPartition, _ memory: ClusterMemory) throws(Violation) {
         for node in memory.metadata.partition(id)?.isr ?? [] {
-            if let figures = memory.replicas[node]?[id] { try self.checkMember(node, figures, memory) }
+            guard let figures = memory.replicas[node]?[id], !memory.predatesElection(figures, on: node) else {
+                continue
+            }
+            try self.checkMember(node, figures, memory)
         }
     }
 
@@ -48,7 +52,8 @@ package final class ReplicationCheck: Check {
                 "leader \(node) of \(now.name) went from \(was.highWatermark) back to \(now.highWatermark) in epoch "
                     + "\(now.leaderEpoch)")
         }
-        let committed = max(memory.committedEnd(now.id), memory.claimed[now.id] ?? 0)
+        let lostEnd = memory.predatesElection(now, on: node) ? memory.forks[now.id]?.map(\.end).max() : nil
+        let committed = max(memory.claimedEnd(now.id), lostEnd ?? 0)
         if now.highWatermark > committed, memory.logs[node]?[now.id]?.isUnreadable != true {
             throw Violation(
                 .monotonicHighWatermark,
@@ -59,7 +64,8 @@ package final class ReplicationCheck: Check {
 
     private func checkPrefix(_ node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
         guard let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id] else { return }
-        let end = min(now.highWatermark, log.batches.endOffset)
+        var end = min(now.highWatermark, log.batches.endOffset)
+        if memory.predatesElection(now, on: node) { end = min(end, memory.keptEnd(of: now.id, after: .unknown) ?? end) }
         guard end > log.verifiedEnd else { return }
         // A leader knows no epochs below its log start, so a follower's records there may diverge. No client can read them.
         if let conflict = log.firstDifference(
@@ -87,6 +93,7 @@ package final class ReplicationCheck: Check {
         let committed = memory.committedEnd(now.id)
         guard now.logEndOffset < committed, let registration = memory.metadata.brokers[node],
             registration.epoch == memory.brokerEpochs[node], !memory.isCloud(now.id),
+            memory.metadata.partition(now.id)?.leaderRecoveryState == .recovered,
             memory.metadata.partition(now.id)?.eligibleLeaders.contains(node) ?? false
         else { return }
         throw Violation(

@@ -131,6 +131,9 @@ final class StoreCheck: Check {
             manifest.id != self.current[id]?.id
         else { return }
         let before = self.current.updateValue(manifest, forKey: id)
+        memory.storedEnds[id] = manifest.endOffset
+        // A leader that has not heard of an unclean election may upload what that has given up.
+        if let kept = memory.keptEnd(of: id, after: manifest.id.epoch), kept < manifest.endOffset { return }
         let uploaded = try self.checkSegments(of: manifest, after: before, memory)
         guard let committed = memory.committed[id] else { return }
         for (node, replicas) in memory.replicas.sorted(by: { $0.key < $1.key })

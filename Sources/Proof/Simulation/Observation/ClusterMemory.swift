@@ -21,8 +21,16 @@ package final class ClusterMemory {
     var uncommitted: [TopicIDPartition: [Offset: BatchDigest]] = [:]
     /// All committed records of the partitions that may be compacted.
     var keyed: [TopicIDPartition: KeyedLog] = [:]
-    /// Partitions with an unclean election, which may lose committed records.
-    package internal(set) var mayHaveLost: Set<TopicIDPartition> = []
+    /// The name of each topic, also after its deletion.
+    var topicNames: [TopicID: String] = [:]
+    /// The unclean elections of each partition, in ascending order.
+    var forks: [TopicIDPartition: [LogFork]] = [:]
+    /// The leader that has last raised `claimed`.
+    var lastCommitters: [TopicIDPartition: PartitionFigures] = [:]
+    /// The end of the current manifest of each partition.
+    var storedEnds: [TopicIDPartition: Offset] = [:]
+    /// The highest log start offset of the replicas whose records could not be observed.
+    var unobservedStarts: [TopicIDPartition: Offset] = [:]
     /// The leaders that the controller has elected, by epoch.
     private var leaders: [TopicIDPartition: [LeaderEpoch: NodeID]] = [:]
     /// The highest high watermark of all leaders of a partition. Records below it may be unreadable because of a failed
@@ -56,6 +64,11 @@ package final class ClusterMemory {
 
     /// The end of the committed records of a partition.
     package func committedEnd(_ partition: TopicIDPartition) -> Offset { self.committed[partition]?.endOffset ?? 0 }
+
+    /// The same, including records that could not be observed.
+    func claimedEnd(_ partition: TopicIDPartition) -> Offset {
+        max(self.committedEnd(partition), self.claimed[partition] ?? 0)
+    }
 
     /// Nil if the topic does not exist.
     func id(of partition: TopicPartition) -> TopicIDPartition? {
@@ -94,8 +107,14 @@ package final class ClusterMemory {
 
     /// Records the high watermark and the start if the replica is leader or was leader during the event.
     package func claim(_ now: PartitionFigures, of node: NodeID, after was: PartitionFigures?) {
-        guard self.hasLed(now, of: node, since: was) else { return }
-        self.claimed[now.id] = max(self.claimed[now.id] ?? 0, now.highWatermark)
+        guard let epoch = self.epochLed(by: node, now, since: was) else { return }
+        if now.role == .leader { self.settleElections(by: now) }
+        for (place, fork) in (self.forks[now.id] ?? []).enumerated() where epoch < fork.epoch || fork.start == nil {
+            self.forks[now.id]?[place].noteCommit(by: now)
+        }
+        let end = min(now.highWatermark, self.keptEnd(of: now.id, after: epoch) ?? now.highWatermark)
+        if end > self.claimed[now.id] ?? 0, end == now.highWatermark { self.lastCommitters[now.id] = now }
+        self.claimed[now.id] = max(self.claimed[now.id] ?? 0, end)
         self.claimedStarts[now.id] = max(self.claimedStarts[now.id] ?? 0, now.logStartOffset)
     }
 
@@ -105,15 +124,15 @@ package final class ClusterMemory {
         return leaders.filter { $0.logStartOffset < self.claimedStarts[$0.id, default: 0] }.map(\.name)
     }
 
-    /// Whether the replica is leader or was leader during the event. Several metadata changes can be applied in one
-    /// event: the replica may become leader, commit records and become follower again.
-    private func hasLed(_ now: PartitionFigures, of node: NodeID, since was: PartitionFigures?) -> Bool {
-        if now.role == .leader { return true }
+    /// The last epoch in which the replica was leader during the event; nil if it was not. Several metadata changes can be
+    /// applied in one event: the replica may become leader, commit records and become follower again.
+    private func epochLed(by node: NodeID, _ now: PartitionFigures, since was: PartitionFigures?) -> LeaderEpoch? {
+        if now.role == .leader { return now.leaderEpoch }
         // The log of a cloud partition counts only after the takeover.
-        if self.isCloud(now.id) { return was?.role == .leader }
-        guard let leaders = self.leaders[now.id], was != nil || now.isLogFailed else { return false }
+        if self.isCloud(now.id) { return was?.role == .leader ? was?.leaderEpoch : nil }
+        guard let leaders = self.leaders[now.id], was != nil || now.isLogFailed else { return nil }
         let since = was?.leaderEpoch ?? now.leaderEpoch
-        return leaders.contains { $0.value == node && since <= $0.key && $0.key <= now.leaderEpoch }
+        return leaders.lazy.filter { $0.value == node && since <= $0.key && $0.key <= now.leaderEpoch }.map(\.key).max()
     }
 
     /// Whether the broker has registered since the start of its process, so that the committed ISR refers to this

@@ -28,10 +28,12 @@ package struct KeyedLog {
     private var records: [Offset: Record] = [:]
     /// The newest record of each key, without those of open and aborted transactions.
     private var newest: [UInt64: Record] = [:]
+    /// The end of the batch or marker that made each of them the newest.
+    private var decidedAt: [UInt64: Offset] = [:]
     private var open: [ProducerID: [Record]] = [:]
-    private var endOffset: Offset = 0
-    /// Records are missing, because no replica could be read when they were committed. Nothing can be compared.
-    private var hasGap = false
+    private(set) var endOffset: Offset = 0
+    /// Offsets whose records may be missing here, because no replica could be read before they were compacted.
+    private var gaps: [Range<Offset>] = []
 
     package init() {}
 
@@ -42,7 +44,9 @@ package struct KeyedLog {
             guard case .batch(let batch) = entry, batch.header.baseOffset >= self.endOffset else { continue }
             let header = batch.header
             if header.baseOffset != self.endOffset || header.recordCount != header.lastOffsetDelta + 1 {
-                self.hasGap = true
+                self.gaps.append(self.endOffset..<header.nextOffset)
+                // They may have replaced any key, and ended any transaction.
+                (self.newest, self.open) = ([:], [:])
             }
             self.endOffset = header.nextOffset
             if header.isControl {
@@ -71,7 +75,17 @@ package struct KeyedLog {
     private mutating func decide(_ records: [Record]) {
         for record in records where record.offset > self.newest[record.key]?.offset ?? .unknown {
             self.newest[record.key] = record
+            self.decidedAt[record.key] = self.endOffset
         }
+    }
+
+    /// Gives up the records from `end` on. Their keys may have no record until they are written again, because replicas may
+    /// have compacted the earlier ones.
+    mutating func truncate(to end: Offset) {
+        self.records = self.records.filter { $0.key < end }
+        self.newest = self.newest.filter { self.decidedAt[$0.key, default: 0] <= end }
+        self.open = self.open.mapValues { $0.filter { $0.offset < end } }
+        self.endOffset = min(self.endOffset, end)
     }
 
     /// Whether the newest record of the key at `offset` is a tombstone.
@@ -87,11 +101,12 @@ package struct KeyedLog {
     package func difference(
         of found: [Record], from start: Offset, to end: Offset, mayLackTombstones: Bool
     ) -> String? {
-        guard !self.hasGap else { return nil }
         let end = min(end, self.endOffset)
         var offsets: Set<Offset> = []
         for record in found where record.offset < end {
-            guard self.records[record.offset] == record else {
+            guard
+                self.records[record.offset].map({ $0 == record }) ?? self.gaps.contains(where: { $0 ~= record.offset })
+            else {
                 let committed = self.records[record.offset].map { "\($0)" } ?? "nothing"
                 return "has \(record), committed is \(committed)"
             }

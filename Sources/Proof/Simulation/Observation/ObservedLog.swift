@@ -90,7 +90,8 @@ struct BatchConflict {
 
 extension ObservedLog {
     /// The first difference between this log and `other` below `end`. Compares only records that both logs have and
-    /// that were not compared before. Either may lack an empty batch, because reads leave out those that are spare.
+    /// that were not compared before. Either may lack an empty batch that is not the latest of its producer, because reads
+    /// leave those out.
     ///
     /// - Parameter isCompacted: records, and whole batches, may be missing in this log.
     func firstDifference(
@@ -99,6 +100,14 @@ extension ObservedLog {
         let from = max(start, self.verifiedEnd, self.batches.startOffset, other.startOffset)
         let end = min(end, other.endOffset)
         guard from < end else { return nil }
+        func isSpare(_ batch: BatchDigest) -> Bool {
+            batch.isEmpty
+                && [self.batches, other].contains { log in
+                    log.batches[log.index(after: batch.endOffset)...].contains {
+                        batch.producer == .none || $0.producer == batch.producer
+                    }
+                }
+        }
         var (one, two) = (self.batches.index(after: from), other.index(after: from))
         while true {
             let own = one < self.batches.batches.count ? self.batches.batches[one] : nil
@@ -106,11 +115,11 @@ extension ObservedLog {
             let ownIsBelow = own.map { $0.baseOffset < end } ?? false
             let otherIsBelow = theirs.map { $0.baseOffset < end } ?? false
             if !ownIsBelow && !otherIsBelow { return nil }
-            if let theirs, isCompacted || theirs.isEmpty, own.map({ $0.baseOffset > theirs.baseOffset }) ?? true {
+            if let theirs, isCompacted || isSpare(theirs), own.map({ $0.baseOffset > theirs.baseOffset }) ?? true {
                 two += 1
                 continue
             }
-            if let own, own.isEmpty, theirs.map({ $0.baseOffset > own.baseOffset }) ?? true {
+            if let own, isSpare(own), theirs.map({ $0.baseOffset > own.baseOffset }) ?? true {
                 one += 1
                 continue
             }

@@ -40,6 +40,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case servingLeader = "serving-leader"
     /// An unclean election has a report, and chooses the replica with the highest epoch and the longest log.
     case reportedRecovery = "reported-recovery"
+    /// The loss reports name each committed record that an unclean election has given up.
+    case reportedLoss = "reported-loss"
     /// The epochs of a replica do not decrease while its process runs.
     case monotonicEpochs = "monotonic-epochs"
     /// The ISR of a leader was committed by the controller with the same partition epoch.

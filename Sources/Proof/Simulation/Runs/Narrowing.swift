@@ -22,7 +22,7 @@ package struct Narrowing: Hashable, Sendable {
     /// The remaining scenario.
     package func applied(to scenario: SeedPlan) -> SeedPlan {
         var scenario = scenario
-        if let events = self.events { scenario.events = events }
+        if let events = self.events { (scenario.events, scenario.durationMin) = (events, .zero) }
         if let steps = self.steps {
             let plan = scenario.plan.steps
             scenario.plan.steps = steps.filter { plan.indices.contains($0) }.map { plan[$0] }

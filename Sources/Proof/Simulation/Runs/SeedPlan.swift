@@ -63,6 +63,8 @@ package struct SeedPlan: Sendable {
     package var hasTenants = false
     /// Whether an operator stops one node after the other. It takes the place of the one who changes voters at random.
     package var rolls = false
+    /// Whether its topics and faults are made for unclean elections.
+    package var electsUncleanly = false
     /// The faults while the clients run.
     package var plan: FaultSchedule
     /// Nodes that stay down when all faults end. They are never a majority of the controllers.
@@ -71,6 +73,8 @@ package struct SeedPlan: Sendable {
     package var events: UInt64
     /// The maximum virtual time for these events.
     package var durationMax = Interval.seconds(300)
+    /// The faults go on for this time even if that takes more events, but at most four times as many.
+    package var durationMin = Interval.zero
 
     package static let eventsDefault: UInt64 = 20_000
 
@@ -138,7 +142,13 @@ package struct SeedPlan: Sendable {
         self.drawSchemas(RandomTree(seed: seed).branch("schemas"))
         self.drawFailover(RandomTree(seed: seed).branch("failover"))
         self.drawMirror(RandomTree(seed: seed).branch("mirror"))
+        self.drawUncleanElections(RandomTree(seed: seed).branch("unclean"))
         self.drawTogether(RandomTree(seed: seed).branch("together"))
+    }
+
+    /// Whether the faulty phase goes on.
+    func isFaulty(afterEvents events: UInt64, _ time: Interval) -> Bool {
+        time < self.durationMax && events / (time < self.durationMin ? 4 : 1) < self.events
     }
 
     // MARK: - The cluster

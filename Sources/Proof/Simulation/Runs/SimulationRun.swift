@@ -133,7 +133,21 @@ package final class SimulationRun {
 
     /// The names by which the seed is selected. One with the features together does not stand for a seed of any of them.
     package var workloadNames: Set<String> {
-        self.scenario.isTogether ? [SeedPlan.togetherName] : Set(self.workloads.map(\.name) + self.storageKinds)
+        self.scenario.isTogether ? [SeedPlan.togetherName] : self.features
+    }
+
+    private var features: Set<String> {
+        Set(
+            self.workloads.map(\.name) + self.storageKinds
+                + (self.scenario.electsUncleanly ? [SeedPlan.uncleanName] : []))
+    }
+
+    private var sight: SightTable {
+        let features = self.features
+        let blind = self.workloads.flatMap(\.blindSpots) + (self.unreadable.isEmpty ? [] : [.history])
+        return SightTable(
+            checked: Invariant.allCases.filter { $0.applies(to: features, checks: self.watch.checks) },
+            blind: self.watch.blindSpots.union(blind))
     }
 
     /// Runs the simulation to its end.
@@ -161,7 +175,7 @@ package final class SimulationRun {
             events: self.world.eventCount, faultyEvents: self.faultyEvents,
             virtualTime: self.world.now - Instant(nanoseconds: 0), traceHash: self.world.trace.hash,
             lastEvents: self.world.trace.last.map(\.line), faults: self.injector.counts,
-            nearbyReads: self.context.nearbyReads, verdict: verdict)
+            nearbyReads: self.context.nearbyReads, verdict: verdict, sight: verdict == nil ? SightTable() : self.sight)
         self.close()
         return outcome
     }
@@ -188,9 +202,8 @@ package final class SimulationRun {
             script(played)
             self.workloads += played.workloads
         }
-        let first = self.world.eventCount
-        let end = self.world.now + self.scenario.durationMax
-        while self.world.eventCount - first < self.scenario.events, self.world.now < end, self.step() {}
+        let (first, start) = (self.world.eventCount, self.world.now)
+        while self.scenario.isFaulty(afterEvents: self.world.eventCount - first, self.world.now - start), self.step() {}
         self.faultyEvents = self.world.eventCount - first
         guard self.watch.violation == nil else { return nil }
         self.phase = .healing
@@ -305,10 +318,12 @@ package final class SimulationRun {
         for node in self.cluster.nodes {
             if let complaint = node.tampering.complaint { self.watch.report(Violation(.keptFiles, complaint)) }
         }
-        self.context.noteUncleanElections()
+        for id in self.watch.memory.forks.keys {
+            for offsets in self.watch.memory.losses(of: id) { self.context.noteLoss(of: offsets, in: id) }
+        }
         var options = CheckOptions()
         for workload in self.workloads { workload.amend(&options) }
-        if self.cluster.faultModel.hasDamaged { options.allowed.insert(.lossAfterUncleanElection) }
+        options.allowed.insert(.lossAfterUncleanElection)
         options.unreadable = self.unreadable
         let verdict = self.context.history.check(options)
         if let anomaly = verdict.anomalies.first {

@@ -71,6 +71,8 @@ package struct Outcome: Sendable {
     package var nearbyReads = 0
     /// The result of checking the history; nil if the simulation ended earlier.
     package var verdict: Verdict?
+    /// Empty if the simulation ended before its history was checked.
+    package var sight = SightTable()
 
     package enum Phase: String, Hashable, Sendable {
         case starting

@@ -11,18 +11,14 @@ import Replicas
 extension ClusterWatch {
     /// Adds records that were just committed, and that no replica can have compacted yet.
     func keepRecords(of partition: Partition, from start: Offset, to end: Offset) {
-        self.keepRecords(of: partition.id, from: start) { try Self.stored(partition, from: start, to: end) }
+        self.keepRecords(of: partition.id) { try Self.stored(partition, from: start, to: end) }
     }
 
-    func keepRecords(of id: TopicIDPartition, from start: Offset, read: () throws -> [ByteSlice]) {
-        // Nil if earlier records are unknown.
-        let known = self.memory.keyed.removeValue(forKey: id) ?? (start == 0 ? KeyedLog() : nil)
-        guard var keyed = known else { return }
+    func keepRecords(of id: TopicIDPartition, read: () throws -> [ByteSlice]) {
         do {
-            for batches in try read() { try keyed.append(batches) }
-            self.memory.keyed[id] = keyed
+            for batches in try read() { try self.memory.keyed[id, default: KeyedLog()].append(batches) }
         } catch {
-            // The disk fails. Without these records, the partition is not compared any more.
+            // The disk fails, so these records become a gap.
             return
         }
     }
@@ -44,9 +40,13 @@ extension ClusterWatch {
     }
 
     /// Compares what a consumer has read from the start of a partition to `end`.
-    func compare(_ found: [KeyedLog.Record], readFrom name: TopicPartition, to end: Offset) {
+    ///
+    /// - Parameter epoch: the earliest leader epoch of the replicas that have served it.
+    func compare(_ found: [KeyedLog.Record], readFrom name: TopicPartition, to end: Offset, since epoch: LeaderEpoch) {
         guard let id = self.memory.id(of: name), self.memory.committed[id] != nil, let keyed = self.memory.keyed[id]
         else { return }
+        // It may have read what an election has given up since.
+        let end = min(end, self.memory.keptEnd(of: id, after: epoch) ?? end)
         self.judge(keyed, found, of: id, from: 0, to: end, "a consumer of \(name)")
     }
 

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 import ClusterMetadata
 import ControllerRole
 import KafkaPrimitives
@@ -27,11 +27,12 @@ package final class ClusterWatch {
     private var emptied: [NodeID: Int] = [:]
     private var replicaChanges: [NodeID: Int] = [:]
     private var nextCacheChecks: [NodeID: Instant] = [:]
+    private var states: [TopicIDPartition: PartitionState] = [:]
     private var metadata = CommittedMetadata()
 
     package init(_ cluster: SimulatedCluster, checks: [any Check] = ClusterWatch.allChecks()) {
         self.cluster = cluster
-        self.checks = checks + (VerdictCheck(cluster).map { [$0] } ?? [])
+        self.checks = checks + [LossCheck(cluster.faultModel)] + (VerdictCheck(cluster).map { [$0] } ?? [])
         self.store = cluster.store.map { ObservedStore($0) }
         if let store = self.store { self.watch(store) }
     }
@@ -42,9 +43,6 @@ package final class ClusterWatch {
     }
 
     package func add(_ check: any Check) { self.checks.append(check) }
-
-    /// Partitions with an unclean election in ascending order.
-    package var uncleanElections: [TopicIDPartition] { self.memory.mayHaveLost.sorted() }
 
     // MARK: - Looking
 
@@ -169,11 +167,16 @@ package final class ClusterWatch {
         switch observation {
         case .partition(let id, let state):
             self.memory.noteLeader(of: id, state)
-            if state.leaderRecoveryState == .recovering, self.mayLose(id.topicID) {
-                self.memory.mayHaveLost.insert(id)
-                self.memory.committed[id] = nil
-            } else if self.memory.committed[id] == nil, !self.memory.mayHaveLost.contains(id) {
+            guard let before = self.states.updateValue(state, forKey: id) else {
                 self.memory.committed[id] = BatchList()
+                self.memory.topicNames[id.topicID] = self.memory.metadata.topic(id: id.topicID)?.name
+                break
+            }
+            if state.hasLeader, state.leaderRecoveryState == .recovering, !self.memory.isCloud(id),
+                !(before.isr + before.eligibleLeaders).contains(state.leader)
+            {
+                let fork = LogFork(epoch: state.leaderEpoch, committedEnd: self.memory.claimedEnd(id))
+                self.memory.forks[id, default: []].append(fork)
             }
         case .deleted(let topic, _):
             for id in self.memory.committed.keys where id.topicID == topic { self.memory.committed[id] = nil }
@@ -181,16 +184,6 @@ package final class ClusterWatch {
             break
         }
         self.show(observation)
-    }
-
-    /// Whether an unclean election of the topic may lose committed records. If no disk has lost records, the last
-    /// leader has all of them.
-    private func mayLose(_ topic: TopicID) -> Bool {
-        guard let name = self.memory.metadata.topic(id: topic)?.name else { return true }
-        guard !self.memory.metadata.isCloudTopic(name) else { return false }
-        let isAllowed =
-            self.memory.metadata.dynamicValue(topic: name, key: "unclean.leader.election.enable") == "true"
-        return isAllowed || self.cluster.faultModel.hasDamaged
     }
 
     // MARK: - Replicas
@@ -215,7 +208,12 @@ package final class ClusterWatch {
         for partition in process.replicas {
             let now = partition.figures
             self.memory.claim(now, of: node, after: self.memory.replicas[node]?[now.id])
+            self.noteUnobserved(now)
         }
+    }
+
+    private func noteUnobserved(_ now: PartitionFigures) {
+        self.memory.unobservedStarts[now.id] = max(self.memory.unobservedStarts[now.id] ?? 0, now.logStartOffset)
     }
 
     private func look(at partition: Partition, of node: NodeID) {
@@ -232,20 +230,23 @@ package final class ClusterWatch {
         // Records that were retrieved from the store are compared too.
         let hasRetrieved = now.localStartOffset < was?.localStartOffset ?? 0 && now.logEndOffset == was?.logEndOffset
         if hasRetrieved { self.memory.logs[node]?[now.id] = nil }
-        // For deleted partitions and after an unclean election, only the state of the replica is recorded.
-        if self.memory.committed[now.id] != nil, !self.cluster.node(node).isRotten {
-            if was == nil || was?.logEndOffset != now.logEndOffset || was?.epochs != now.epochs
-                || was?.localStartOffset != now.localStartOffset
-                || self.memory.isCloud(now.id) && was?.role != .leader
-            {
-                self.follow(partition, now, of: node)
-            }
+        // Of deleted partitions and rotten disks, only the state of the replica is recorded.
+        guard self.memory.committed[now.id] != nil, !self.cluster.node(node).isRotten else {
+            return self.noteUnobserved(now)
+        }
+        if was == nil || was?.logEndOffset != now.logEndOffset || was?.epochs != now.epochs
+            || was?.localStartOffset != now.localStartOffset || self.memory.isCloud(now.id) && was?.role != .leader
+        {
+            self.follow(partition, now, of: node)
+        }
+        if self.memory.logs[node]?[now.id]?.isUnreadable == true { self.noteUnobserved(now) }
+        if !self.memory.predatesElection(now, on: node) {
             self.extendCommitted(partition, now, of: node)
             if was?.compactedEnd != now.compactedEnd || was?.role != now.role || hasRetrieved {
                 self.compareRecords(of: partition, now, of: node)
             }
-            self.show(.replica(node, was: was, now: now))
         }
+        self.show(.replica(node, was: was, now: now))
     }
 
     private func follow(_ partition: Partition, _ now: PartitionFigures, of node: NodeID) {

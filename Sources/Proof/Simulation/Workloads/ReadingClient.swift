@@ -155,11 +155,13 @@ final class ReadingClient: ConsumerHandler, @unchecked Sendable {
         }
     }
 
-    /// The position of a consumer is committed, so the cluster must not report it as lost.
+    /// The position of a consumer is committed, so only an unclean election can make it invalid.
     private func checkLoss(_ event: ConsumerEvent, _ key: TopicPartition) {
         guard let id = self.id(key), self.context.watch.memory.committed[id] != nil,
             !self.context.doomed.contains(key.topic), self.positions[key] != nil || self.knowsLeader(of: key)
         else { return }
+        let losses = self.context.watch.memory.losses(of: id)
+        if losses.contains(where: { $0.lowerBound < self.positions[key] ?? $0.upperBound }) { return }
         self.context.watch.report(Violation(.servedCommitted, "a reader of \(key) was sent \(event)"))
     }
 

@@ -18,8 +18,10 @@ final class RetentionCheck: Check {
     private var removable: [PartitionIndex: Offset] = [:]
     /// The latest time that `readClock` has seen.
     private var latestTime = Timestamp(0)
-    /// A log could not be observed, so what its retention may remove is unknown.
-    private var isBlind = false
+    /// The clock of each node when it was last read. It may have run on until it jumped back.
+    private var clocks: [NodeID: HostClock] = [:]
+    /// Whether a clock has jumped forward, by which all records may look expired.
+    private(set) var isBlind = false
 
     /// How long the records of a replica may stay after they have expired, when there are no faults.
     private static let graceMilliseconds: Int64 = 1000
@@ -31,6 +33,7 @@ final class RetentionCheck: Check {
         self.bytes = topic.settings["retention.bytes"].flatMap { Int($0) }
         self.milliseconds = topic.settings["retention.ms"].flatMap { Int64($0) }
         self.isRemote = CloudConfigKey.needsObjectStore(topic.settings)
+        for node in watch.cluster.nodes { self.clocks[node.id] = node.machine.clock }
         watch.add(self)
     }
 
@@ -44,20 +47,32 @@ final class RetentionCheck: Check {
             let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id]
         else { return }
         self.readClock(of: node)
-        if log.isUnreadable || self.watch.cluster.faultModel.hasDamaged { self.isBlind = true }
-        var removable = max(self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches, after: committed))
-        while let batch = committed.batch(at: removable), self.hasExpired(batch, at: self.latestTime) {
+        var removable = max(
+            self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches, after: committed),
+            memory.unobservedStarts[now.id] ?? 0)
+        // The replica's own batches count too, because an unclean election may have given them up.
+        while let batch = [committed, log.batches].compactMap({ $0.batch(at: removable) })
+            .first(where: { self.hasExpired($0, at: self.latestTime) }),
+            batch.endOffset <= max(committed.endOffset, now.highWatermark)
+        {
             removable = batch.endOffset
         }
         self.removable[now.name.partition] = removable
-        guard now.logStartOffset > removable, !self.isBlind else { return }
+        guard now.logStartOffset > removable else { return }
         throw Violation(
             .retainedRecords,
             "\(now.name) on node \(node) starts at \(now.logStartOffset), but the records from \(removable) on have "
                 + "neither expired nor been deleted")
     }
 
-    private func readClock(of node: NodeID) { self.latestTime = max(self.latestTime, self.time(on: node)) }
+    private func readClock(of node: NodeID) {
+        let cluster = self.watch.cluster
+        let now = self.time(on: node)
+        let before = self.clocks.updateValue(cluster.node(node).machine.clock, forKey: node)
+        let steady = before?.wall(at: cluster.world.now) ?? now
+        if let milliseconds = self.milliseconds, now - steady > milliseconds { self.isBlind = true }
+        self.latestTime = max(self.latestTime, now, steady)
+    }
 
     private func time(on node: NodeID) -> Timestamp {
         self.watch.cluster.node(node).machine.clock.wall(at: self.watch.cluster.world.now)

@@ -31,6 +31,8 @@ package final class RetentionWorkload: Workload {
         self.deleteLater()
     }
 
+    package var blindSpots: Set<Invariant> { self.check.isBlind ? [.retainedRecords] : [] }
+
     package func windDown() {
         self.isWinding = true
         self.clients.windDown()

@@ -61,7 +61,7 @@ final class TieringWorkload: Workload, Check {
             for key in store.objects.keys(prefix: ObjectKeys.topic(id)) where !store.isLatecomer(key) {
                 // After an unclean election, the store may have the last copy of records.
                 guard case .partition(let partition, .segment, _) = ObjectKeys.parse(key),
-                    self.context.watch.memory.committed[partition] != nil
+                    self.context.watch.memory.forks[partition] == nil
                 else { continue }
                 return "\(topic.name) still has \(key)"
             }

@@ -22,12 +22,17 @@ package protocol Workload: AnyObject {
     /// Describes the pending operations for reports.
     var unfinished: String { get }
 
+    /// The invariants that it can no longer check in full. Each sweep counts them.
+    var blindSpots: Set<Invariant> { get }
+
     /// Sets the anomalies that are allowed in its part of the history.
     func amend(_ options: inout CheckOptions)
 }
 
 extension Workload {
     package func amend(_ options: inout CheckOptions) {}
+
+    package var blindSpots: Set<Invariant> { [] }
 
     package var unfinished: String { "\(self.name) has not finished" }
 }

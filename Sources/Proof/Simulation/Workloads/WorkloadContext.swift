@@ -62,12 +62,10 @@ package final class WorkloadContext {
                 process: process, began: began, ended: ended ?? self.world.now, outcome: outcome, action: action))
     }
 
-    /// Adds the observed unclean elections to the history.
-    func noteUncleanElections() {
-        for id in self.watch.uncleanElections {
-            guard let topic = self.watch.memory.metadata.topic(id: id.topicID) else { continue }
-            self.history.noteUncleanElection(of: TopicPartition(topic: topic.name, partition: id.partition))
-        }
+    /// Tells the history which offsets of a partition are given up.
+    func noteLoss(of offsets: Range<Offset>, in id: TopicIDPartition) {
+        guard let name = self.watch.memory.topicNames[id.topicID] else { return }
+        self.history.noteLoss(of: offsets, in: TopicPartition(topic: name, partition: id.partition))
     }
 
     func noteNearbyRead() { self.nearbyReads += 1 }

@@ -64,7 +64,6 @@ package final class WritingWorkload: Workload {
         for topic in self.context.topics {
             var allowed: Set<AnomalyClass> = []
             if topic.discipline != .idempotent { allowed.formUnion(AnomalyClass.allowedWithoutIdempotence) }
-            if topic.allowsUncleanElection { allowed.insert(.lossAfterUncleanElection) }
             if self.context.doomed.contains(topic.name) { allowed.formUnion([.unseen, .lostWrite]) }
             for key in topic.partitions { options.allowedByKey[key, default: []].formUnion(allowed) }
         }

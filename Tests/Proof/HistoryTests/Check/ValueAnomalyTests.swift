@@ -232,12 +232,23 @@ struct ValueAnomalyTests {
             $0.send(1, at: 0)
             $0.send(2, at: 0, by: 1)
             $0.poll([(0, 2)])
-            $0.noteUncleanElection()
+            $0.noteLoss(of: 0..<1)
         }
         #expect(builder.classes() == [.lossAfterUncleanElection])
         var options = CheckOptions()
         options.allowedByKey = [self.key: [.lossAfterUncleanElection]]
         #expect(builder.history.check(options).isValid)
+    }
+
+    @Test("An unclean election excuses no loss at other offsets")
+    func lossElsewhere() {
+        let builder = history {
+            $0.send(1, at: 5)
+            $0.send(2, at: 6)
+            $0.poll([(6, 2)])
+            $0.noteLoss(of: 0..<5)
+        }
+        #expect(builder.classes() == [.lostWrite, .unseen])
     }
 
     @Test("A lost value that a retry stores again is not a duplicate")
@@ -247,7 +258,7 @@ struct ValueAnomalyTests {
             $0.poll([(0, 1)], by: 100)
             $0.poll([(0, 2), (1, 1)], by: 101)
             $0.send(2, .info, by: 1)
-            $0.noteUncleanElection()
+            $0.noteLoss(of: 0..<1)
         }
         #expect(builder.classes() == [.lossAfterUncleanElection])
     }
@@ -258,7 +269,7 @@ struct ValueAnomalyTests {
             $0.send(1, at: 0)
             $0.poll([(0, 1)], by: 100)
             $0.poll([(1, 1)], by: 100)
-            $0.noteUncleanElection()
+            $0.noteLoss(of: 0..<1)
         }
         #expect(builder.classes() == [.duplicate])
         let again = history {
@@ -266,7 +277,7 @@ struct ValueAnomalyTests {
             $0.poll([(0, 1)], by: 100)
             $0.add(100, .seek([HistoryBuilder.key]))
             $0.poll([(1, 1)], by: 100)
-            $0.noteUncleanElection()
+            $0.noteLoss(of: 0..<1)
         }
         #expect(again.classes() == [.lossAfterUncleanElection])
     }

@@ -55,7 +55,7 @@ struct CycleTests {
             $0.send(2, at: 1, by: 1, from: 0, until: 10)
             $0.send(1, at: 0, by: 2, from: 20, until: 30)
             $0.poll([(0, 1), (1, 2)], from: 40, until: 50)
-            $0.noteUncleanElection()
+            $0.noteLoss(of: 0..<2)
         }
         #expect(builder.found().isEmpty)
     }

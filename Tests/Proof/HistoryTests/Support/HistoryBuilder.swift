@@ -53,7 +53,7 @@ struct HistoryBuilder {
         self.add(process, .steps(steps), outcome, from: began, to: ended)
     }
 
-    mutating func noteUncleanElection() { self.history.noteUncleanElection(of: Self.key) }
+    mutating func noteLoss(of offsets: Range<Offset>) { self.history.noteLoss(of: offsets, in: Self.key) }
 
     /// All anomalies, including allowed ones.
     func found(_ options: CheckOptions = CheckOptions()) -> [Anomaly] {

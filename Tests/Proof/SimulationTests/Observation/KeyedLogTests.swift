@@ -88,6 +88,17 @@ struct KeyedLogTests {
         #expect(log.difference(of: [], from: 0, to: 2, mayLackTombstones: false) != nil)
     }
 
+    @Test("After records that were never observed, the later ones are still expected")
+    func gap() throws {
+        var log = KeyedLog()
+        let (unseen, later) = (try self.batch(at: 1, [1: 11]), try self.batch(at: 2, [2: 20]))
+        try log.append(try self.batch(at: 0, [1: 10]))
+        try log.append(later)
+        let found = try KeyedLog.records(in: unseen) + KeyedLog.records(in: later)
+        #expect(log.difference(of: found, from: 0, to: 3, mayLackTombstones: false) == nil)
+        #expect(log.difference(of: found.dropLast(), from: 0, to: 3, mayLackTombstones: false) != nil)
+    }
+
     @Test("Records of a transaction count when it is committed")
     func transactionalRecords() throws {
         var log = KeyedLog()

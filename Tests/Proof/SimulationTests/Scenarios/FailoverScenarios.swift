@@ -146,7 +146,6 @@ struct FailoverScenarios {
             try s.inflict(.pause(1))
             try s.undo(.kill(2))
             try s.wait(until: "it has no leader") { s.committedMetadata.partition(events)?.hasLeader == false }
-            s.expectLoss(in: events)
             let time = try s.wait(until: "2 leads") { s.committedMetadata.partition(events)?.leader == 2 }
             #expect(time > .seconds(5) && time < .seconds(9))
         }
@@ -166,7 +165,6 @@ struct FailoverScenarios {
             try s.wait(until: "1 is fenced") { s.committedMetadata.fencedSuspects == [1] }
             try s.inflict(.kill(2))
             try s.wait(until: "it has no leader") { s.committedMetadata.partition(behind)?.hasLeader == false }
-            s.expectLoss(in: behind)
             try s.undo(.kill(3))
             try s.wait(until: "3 leads") { s.committedMetadata.partition(behind)?.leader == 3 }
             try s.pass(.seconds(20))

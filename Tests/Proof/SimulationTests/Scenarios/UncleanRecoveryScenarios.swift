@@ -58,6 +58,26 @@ struct UncleanRecoveryScenarios {
         }
     }
 
+    @Test("The report names acknowledged records in whose place the new leader has others")
+    func replacedRecords() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2], Self.lossy)
+            try s.write(2, to: events)
+            // The leader writes the checkpoint of its high watermark.
+            try s.pass(.milliseconds(300))
+            try s.inflict(.cut(1, 2))
+            _ = s.beginWrite(to: events, at: 1)
+            try s.wait(until: "broker 1 has the record") { s.replica(of: events, on: 1)?.logEndOffset == 3 }
+            try s.inflict(.kill(1))
+            try s.wait(forISR: [2], of: events)
+            try s.write(to: events)
+            try s.inflict(.kill(2))
+            try s.undo(.kill(1))
+            try s.wait(forISR: [1], of: events)
+            #expect(s.lossReports(of: events).map(\.possible?.firstOffset) == [2])
+        }
+    }
+
     @Test("A former leader forgets a lost batch, also if the records in its place are already deleted")
     func lostBeforeStart() throws {
         try Scenario.run(Self.shape) { s in
@@ -107,7 +127,6 @@ struct UncleanRecoveryScenarios {
         try Scenario.run(Self.shape) { s in
             let events = try s.topic("events", on: [1, 2, 3], ["min.insync.replicas": "1"])
             try self.stagger(events, s)
-            s.expectLoss(in: events)
             try self.failLeader(s)
             try s.wait(forISR: [], of: events)
             try s.pass(.seconds(1))
@@ -123,7 +142,6 @@ struct UncleanRecoveryScenarios {
         try Scenario.run(Self.shape) { s in
             let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
             if isReplaced { try s.write(to: events) } else { try s.pass(.milliseconds(100)) }
-            s.expectLoss(in: events)
             try s.inflict(.kill(2))
             try s.wait(forISR: [1], of: events)
             try s.strike(isReplaced ? .replaceDisk(1) : .kill(1))
@@ -157,7 +175,6 @@ struct UncleanRecoveryScenarios {
         try Scenario.run(Self.shape) { s in
             let events = try s.topic("events", on: [1, 2, 3], ["min.insync.replicas": "1"])
             try self.stagger(events, s)
-            s.expectLoss(in: events)
             try self.failLeader(s)
             try s.wait(forISR: [], of: events)
             try s.undo(.kill(1))

@@ -91,12 +91,11 @@ extension Scenario {
         }
     }
 
-    /// The script is about to give up records of a topic, which the checks then no longer expect.
+    /// The script is about to give up records without an unclean election, and checks the partition itself from now on.
     package func expectLoss(in partition: TopicPartition) {
         let memory = self.context.watch.memory
         self.context.doom(partition.topic)
-        self.context.cluster.faultModel.expectLoss()
-        memory.mayHaveLost.insert(self.id(of: partition))
+        self.context.noteLoss(of: 0..<Offset(Int64.max), in: self.id(of: partition))
         memory.committed[self.id(of: partition)] = nil
     }
 

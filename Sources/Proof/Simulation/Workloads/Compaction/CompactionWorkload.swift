@@ -35,10 +35,7 @@ package final class CompactionWorkload: Workload {
 
     /// Everything is written, and was read as a whole afterwards.
     package var isQuiet: Bool {
-        if self.context.isOutOfService(self.topic.name) || self.context.mayHaveForgotten(self.topic.name) {
-            return true
-        }
-        return self.readers.allSatisfy(\.isQuiet)
+        self.context.isOutOfService(self.topic.name) || self.readers.allSatisfy(\.isQuiet)
     }
 
     package var unfinished: String {

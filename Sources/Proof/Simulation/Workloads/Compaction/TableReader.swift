@@ -15,6 +15,8 @@ final class TableReader: ConsumerHandler, @unchecked Sendable {
     private var cluster: ClusterClient?
     private var consumer: Consumer?
     private var found: [PartitionIndex: [KeyedLog.Record]] = [:]
+    /// The leader epoch in which the current reading of each partition began.
+    private var epochs: [PartitionIndex: LeaderEpoch] = [:]
     private var unread: Set<PartitionIndex> = []
     /// The current reading began after the writers had ended.
     private var isLast = false
@@ -75,10 +77,11 @@ final class TableReader: ConsumerHandler, @unchecked Sendable {
     func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
         guard self.unread.contains(partition) else { return }
         switch event {
-        case .began: break
+        case .began: self.epochs[partition] = self.cluster?.metadata.partition(topic, partition)?.leaderEpoch
         case .reachedEnd(let end):
             self.client.context.watch.compare(
-                self.found[partition] ?? [], readFrom: TopicPartition(topic: topic, partition: partition), to: end)
+                self.found[partition] ?? [], readFrom: TopicPartition(topic: topic, partition: partition), to: end,
+                since: self.epochs[partition] ?? .unknown)
             self.unread.remove(partition)
             guard self.unread.isEmpty else { return }
             if self.isLast { self.isQuiet = true }

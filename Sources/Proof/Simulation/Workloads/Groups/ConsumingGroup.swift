@@ -46,12 +46,15 @@ final class ConsumingGroup {
         self.ledger.commit(offset, of: partition, in: generation)
     }
 
+    /// Whether the coordinator's log has lost records, after which generations and offsets can go back.
+    var hasLostState: Bool { self.context.watch.memory.hasLostRecords(of: Self.offsetsTopic) }
+
     /// Updates the ledger with the response to a member, and reports a violation if the response is wrong.
     func note(_ change: (inout GroupLedger) throws(Violation) -> Void) {
         do throws(Violation) {
             try change(&self.ledger)
         } catch {
-            if !self.context.mayHaveForgotten(Self.offsetsTopic) { self.context.watch.report(error) }
+            if !self.hasLostState { self.context.watch.report(error) }
         }
     }
 
@@ -66,11 +69,7 @@ final class ConsumingGroup {
 }
 
 extension WorkloadContext {
-    /// Whether a topic had an unclean election and may have lost committed records.
-    func mayHaveForgotten(_ name: String) -> Bool {
-        guard let topic = self.watch.memory.metadata.topic(named: name) else { return false }
-        return self.watch.memory.mayHaveLost.contains { $0.topicID == topic.id }
-    }
+    func mayHaveForgotten(_ name: String) -> Bool { self.watch.memory.hasLostRecords(of: name) }
 
     /// Whether a topic is unavailable because too few of its replicas are running, or cannot be created because there
     /// are too few brokers.

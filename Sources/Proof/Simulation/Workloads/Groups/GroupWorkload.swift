@@ -66,6 +66,10 @@ package final class GroupWorkload: Workload {
         self.members.allSatisfy(\.isQuiet) || self.groups.contains(where: \.isOutOfService)
     }
 
+    package var blindSpots: Set<Invariant> {
+        self.groups.contains(where: \.hasLostState) ? [.oneOwner, .oneRunner, .keptCommits] : []
+    }
+
     package var unfinished: String {
         guard let group = self.groups.first(where: { !$0.isFullyAssigned }) else { return "a member has not settled" }
         let members = group.assignments.sorted { $0.key < $1.key }.map { name, partitions in

@@ -95,10 +95,9 @@ struct StreamsHeartbeats: HeartbeatProtocol {
     func send(as member: String, epoch: Int32, owned: [TopicPartition], _ completion: @escaping (Reply) -> Void) {
         var own = self.application.members[self.link.name] ?? .init(process: self.process)
         var request = self.request(of: member, epoch: epoch)
-        // Like Java's client, it repeats its tasks only if they have changed or a request has failed. Unlike that client,
-        // it forgets new tasks if it cannot fetch their offsets, so it repeats them then too.
+        // Like Java's client, it repeats its tasks only if they have changed or a request has failed.
         let tasks = [owned, own.standby]
-        if epoch == 0 || own.reported != tasks || Set(owned) != Set(own.active) {
+        if epoch == 0 || own.reported != tasks {
             request.activeTasks = Self.lists(owned)
             request.standbyTasks = Self.lists(own.standby)
             request.warmupTasks = []
@@ -113,7 +112,7 @@ struct StreamsHeartbeats: HeartbeatProtocol {
         self.link.ask(request) { response in
             guard let response, response.errorCode == .noError else { return completion(.failed(response?.errorCode)) }
             own.reported = tasks
-            own.active = response.activeTasks.map(Self.tasks) ?? owned
+            own.active = response.activeTasks.map(Self.tasks) ?? own.active
             own.standby = response.standbyTasks.map(Self.tasks) ?? own.standby
             self.application.members[self.link.name] = own
             completion(.done((response.memberEpoch, own.active)))

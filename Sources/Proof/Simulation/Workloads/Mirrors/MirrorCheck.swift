@@ -46,8 +46,7 @@ final class MirrorCheck: Check {
 
     /// Whether a topic of the source is deleted, or may have lost committed records.
     func mayHaveLost(_ topic: TopicID) -> Bool {
-        self.source.metadata.topic(id: topic) == nil || self.faults.hasDamaged
-            || self.source.mayHaveLost.contains { $0.topicID == topic }
+        self.source.metadata.topic(id: topic).map { self.source.hasLostRecords(of: $0.name) } ?? true
     }
 
     /// Whether the source has given a reason for the failure of a topic.

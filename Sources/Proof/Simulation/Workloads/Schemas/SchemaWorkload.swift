@@ -107,7 +107,7 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
     }
 
     private func missingID(in registry: Registry, among ids: [Int32]) -> Int32? {
-        self.context.cluster.faultModel.hasDamaged ? nil : ids.first { registry[SchemaKey($0)] == nil }
+        self.context.mayHaveForgotten(InternalTopic.schemas) ? nil : ids.first { registry[SchemaKey($0)] == nil }
     }
 
     private func saw(_ registry: Registry) {

@@ -43,7 +43,7 @@ final class LedgerCheck: Check {
 extension ClusterMemory {
     /// The size of all batches that were ever committed in a topic; nil if some of them are unknown.
     func committedBytes(of name: String) -> Int64? {
-        guard let topic = self.metadata.topic(named: name) else { return nil }
+        guard let topic = self.metadata.topic(named: name), !self.hasLostRecords(of: name) else { return nil }
         var bytes = 0
         for index in topic.partitionIndexes {
             guard let log = self.committed[TopicIDPartition(topicID: topic.id, partition: index)] else { return nil }

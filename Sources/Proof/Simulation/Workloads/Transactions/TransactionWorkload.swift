@@ -13,14 +13,15 @@ final class TransactionTable {
 
     var internalTopics: [String] { [self.topic.name, "__transaction_state", "__consumer_offsets"] }
 
+    /// Whether a log has lost records. A later marker then decides the transactions whose own one is lost.
+    var hasLostState: Bool { self.internalTopics.contains(where: self.context.watch.memory.hasLostRecords) }
+
     /// Updates the ledger with what a consumer has read, and reports a violation if it is wrong.
     func note(_ change: (inout TransactionLedger) throws(Violation) -> Void) {
         do throws(Violation) {
             try change(&self.ledger)
         } catch {
-            if !self.internalTopics.contains(where: { self.context.mayHaveForgotten($0) }) {
-                self.context.watch.report(error)
-            }
+            if !self.hasLostState { self.context.watch.report(error) }
         }
     }
 }
@@ -89,7 +90,7 @@ package final class TransactionWorkload: Workload {
         guard self.clients.allSatisfy(\.isQuiet) else { return false }
         // If the coordinator has lost a transaction or a partition has lost its marker, the transaction stays open. As
         // in Kafka, `read_committed` consumers wait until an operator aborts it.
-        if self.table.internalTopics.contains(where: { self.context.mayHaveForgotten($0) }) { return true }
+        if self.table.hasLostState { return true }
         guard self.reader.isDone else { return false }
         guard let offsets = self.reader.offsets else {
             if !self.isReadingOffsets { self.reader.readOffsets(of: self.clients.map(\.group)) }
@@ -100,6 +101,8 @@ package final class TransactionWorkload: Workload {
         self.table.note { ledger throws(Violation) in try ledger.check(offsets: offsets) }
         return true
     }
+
+    package var blindSpots: Set<Invariant> { self.isJudged ? [] : [.atomicTransactions] }
 
     package var unfinished: String {
         let clients = self.clients.filter { !$0.isQuiet }.map(\.id)

@@ -110,7 +110,8 @@ final class RollingWorkload: Workload {
                 broker.epoch == node.node?.brokerEpoch
             else { return false }
             if !broker.isFenced { self.unfencedAt[broker.epoch] = now }
-            return broker.isFenced && self.unfencedAt[broker.epoch].map { now - $0 < .seconds(3) } == true
+            let delay: Interval = node.machine.hangs.flushes > 0 ? .seconds(3) : .milliseconds(300)
+            return broker.isFenced && self.unfencedAt[broker.epoch].map { now - $0 < delay } == true
         } > 0
     }
 

@@ -1,0 +1,68 @@
+package import ApusCore
+import ClusterMetadata
+import LogStorage
+import Replicas
+
+// Checks excuse only what these functions name, and `LossCheck` requires that the cluster has reported it.
+extension ClusterMemory {
+    /// The committed offsets that unclean elections have given up. Other records may have these offsets by now.
+    package func losses(of id: TopicIDPartition) -> [Range<Offset>] {
+        (self.forks[id] ?? []).map(\.lost).filter { !$0.isEmpty }
+    }
+
+    func hasLost(_ offsets: Range<Offset>, of id: TopicIDPartition) -> Bool {
+        self.losses(of: id).contains { $0.overlaps(offsets) }
+    }
+
+    /// Whether any partition of a topic has lost committed records.
+    func hasLostRecords(of name: String) -> Bool {
+        self.forks.keys.contains { $0.topicID == self.metadata.topicIDs[name] && !self.losses(of: $0).isEmpty }
+    }
+
+    func isGivenUp(_ batch: BatchDigest, of id: TopicIDPartition) -> Bool {
+        self.forks[id]?.contains { $0.givesUp(batch) } ?? false
+    }
+
+    /// The end of what the elections after `epoch` have kept; nil if there was none.
+    func keptEnd(of id: TopicIDPartition, after epoch: LeaderEpoch) -> Offset? {
+        self.forks[id]?.filter { $0.epoch > epoch }.compactMap(\.start).min()
+    }
+
+    /// Whether a replica may still have its log from before an unclean election, because it is not in sync since.
+    func predatesElection(_ replica: PartitionFigures, on node: NodeID) -> Bool {
+        guard let fork = self.forks[replica.id]?.last else { return false }
+        guard let start = fork.start, replica.leaderEpoch >= fork.epoch else { return true }
+        if replica.epochs.contains(where: { $0.epoch >= fork.epoch && $0.startOffset < replica.logEndOffset }) {
+            return false
+        }
+        // The leader of a tiered partition first continues its log with the store, and so do its followers.
+        if self.metadata.needsObjectStore(topic: replica.name.topic),
+            replica.highWatermark < start || self.metadata.partition(replica.id)?.leaderRecoveryState == .recovering
+        {
+            return true
+        }
+        return replica.role != .leader
+            && !(self.isRegistered(node) && self.metadata.partition(replica.id)?.isr.contains(node) == true)
+    }
+
+    /// Cuts the committed log back to what the first leader after an unclean election has kept.
+    func settleElections(by leader: PartitionFigures) {
+        let id = leader.id
+        guard let forks = self.forks[id], let committed = self.committed[id] else { return }
+        for (place, var fork) in forks.enumerated() where fork.start == nil && fork.epoch <= leader.leaderEpoch {
+            let storedEnd = self.metadata.needsObjectStore(topic: leader.name.topic) ? self.storedEnds[id] : nil
+            fork.settle(by: leader, committed: committed, storedEnd: storedEnd ?? 0)
+            // Its last records may not have been observed.
+            if let former = self.lastCommitters[id] { fork.noteCommit(by: former) }
+            self.forks[id]?[place] = fork
+            let end = fork.lost.lowerBound
+            self.committed[id]?.truncate(to: end)
+            self.keyed[id]?.truncate(to: end)
+            self.claimed[id] = self.claimed[id].map { min($0, end) }
+            self.lastCommitters[id] = nil
+            for (node, logs) in self.logs {
+                if let log = logs[id] { self.logs[node]?[id]?.verifiedEnd = min(log.verifiedEnd, end) }
+            }
+        }
+    }
+}

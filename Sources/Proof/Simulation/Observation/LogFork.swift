@@ -1,0 +1,55 @@
+import ApusCore
+import LogStorage
+import Replicas
+
+/// The place at which an unclean election has left the committed log. Records of earlier epochs from there on are given up.
+struct LogFork {
+    /// The leader epoch that the election began.
+    let epoch: LeaderEpoch
+    /// The end of what the new leader has kept; nil until it is seen to lead.
+    private(set) var start: Offset?
+    /// The end of what earlier leaders have committed. One that has not heard of the election can still raise it.
+    private(set) var end: Offset
+    /// The epoch of the last record that the new leader has kept.
+    private var keptEpoch = LeaderEpoch.unknown
+
+    init(epoch: LeaderEpoch, committedEnd: Offset) { (self.epoch, self.end) = (epoch, committedEnd) }
+
+    /// The offsets of the committed records that are given up.
+    var lost: Range<Offset> { min(self.start ?? self.end, self.end)..<self.end }
+
+    func givesUp(_ batch: BatchDigest) -> Bool {
+        batch.epoch < self.epoch && self.start.map { batch.endOffset > $0 } == true
+    }
+
+    /// Finds the start from the epochs of the new leader, because its records may be unreadable. Logs that have the same
+    /// epoch at one offset are equal up to it.
+    ///
+    /// - Parameter storedEnd: the end of the records in the object store, with which a tiered partition continues.
+    mutating func settle(by leader: PartitionFigures, committed: BatchList, storedEnd: Offset) {
+        let ownEnd = leader.epochs.first { $0.epoch >= self.epoch }?.startOffset ?? leader.logEndOffset
+        let shared = committed.batches.last { batch in
+            batch.endOffset <= ownEnd && leader.epoch(at: batch.endOffset - 1) ?? batch.epoch == batch.epoch
+        }
+        let sharedEnd = shared?.endOffset ?? 0
+        // Batches that were never observed leave a gap.
+        let next = committed.batches[committed.index(after: sharedEnd)...].first?.baseOffset ?? ownEnd
+        let start = max(min(next, ownEnd), storedEnd)
+        self.start = start
+        self.keptEpoch = committed.batch(at: start - 1)?.epoch ?? leader.epoch(at: start - 1) ?? self.epoch
+    }
+
+    /// Takes the high watermark of a leader from before the election.
+    mutating func noteCommit(by former: PartitionFigures) {
+        self.end = max(self.end, former.highWatermark)
+        guard let start = self.start, let own = former.epochs.first(where: { $0.epoch > self.keptEpoch }),
+            own.startOffset < former.highWatermark
+        else { return }
+        self.start = min(start, own.startOffset)
+    }
+}
+
+extension PartitionFigures {
+    /// Nil before the first epoch that the log knows.
+    fileprivate func epoch(at offset: Offset) -> LeaderEpoch? { self.epochs.last { $0.startOffset <= offset }?.epoch }
+}

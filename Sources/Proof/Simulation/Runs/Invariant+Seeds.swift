@@ -1,0 +1,39 @@
+extension Invariant {
+    /// Whether a simulation checks it at all.
+    ///
+    /// - Parameter workloads: the names of its workloads and kinds of topics.
+    func applies(to workloads: Set<String>, checks: [any Check]) -> Bool {
+        func has(_ names: String...) -> Bool { !workloads.isDisjoint(with: names) }
+        return switch self {
+        case .oneQuorumLeader, .monotonicQuorumEpoch, .oneVote, .sameMetadata, .completeQuorumLeader,
+            .onePartitionLeader, .servingLeader, .reportedRecovery, .reportedLoss, .monotonicEpochs, .committedISR,
+            .monotonicHighWatermark, .samePrefix, .completeISR, .completeELR, .completeLeader, .servedCommitted,
+            .acknowledgedCommitted, .startsAgain, .keptFiles, .boundedCache, .convergence, .history:
+            true
+        case .noFalseVerdict, .boundedVerdicts: checks.contains { $0 is VerdictCheck }
+        case .voterSet, .oneVoterChange, .majorityCommits, .usableVoters: has("voters", "rolling")
+        case .safeWhenReady: has("rolling")
+        case .keptNewest: has("compaction")
+        case .retainedRecords, .deletedRecords: has("retention")
+        case .enforcedQuotas: has("quotas")
+        case .oneOwner: has("groups")
+        case .oneRunner: has("streams-groups")
+        case .keptCommits: has("groups", "streams-groups")
+        case .atomicTransactions: has("transactions")
+        case .oneHolder, .keptAcknowledgements: has("shares")
+        case .oneSchema, .keptSchemas: has("schemas")
+        case .sameCopy, .trueMirrorFailure, .wholePromotion: has("mirror")
+        case .enforcedACLs: has("access")
+        case .safeMoves: has("balancing")
+        case .namedObstacles: has("moves")
+        case .trueFindings, .keptNotifications: has("inspection")
+        case .trueLag: has("inspection") && !has("throughput")
+        case .trueLedger: has("throughput")
+        case .keptCeiling: has("throughput", "tenant-traffic")
+        case .keptShares: has("tenant-alerts")
+        case .agreedDirectories: has("log directories", "disk swaps")
+        case .durableRecords: has("cloud")
+        case .wholeManifest, .exactSnapshot, .justifiedDeletion: has("store")
+        }
+    }
+}
