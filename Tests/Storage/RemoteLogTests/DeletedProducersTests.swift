@@ -19,8 +19,10 @@ struct DeletedProducersTests {
         return tiered
     }
 
+    /// The snapshots must suffice, without their spare.
     private func kill(_ tiered: TieredLog) throws {
         tiered.disk.restartAfterKill()
+        try tiered.disk.removeIfPresent("/log/spare-producers")
         try tiered.reopen()
         tiered.log.highWatermarkAdvanced(to: tiered.log.logEndOffset)
     }
@@ -102,6 +104,20 @@ struct DeletedProducersTests {
         #expect(table.hasTransaction(of: 9, epoch: 0) && table[9]?.lastSequence == 0)
         #expect(table[9]?.batches.map(\.timestamp) == [TieredLog.now + 1])
         #expect(table.hasLateTransaction(now: TieredLog.now + 600_000, transactionTimeoutMaxMs: 0))
+    }
+
+    @Test("A retry is recognized after the truncation of a marker whose time a snapshot has given to its producer")
+    func retryBeforeMarker() throws {
+        let tiered = try self.filled(6)
+        try tiered.abort(9)
+        try self.kill(tiered)
+        try tiered.log.close()
+        try tiered.reopen(isClean: true)
+        try tiered.upload(to: 5)
+        try tiered.dropSegments()
+        try tiered.truncate(.end(6))
+        let outcome = try tiered.put(producer: 9, sequence: 0, isTransactional: true, time: TieredLog.now + 1)
+        #expect(outcome == .duplicate(baseOffset: 1, lastOffset: 1, timestamp: .none))
     }
 
     @Test("After the truncation of a marker that has raised the epoch, its transaction is open with a lower one")

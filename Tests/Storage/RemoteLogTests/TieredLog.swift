@@ -26,22 +26,23 @@ final class TieredLog {
     }
 
     private static func open(
-        _ disk: SimulatedFileSystem, _ configuration: LogConfiguration, logStartOffset: Offset
+        _ disk: SimulatedFileSystem, _ configuration: LogConfiguration, logStartOffset: Offset, isClean: Bool = false
     ) throws -> PartitionLog {
         try PartitionLog.open(
-            PartitionLog.Origin(folder: "/log", configuration: configuration, logStartOffset: logStartOffset),
+            PartitionLog.Origin(
+                folder: "/log", configuration: configuration, logStartOffset: logStartOffset, isClean: isClean),
             cache: OpenFileCache(fileSystem: disk, capacity: 8), now: Self.now)
     }
 
-    func reopen(logStartOffset: Offset = 0) throws {
-        self.log = try Self.open(self.disk, self.log.configuration, logStartOffset: logStartOffset)
+    func reopen(logStartOffset: Offset = 0, isClean: Bool = false) throws {
+        self.log = try Self.open(self.disk, self.log.configuration, logStartOffset: logStartOffset, isClean: isClean)
     }
 
     /// Appends a batch with one record. A producer continues its sequence, unless one is given.
     @discardableResult
     func put(
         _ key: String = "k", _ value: String? = "v", producer: ProducerID = .none, sequence: SequenceNumber? = nil,
-        isTransactional: Bool = false, epoch: LeaderEpoch = 0
+        isTransactional: Bool = false, epoch: LeaderEpoch = 0, time: Timestamp? = nil
     ) throws -> AppendOutcome {
         var options = RecordBatchBuilder.Options()
         if producer != .none {
@@ -53,7 +54,7 @@ final class TieredLog {
         }
         var builder = RecordBatchBuilder(options)
         builder.append(
-            timestamp: Self.now + self.log.logEndOffset.rawValue, key: ByteSlice(Array(key.utf8)),
+            timestamp: time ?? Self.now + self.log.logEndOffset.rawValue, key: ByteSlice(Array(key.utf8)),
             value: value.map { ByteSlice(Array($0.utf8)) })
         return try self.append(builder.finish(scratch: CompressionScratch()), epoch: epoch)
     }

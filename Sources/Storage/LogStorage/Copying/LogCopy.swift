@@ -82,6 +82,7 @@ package final class LogCopy {
                 try self.log.writeRestartOffset(start)
                 try self.restart(at: original.firstOffset, producers: producers, now: now)
                 self.log.logStartOffset = start
+                try self.log.writeSpareSnapshot()
             }
             self.truncations = original.truncations
             return 0
@@ -118,7 +119,7 @@ package final class LogCopy {
     /// Starts without records. The producer state is durable before any batch is appended.
     private func restart(at offset: Offset, producers: ProducerStateTable?, now: Timestamp) throws(LogError) {
         let log = self.log
-        let hasHistory = log.size > 0 || !log.producers.snapshots.isEmpty || log.epochs.latest != nil
+        let hasHistory = log.size > 0 || !log.producers.snapshots.isEmpty || log.rankingEpochs.latest != nil
         if hasHistory || log.segmentBaseOffsets != [offset] { try log.truncateFully(startingAt: offset, now: now) }
         guard let producers else { return }
         log.producers.table = producers

@@ -19,14 +19,14 @@ struct ListedTransactionIndex: Hashable, Sendable {
     /// Enough for a million segments.
     private static let bytesMax: Int64 = 64 << 20
 
-    /// Reads the file, which has `size` bytes. A damaged one lists nothing.
+    /// Reads the file, which has `size` bytes. Nil if it is damaged.
     static func read(
         folder: String, size: Int64, _ fileSystem: FileSystemPort
-    ) throws(FileSystemError) -> [ListedTransactionIndex] {
-        guard size <= Self.bytesMax,
+    ) throws(FileSystemError) -> [ListedTransactionIndex]? {
+        guard size > 0, size <= Self.bytesMax,
             let bytes = try fileSystem.contents(of: "\(folder)/\(Self.fileName)", maxBytes: Int(Self.bytesMax))
-        else { return [] }
-        return (CheckpointText.decode(bytes) ?? []).compactMap { line in
+        else { return nil }
+        return CheckpointText.decode(bytes)?.compactMap { line in
             guard line.count == 3, let base = Int64(line[0]), let size = Int(line[1]), let count = Int(line[2]) else {
                 return nil
             }

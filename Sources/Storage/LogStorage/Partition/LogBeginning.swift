@@ -49,6 +49,7 @@ extension PartitionLog {
             try self.noteVerified()
             // The file has only the last batch of each producer, and a truncation drops an epoch without records.
             (self.producers.table, self.epochs) = (beginning.producers, beginning.epochs)
+            try self.writeSpareSnapshot()
         }
     }
 }

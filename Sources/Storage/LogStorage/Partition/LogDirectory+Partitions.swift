@@ -70,8 +70,18 @@ extension LogDirectory {
         return entries.map(\.name).filter { name in
             switch EntryName(name) {
             case .unknown, .misspelledLog: true
-            case .numbered, .cleaned, .swap, .state, .leftover, .external: false
+            case .external: TailMark(fileName: name) != nil
+            case .numbered, .cleaned, .swap, .state, .leftover: false
             }
+        }
+    }
+
+    /// Whether a partition directory has records that a recovery or a truncation has set aside. They may be the only copy.
+    package func hasSetAsideRecords(_ folder: PartitionFolder) throws(LogError) -> Bool {
+        try self.foreignEntries(of: folder).contains { name in
+            let parts = name.split(separator: ".")
+            return parts.dropFirst().first == "log"
+                && parts.last?.hasPrefix(SegmentFileName.setAsideSuffix.dropFirst()) == true
         }
     }
 

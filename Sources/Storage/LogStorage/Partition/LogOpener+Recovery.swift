@@ -198,9 +198,7 @@ extension LogOpener {
         }
         try self.producers.rebuild(
             to: segment.baseOffset, segments: self.segments.filter { $0.baseOffset < segment.baseOffset },
-            context: ProducerStates.ReplayContext(
-                folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.origin.logStartOffset,
-                now: self.now, expirationMilliseconds: self.origin.configuration.producerIDExpirationMilliseconds))
+            context: self.replayContext)
         self.isTableCurrent = true
     }
 

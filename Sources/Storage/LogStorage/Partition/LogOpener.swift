@@ -62,7 +62,7 @@ struct LogOpener {
         try self.setReplacedSegmentsAside(sizes: &sizes)
         var damaged = Set(self.segments.indices.filter { damagedBases.contains(self.segments[$0].baseOffset) })
         try self.checkFlushedSegments(sizes: sizes)
-        let listed = try LogError.storage { () throws(FileSystemError) -> [ListedTransactionIndex] in
+        let listed = try LogError.storage { () throws(FileSystemError) -> [ListedTransactionIndex]? in
             guard let size = sizes[ListedTransactionIndex.fileName] else { return [] }
             return try ListedTransactionIndex.read(folder: self.folder, size: size, self.fileSystem)
         }
@@ -75,6 +75,8 @@ struct LogOpener {
         self.epochs = self.storedEpochs
         let snapshots = try self.listSnapshots(sizes: sizes)
         let startOffset = try self.startOffset()
+        let hasSpare = sizes[SpareSnapshot.name] != nil
+        let isSpareValid = try self.checkFirstSnapshot(logStartOffset: startOffset, hasSpare: hasSpare)
         // The file may be from before the log skipped records. Uncut, its last epoch would hide a lower one in the batches.
         _ = self.epochs.truncate(before: startOffset)
         try self.recover(damaged: damaged, areEpochsLost: stored == nil)
@@ -86,15 +88,11 @@ struct LogOpener {
         }
         try self.recordGaps(endOffset: endOffset)
         let log = try self.assemble(startOffset: startOffset, endOffset: endOffset)
-        let removed = Set(snapshots).subtracting(log.producers.snapshots).sorted()
-        if !removed.isEmpty {
-            self.origin.report(
-                RecoveryNotice(
-                    .removesFiles, removed.map { SegmentFileName.name($0, .producerSnapshot) },
-                    cause: "the producer snapshots are outdated or damaged"))
-        }
-        log.report = self.origin.report
-        log.listedTransactionIndexes = listed
+        self.reportRemoved(snapshots: Set(snapshots).subtracting(log.producers.snapshots).sorted())
+        if hasSpare, !isSpareValid { try log.removeSpareSnapshot() }
+        if !isSpareValid { try log.writeSpareSnapshot() }
+        if listed == nil { try self.remove([ListedTransactionIndex.fileName], cause: "it is damaged") }
+        log.listedTransactionIndexes = listed ?? []
         log.lowered = lowered
         log.storeMark = self.storeMark
         try log.lowerRecoveryPoint()
@@ -106,6 +104,14 @@ struct LogOpener {
         try log.noteLocalPolicy()
         if sizes[CompactedRange.fileName] != nil { try log.forgetRemovedRanges() }
         return log
+    }
+
+    private func reportRemoved(snapshots: [Offset]) {
+        guard !snapshots.isEmpty else { return }
+        self.origin.report(
+            RecoveryNotice(
+                .removesFiles, snapshots.map { SegmentFileName.name($0, .producerSnapshot) },
+                cause: "the producer snapshots are outdated or damaged"))
     }
 
     /// Deletes the producer snapshots that are useless, and returns the offsets of all that there were.
@@ -176,6 +182,7 @@ struct LogOpener {
             _ = try LogError.storage { () throws(FileSystemError) in try segment.log.create() }
             self.segments = [segment]
         }
+        let emptiedEpoch = startOffset == endOffset && endOffset > 0 ? self.emptiedEpoch(at: endOffset) : nil
         // In this order, a log that starts at its end has no epoch.
         _ = self.epochs.truncate(before: startOffset)
         _ = self.epochs.truncate(to: endOffset)
@@ -184,7 +191,9 @@ struct LogOpener {
             segments: self.segments, logStartOffset: startOffset, logEndOffset: endOffset,
             recoveryPoint: self.origin.recoveryPoint, epochs: self.epochs, producers: self.producers,
             isFolderNew: !self.origin.isClean, random: self.random)
-        if self.epochs != self.storedEpochs { try log.writeEpochs() }
+        log.report = self.origin.report
+        log.emptiedEpoch = emptiedEpoch
+        if log.rankingEpochs != self.storedEpochs { try log.writeEpochs() }
         try log.settleProducers(isCurrent: self.isTableCurrent, now: self.now)
         return log
     }

@@ -26,6 +26,7 @@ package struct LogTruncation: Sendable {
     /// Nil if the removed records are deleted.
     package let tail: TailMark?
     fileprivate let state: PartitionLog.Image
+    fileprivate let report: @Sendable (RecoveryNotice) -> Void
 
     /// Truncates the files and blocks on the disk. The removal survives a power loss if `completeTruncation` does not throw.
     package func perform() -> Outcome {
@@ -37,7 +38,14 @@ package struct LogTruncation: Sendable {
             }
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
-            case .restart(let offset): try log.restart(atLeaderStart: offset)
+            case .restart(let offset):
+                if offset > 0, !log.producers.table.isEmpty {
+                    self.report(
+                        RecoveryNotice(
+                            .forgetsProducers, [], cause: "the replica starts again, without the earlier records",
+                            lastOffset: offset - 1))
+                }
+                try log.restart(atLeaderStart: offset)
             case .beginning(let beginning): try log.restart(at: beginning)
             }
         } catch {
@@ -54,7 +62,7 @@ extension PartitionLog {
     package func prepareTruncation(_ target: LogTruncation.Target, keeping tail: TailMark? = nil) -> LogTruncation {
         precondition(!self.isBeingTruncated, "a truncation is in progress")
         self.isBeingTruncated = true
-        return LogTruncation(target: target, tail: tail, state: self.image)
+        return LogTruncation(target: target, tail: tail, state: self.image, report: self.report)
     }
 
     /// Takes over the result of a truncation, and throws its error if it has failed. Uses no file.
@@ -75,6 +83,7 @@ extension PartitionLog {
         let offsets: (start: Offset, end: Offset, recoveryPoint: Offset, compactedEnd: Offset)
         let unflushedRecords: Int64
         let epochs: (cache: LeaderEpochCache, areChanged: Bool, isLatestUnwritten: Bool)
+        let emptiedEpoch: LeaderEpochCache.Entry?
         let producers: ProducerStates
         let random: SeededRandom
         let deletions: [PendingDeletion]
@@ -92,7 +101,8 @@ extension PartitionLog {
             segments: self.segments.map(\.image),
             offsets: (self.logStartOffset, self.logEndOffset, self.recoveryPoint, self.compactedEnd),
             unflushedRecords: self.unflushedRecords,
-            epochs: (self.epochs, self.areEpochsChanged, self.isLatestEpochUnwritten), producers: self.producers,
+            epochs: (self.epochs, self.areEpochsChanged, self.isLatestEpochUnwritten), emptiedEpoch: self.emptiedEpoch,
+            producers: self.producers,
             random: self.random, deletions: self.deletions, isFolderChanged: self.isFolderChanged,
             isFailed: self.isFailed, changes: (self.truncations, self.closedSegmentChanges), lowered: self.lowered,
             gaps: (self.copiedGapsEnd, self.areCopiedGapsChanged, self.spareHeadersEnd), storeMark: self.storeMark)
@@ -112,6 +122,7 @@ extension PartitionLog {
         (self.logStartOffset, self.logEndOffset, self.recoveryPoint, self.compactedEnd) = image.offsets
         self.unflushedRecords = image.unflushedRecords
         (self.epochs, self.areEpochsChanged, self.isLatestEpochUnwritten) = image.epochs
+        self.emptiedEpoch = image.emptiedEpoch
         self.producers = image.producers
         self.random = image.random
         self.deletions = image.deletions

@@ -299,7 +299,8 @@ extension PartitionLog {
         self.isFolderChanged = true
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.replaceContents(
-                of: "\(self.folder)/\(LeaderEpochCheckpoint.name)", with: LeaderEpochCheckpoint.encode(self.epochs),
+                of: "\(self.folder)/\(LeaderEpochCheckpoint.name)",
+                with: LeaderEpochCheckpoint.encode(self.rankingEpochs),
                 durable: false)
         }
     }

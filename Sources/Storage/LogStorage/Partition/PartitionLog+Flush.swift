@@ -85,6 +85,7 @@ extension PartitionLog {
             var paths = self.producers.takeUnsynchronized(folder: self.folder)
             if self.areEpochsChanged { paths.append("\(self.folder)/\(LeaderEpochCheckpoint.name)") }
             if self.areCopiedGapsChanged { paths.append("\(self.folder)/\(CompactionGaps.copied.rawValue)") }
+            if self.isFolderChanged, self.hasRemoteRecords { paths.append(SpareSnapshot.path(in: self.folder)) }
             if self.isFolderNew { paths.append("\(self.folder)/\(PartitionMetadata.name)") }
             // Index files may be new, so the directory is synchronized with the first flush of a segment.
             let ticket = PartitionFlush(

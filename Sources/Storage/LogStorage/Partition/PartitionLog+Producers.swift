@@ -99,6 +99,29 @@ extension PartitionLog {
         return nil
     }
 
+    /// Must precede the removal of the first segment, so that no crash leaves a damaged spare of an earlier one.
+    func removeSpareSnapshot() throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.removeIfPresent(SpareSnapshot.path(in: self.folder))
+        }
+    }
+
+    /// Writes the `SpareSnapshot` if the log needs one. It survives kill -9 when this returns, and a power loss after the
+    /// next flush.
+    func writeSpareSnapshot() throws(LogError) {
+        let first = self.segments[0].baseOffset
+        guard self.hasRemoteRecords, self.configuration.storage != .cloud,
+            self.producers.table.firstUndecidedOffset ?? first < first
+                || !self.abortedTransactions(from: first, to: first).isEmpty
+        else { return }
+        self.isFolderChanged = true
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.replaceContents(
+                of: SpareSnapshot.path(in: self.folder), with: SpareSnapshot.encode(self.rewoundProducers(to: first)),
+                durable: false)
+        }
+    }
+
     /// See `ProducerStateTable.rewound`.
     func rewoundProducers(to offset: Offset) -> ProducerStateTable {
         self.producers.table.rewound(to: offset, aborted: self.abortedTransactions(from: offset, to: offset))

@@ -82,6 +82,7 @@ extension PartitionLog {
                 self.producers.table.logStartAdvanced(to: start)
                 if self.epochs.truncate(before: start) { try self.writeEpochs() }
             }
+            try self.removeSpareSnapshot()
             var removed: [FileSlot] = []
             for segment in self.segments[..<count] { removed += try self.retire(segment) }
             self.segments.removeFirst(count)
@@ -90,6 +91,7 @@ extension PartitionLog {
             }
             self.deletions.append(PendingDeletion(slots: removed, due: nil))
             self.recoveryPoint = max(self.recoveryPoint, min(start, self.logEndOffset))
+            try self.writeSpareSnapshot()
             return count
         }
     }

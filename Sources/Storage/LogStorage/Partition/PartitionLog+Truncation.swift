@@ -50,6 +50,8 @@ extension PartitionLog {
     func retireAllSegments() throws(LogError) {
         self.truncations += 1
         self.closedSegmentChanges += 1
+        self.emptiedEpoch = nil
+        try self.removeSpareSnapshot()
         var removed: [FileSlot] = []
         for segment in self.segments.reversed() { removed += try self.retire(segment) }
         self.deletions.append(PendingDeletion(slots: removed, due: nil))
@@ -58,14 +60,20 @@ extension PartitionLog {
     /// Removes all records and leader epochs, and starts at `offset`. A follower does this if it is too far behind, and the
     /// metadata log when a snapshot replaces it.
     ///
-    /// The old segments are deleted durably and the new one exists when this returns. The epoch file changes only in the page
-    /// cache, because an opening drops the epochs before the log start offset. The call blocks on the disk.
+    /// The old segments and epochs are deleted durably and the new segment exists when this returns. The call blocks on the
+    /// disk.
     package func truncateFully(startingAt offset: Offset, now: Timestamp = .none) throws(LogError) {
         precondition(offset >= 0)
         try self.changing { () throws(LogError) in
+            let hadEpochs = self.epochs.latest != nil || self.emptiedEpoch != nil
             try self.retireAllSegments()
             // After a crash, the new log must not find the producers of the old one.
             try self.removeProducerSnapshots { _ in true }
+            // Nor its last epoch, which would seem to last until the new start, and hide a lower one of the next records.
+            if hadEpochs {
+                self.epochs.removeAll()
+                try self.writeEpochs()
+            }
             try self.beginSegment(at: offset, now: now)
             self.segments.removeFirst(self.segments.count - 1)
             try LogError.storage { () throws(FileSystemError) in
@@ -73,11 +81,6 @@ extension PartitionLog {
             }
             self.logStartOffset = offset
             self.logEndOffset = offset
-            // The last old epoch would seem to last until the new start, and hide a lower one of the next records.
-            if self.epochs.latest != nil {
-                self.epochs.removeAll()
-                try self.writeEpochs()
-            }
             try self.truncated()
         }
     }

@@ -50,6 +50,8 @@ package final class PartitionLog {
     var areEpochsChanged = true
     /// Whether an epoch without records is missing from that file.
     var isLatestEpochUnwritten = false
+    /// The last epoch of a log that was opened with all its records deleted, and the end of that log.
+    var emptiedEpoch: LeaderEpochCache.Entry?
     /// The number of truncations, to ignore flushes that began before one.
     var truncations = 0
     /// The number of changes to closed segments other than by compaction, to cancel a concurrent compaction.
@@ -112,6 +114,15 @@ package final class PartitionLog {
     /// The first offset in the segments that can be read. From the log start offset up to it, records are only in the
     /// object store.
     package var localStartOffset: Offset { max(self.logStartOffset, self.segments[0].baseOffset) }
+
+    /// The epochs by which an election ranks the log, and which its file has. Unlike `epochs`, they keep the last epoch of an
+    /// emptied log across a restart.
+    package var rankingEpochs: LeaderEpochCache {
+        guard self.epochs.latest == nil, let last = self.emptiedEpoch, last.startOffset == self.logEndOffset else {
+            return self.epochs
+        }
+        return LeaderEpochCache([last]) ?? self.epochs
+    }
 
     /// The size of all batches in bytes.
     package var size: Int64 { self.segments.reduce(0) { $0 + Int64($1.size) } }

@@ -1,12 +1,15 @@
 package import ApusCore
 
-/// Something that the opening of a log removes, renames or misses. It is reported before any file changes.
+/// Something that the opening or the restart of a log removes, renames or misses. It is reported before any file changes.
 package struct RecoveryNotice: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
         case removesRecords = "recovery removes records"
         case setsRecordsAside = "recovery removes records from the log and sets their files aside"
         case missesRecords = "records are missing from the log"
         case setsEntryAside = "setting aside an entry of a partition directory"
+        case forgetsProducers = "the log forgets producers, so their retries may be stored twice"
+        case restoresSnapshot = "restoring the first producer snapshot from its spare"
+        case showsDeletedRecords = "deleted records are visible again"
         case rebuildsIndexes = "rebuilding the indexes of a segment"
         case removesFiles = "removing files of a partition directory"
         case ignoresEntries = "ignoring unknown entries of a partition directory"
@@ -15,6 +18,7 @@ package struct RecoveryNotice: Hashable, Sendable {
         package var isWarning: Bool {
             switch self {
             case .removesRecords, .setsRecordsAside, .missesRecords, .setsEntryAside: true
+            case .forgetsProducers, .restoresSnapshot, .showsDeletedRecords: true
             case .rebuildsIndexes, .removesFiles, .ignoresEntries: false
             }
         }

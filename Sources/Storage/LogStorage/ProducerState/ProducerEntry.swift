@@ -21,6 +21,9 @@ package struct ProducerEntry: Hashable, Sendable {
         package var lastOffset: Offset
         /// The last offset less the first; the same for the sequence numbers.
         package var offsetDelta: Int32
+        /// Whether `timestamp` is that of a later marker, because a snapshot has only one for each producer.
+        var hasMarkerTime = false
+        /// `none` if it is unknown.
         package var timestamp: Timestamp
 
         package init(lastSequence: SequenceNumber, lastOffset: Offset, offsetDelta: Int32, timestamp: Timestamp) {
@@ -64,7 +67,9 @@ package struct ProducerEntry: Hashable, Sendable {
     /// - Parameter transactionFirstOffset: the start of a transaction that has no marker before `offset`.
     func rewound(to offset: Offset, transactionFirstOffset: Offset?) -> ProducerEntry? {
         let first = transactionFirstOffset.flatMap { $0 < offset ? $0 : nil }
-        let batch = self.batches.last { $0.lastOffset < offset }
+        var batch = self.batches.last { $0.lastOffset < offset }
+        // A retry in the open transaction would not match the time of its marker.
+        if first != nil, batch?.hasMarkerTime == true { batch?.timestamp = Timestamp.none }
         // An entry without batches still fences older epochs.
         guard first != nil || batch != nil || self.batches.isEmpty && self.epoch != .none else { return nil }
         // A snapshot gives its one timestamp to the batch. With its last batch and no transaction, the entry keeps

@@ -54,6 +54,7 @@ package enum ProducerSnapshotFile {
                 batch = ProducerEntry.Batch(
                     lastSequence: SequenceNumber(stored.lastSequence), lastOffset: stored.lastOffset,
                     offsetDelta: stored.offsetDelta, timestamp: stored.timestamp)
+                batch?.hasMarkerTime = stored.coordinatorEpoch >= 0 && stored.currentTxnFirstOffset < 0
             }
             let entry = ProducerEntry(
                 epoch: stored.epoch, batch: batch, lastTimestamp: stored.timestamp,

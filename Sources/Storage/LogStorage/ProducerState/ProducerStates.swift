@@ -21,7 +21,7 @@ struct ProducerStates: Sendable {
     private var unsynchronized: [Offset] = []
 
     /// The maximum size of a snapshot, which is larger than any valid one.
-    private static let snapshotBytesMax = 1024 * 1024 * 1024
+    static let snapshotBytesMax = 1024 * 1024 * 1024
 
     /// Each snapshot that waits for a flush may hold a table of its own in memory. Older ones than these are not
     /// written: their state can be read from the log.
@@ -72,7 +72,7 @@ struct ProducerStates: Sendable {
     private func mayBeRetry(_ header: RecordBatchHeader, ofBatchAt timestamp: Timestamp) -> Bool {
         guard header.isTransactional else { return true }
         return self.table.hasTransaction(of: header.producerID, epoch: header.producerEpoch)
-            && (header.timestampType == .logAppendTime || header.maxTimestamp == timestamp)
+            && (header.timestampType == .logAppendTime || header.maxTimestamp == timestamp || timestamp == .none)
     }
 
     /// Adds a batch that is being appended. An aborted transaction is added to the transaction index of the segment.
@@ -210,17 +210,26 @@ struct ProducerStates: Sendable {
         for snapshot in self.taken + self.due where snapshot.offset == offset {
             if let table = snapshot.current { return table }
         }
-        // A read may return wrong data from a correct file, and the first snapshot of a log cannot be rebuilt.
-        if let table = try self.read(offset, context: context) { return table }
-        return try self.read(offset, context: context)
+        if let table = try Self.read(offset, context: context) { return table }
+        guard let spare = try SpareSnapshot.read(folder: context.folder, context.fileSystem), spare.offset == offset
+        else { return nil }
+        return Self.decode(spare.contents, at: offset, context: context)
     }
 
-    private func read(_ offset: Offset, context: ReplayContext) throws(LogError) -> ProducerStateTable? {
-        let bytes = try LogError.storage { () throws(FileSystemError) in
-            try context.fileSystem.contents(
-                of: Self.path(offset, folder: context.folder), maxBytes: Self.snapshotBytesMax)
+    /// The state in the file of a snapshot; nil if it is missing or damaged.
+    static func read(_ offset: Offset, context: ReplayContext) throws(LogError) -> ProducerStateTable? {
+        // A read may return wrong data from a correct file, and the first snapshot of a log cannot be rebuilt.
+        for _ in 0..<2 {
+            let bytes = try LogError.storage { () throws(FileSystemError) in
+                try context.fileSystem.contents(
+                    of: Self.path(offset, folder: context.folder), maxBytes: Self.snapshotBytesMax)
+            }
+            if let bytes, let table = Self.decode(bytes, at: offset, context: context) { return table }
         }
-        guard let bytes else { return nil }
+        return nil
+    }
+
+    private static func decode(_ bytes: ByteSlice, at offset: Offset, context: ReplayContext) -> ProducerStateTable? {
         do {
             return ProducerStateTable(
                 try ProducerSnapshotFile.decode(bytes), endOffset: offset, now: context.now,

@@ -166,6 +166,8 @@ extension PartitionLog {
             self.closedSegmentChanges += 1
             // The store may have values that this log had removed from its own segments.
             self.compactedEnd = 0
+            try self.removeSpareSnapshot()
+            try self.writeSpareSnapshot()
         }
         return true
     }
