@@ -20,7 +20,8 @@ extension LogStore {
     /// After a power loss, the directory may have its old name again, until `synchronize` or `delete` is called. If the
     /// topic does not exist any more, it then becomes a stray directory.
     ///
-    /// - Parameter keepsCache: whether the log of a cloud partition that was served becomes a `ClosedCache` instead.
+    /// - Parameter keepsCache: true if the topic remains. The log of a cloud partition that was served then becomes a
+    ///   `ClosedCache`, and a directory with records that were set aside becomes a stray one.
     package func retire(
         _ partition: Partition, keepsCache: Bool = false, random: inout some RandomNumberGenerator
     ) throws(LogError) -> RetiredLog? {
@@ -34,7 +35,12 @@ extension LogStore {
             self.addClosedCache(closed, of: partition.id, in: index, mark: mark)
             folder = closed
         } else {
-            folder = try partition.retire(in: directory, id: id)
+            folder = try partition.retire(in: directory, id: id, keepsSetAside: keepsCache)
+            if folder.state == .stray {
+                self.log.warn(
+                    "keeping the directory of a removed replica until an operator deletes it; it has set-aside records",
+                    ["partition": LogValue(folder.partition), "path": LogValue(directory.path(of: folder))])
+            }
         }
         return RetiredLog(id: partition.id, folder: folder, directory: index)
     }

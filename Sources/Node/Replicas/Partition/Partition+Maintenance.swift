@@ -97,15 +97,20 @@ extension Partition {
     var size: Int64 { self.withState { $0.log.size } }
 
     /// Renames the directory of the log, which is no longer a replica, and closes its files.
+    ///
+    /// - Parameter keepsSetAside: whether it becomes a stray directory if it has records that were set aside.
     func retire(
-        in directory: LogDirectory, as kind: PartitionFolder.State = .deleted, id: KafkaUUID
+        in directory: LogDirectory, as kind: PartitionFolder.State = .deleted, id: KafkaUUID,
+        keepsSetAside: Bool = false
     ) throws(LogError) -> PartitionFolder {
         try self.changeBetweenTruncations { (state, _) throws(LogError) in
             state.isRetired = true
             // Also if the directory cannot be renamed.
             state.log.fail()
+            let current = PartitionFolder(self.topicPartition)
+            let isKept = keepsSetAside ? try directory.hasSetAsideRecords(current) : false
             let folder = try directory.rename(
-                PartitionFolder(self.topicPartition), to: kind, id: id, log: state.log, durable: false)
+                current, to: isKept ? .stray : kind, id: id, log: state.log, durable: false)
             state.log.discardFiles()
             return folder
         }

@@ -332,11 +332,11 @@ struct FutureLogTests {
         #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0.ID-stray"])
     }
 
-    @Test("leaves its old directory behind if that has files that are not the log's")
-    func foreignFiles() throws {
+    @Test("leaves its old directory behind if that has files that are not the log's", arguments: ["", ".tail_0_1_5"])
+    func foreignFiles(mark: String) throws {
         let disks = try TwoDisks()
         let (store, _, future) = try disks.moving()
-        try disks.disk.replaceContents(of: "/a/t-0/00000000000000000009.log.set-aside", with: [1])
+        try disks.disk.replaceContents(of: "/a/t-0/00000000000000000009.log\(mark).set-aside", with: [1])
         try disks.finish(future, in: store)
         #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0"])
     }
