@@ -178,7 +178,8 @@ extension LogStore {
     ) throws(LogError) {
         let place = self.directories[index]
         let stray = try place.directory.rename(folder, to: .stray, id: .random(using: &random))
-        let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion
+        let hasOnlyCopy = cause == .replicaMoved ? try place.directory.hasSetAsideRecords(stray) : false
+        let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion && !hasOnlyCopy
         let until = cause == .servedCache ? "until the store is known to have them" : "until an operator deletes it"
         self.log.log(
             cause == .cache || cause == .servedCache ? .info : .warn, "renamed stray partition directory",

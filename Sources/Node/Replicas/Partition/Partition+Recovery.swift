@@ -28,7 +28,7 @@ extension Partition {
         self.withState { state in
             guard state.replica.leaderEpoch == leaderEpoch, !state.log.isFailed else { return nil }
             return ReplicaLog(
-                epochs: state.log.epochs.entries.map { ReplicaLog.EpochStart($0.epoch, at: $0.startOffset) },
+                epochs: state.log.rankingEpochs.entries.map { ReplicaLog.EpochStart($0.epoch, at: $0.startOffset) },
                 endOffset: state.log.logEndOffset, highWatermark: state.replica.highWatermark, isNew: self.isNew)
         }
     }
