@@ -206,6 +206,11 @@ extension Controller {
         }
         guard var best = answered.first else { return choice.candidates.first }
         for replica in answered where replica.log.isAhead(of: best.log) { best = replica }
+        // A log that has skipped to its leader's start has no epoch. All earlier records are deleted, so a log that ends before
+        // it would only use offsets again, unless an unclean election has done that already.
+        for replica in answered where replica.log.epochs.isEmpty && replica.log.endOffset > best.log.endOffset {
+            if LossReportStore.lastElections(in: self.image)[change.id] == nil { best = replica }
+        }
         return best.id
     }
 }

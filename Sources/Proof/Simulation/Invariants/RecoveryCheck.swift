@@ -53,6 +53,9 @@ package final class RecoveryCheck: Check {
         func rank(_ id: NodeID) -> (LeaderEpoch, Offset) {
             report.replicas.first { $0.id == id }?.answer.map { ($0.lastEpoch, $0.endOffset) } ?? (-1, -1)
         }
+        // A log that has skipped all records has no epoch, and may lead if the best one ends before it.
+        let (epoch, end) = rank(report.leader)
+        if epoch < 0, let best = election.live.map(rank).max(by: { $0 < $1 }), best.1 < end { return }
         if let better = election.live.first(where: { rank($0) > rank(report.leader) }) {
             throw Violation(.reportedRecovery, "\(name) chose \(report.leader), although \(better) has a better log")
         }

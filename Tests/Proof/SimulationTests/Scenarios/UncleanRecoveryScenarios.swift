@@ -152,6 +152,27 @@ struct UncleanRecoveryScenarios {
         }
     }
 
+    @Test("A log that has deleted or skipped all records wins over one that ends earlier", arguments: [false, true])
+    func emptiedFollower(skips: Bool) throws {
+        try Scenario.run(Self.deleting) { s in
+            let events = try s.topic("events", on: [1, 2, 3], Self.lossy)
+            try s.write(2, to: events)
+            try s.inflict(.kill(2))
+            if skips { try s.inflict(.kill(3)) }
+            try s.write(3, to: events)
+            #expect(try s.deleteRecords(of: events, before: 5) == .noError)
+            if skips { try s.undo(.kill(3)) }
+            try s.wait(forISR: [1, 3], of: events)
+            try s.pass(.seconds(1))
+            try s.inflict(.kill(3))
+            try s.wait(forISR: [1], of: events)
+            try self.failLeader(s)
+            try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
+            #expect(s.lossReports(of: events).map(\.leader) == [3])
+            #expect(s.lossReports(of: events).first?.replicas.last?.answer?.lastEpoch == LeaderEpoch(skips ? -1 : 0))
+        }
+    }
+
     @Test("A last leader that returns with an empty disk gives way to a replica with records")
     func emptyLastLeader() throws {
         try Scenario.run(Self.shape) { s in
