@@ -56,6 +56,8 @@ ALERTMANAGER = program("prometheus-alertmanager")
 GO = program("go", "install golang-go")
 SS = program("ss", "install iproute2")
 SYSTEMD = program("systemd-analyze", "install systemd")
+FAULT_DISK = Tool("libapus-fault-disk.so beside the program", "run `swift build --product apus-fault-disk`",
+                  PROGRAM.with_name("libapus-fault-disk.so").exists())
 SOURCE_ADDRESS = Tool("libapus-source-address.so beside the program", "run `swift build --product apus-source-address`",
                       PROGRAM.with_name("libapus-source-address.so").exists())
 

@@ -4,22 +4,30 @@ import ApusCore
 struct Lateness {
     /// When the running flush began.
     var flushStart: Instant?
-    /// When the quorum's timer is due, until it has been handled.
-    private var timerDue: Instant?
+    /// When the control loop, which writes the log, last called `beat`.
+    private var lastBeat: Instant?
     /// When the control loop last went on after it was late.
     private var resumption: Instant?
 
+    static let beatInterval = Interval.milliseconds(250)
     private static let limit = Interval.seconds(1)
+    /// A busy disk or a large change of the metadata must not take a node out of its load balancer.
+    private static let hangLimit = Interval.seconds(5)
 
-    /// - Parameter due: replaces the previous time; nil if no timer is set.
-    mutating func setTimer(_ due: Instant?, now: Instant) {
-        if let previous = self.timerDue, now - previous > Self.limit { self.resumption = now }
-        self.timerDue = due
+    mutating func beat(now: Instant) {
+        if let previous = self.lastBeat, now - previous > Self.limit { self.resumption = now }
+        self.lastBeat = now
     }
 
     /// A control loop that goes on counts as late for another second, in which the node learns whether it was fenced.
     func isLate(now: Instant) -> Bool {
         if let resumption = self.resumption, now - resumption < Self.limit { return true }
-        return [self.timerDue, self.flushStart].compactMap { $0 }.contains { now - $0 > Self.limit }
+        return self.waits(longerThan: Self.limit, now: now)
+    }
+
+    func isHung(now: Instant) -> Bool { self.waits(longerThan: Self.hangLimit, now: now) }
+
+    private func waits(longerThan limit: Interval, now: Instant) -> Bool {
+        [self.lastBeat, self.flushStart].compactMap { $0 }.contains { now - $0 > limit }
     }
 }

@@ -101,6 +101,9 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     /// Whether the control loop or a flush is late, which the status does not show. Thread-safe.
     package var isStalled: Bool { self.lateness.withLock { $0.isLate(now: self.loop.clock.monotonic) } }
 
+    /// Whether that has lasted for seconds. Thread-safe.
+    package var isHung: Bool { self.lateness.withLock { $0.isHung(now: self.loop.clock.monotonic) } }
+
     private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogStorage.LogConfiguration {
         var log = LogStorage.LogConfiguration()
         log.segmentBytes = configuration.metadataLog.segmentBytes
@@ -131,6 +134,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.loop.execute {
             self.driver.start()
             self.housekeep()
+            self.beat()
         }
     }
 
@@ -165,6 +169,12 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
             self?.driver.housekeep()
             self?.housekeep()
         }
+    }
+
+    /// The timer of the quorum would not do, because the only voter has none.
+    private func beat() {
+        self.lateness.withLock { $0.beat(now: self.loop.clock.monotonic) }
+        _ = self.loop.schedule(after: Lateness.beatInterval) { [weak self] in self?.beat() }
     }
 
     private func finishStop() {
@@ -285,12 +295,10 @@ extension QuorumRuntime {
 
     func setTimer(at instant: Instant) {
         if let timer = self.timer { self.loop.cancel(timer) }
-        self.lateness.withLock { $0.setTimer(instant, now: self.loop.clock.monotonic) }
         self.timer = self.loop.schedule(at: instant) { [weak self] in
             guard let self else { return }
             self.timer = nil
             self.driver.timerFired()
-            if self.timer == nil { self.lateness.withLock { $0.setTimer(nil, now: self.loop.clock.monotonic) } }
         }
     }
 
