@@ -15,6 +15,7 @@ extension Node {
         var status = NodeStatus(nodeID: self.configuration.nodeID, image: image, leader: quorum.leader)
         status.votingProblem = quorum.votingProblem
         status.isStalled = self.parts.quorum.isStalled
+        status.isHung = self.parts.quorum.isHung
         status.broker = self.parts.broker.map {
             NodeStatus.Broker(epoch: $0.services.brokerEpoch, refusal: $0.runtime.refusal.withLock { $0 })
         }

@@ -34,6 +34,8 @@ package struct NodeStatus: Sendable {
     package var isShuttingDown = false
     /// Whether the control loop or a flush of the metadata log is overdue.
     package var isStalled = false
+    /// Whether that has lasted so long that the node is not healthy.
+    package var isHung = false
 
     package init(nodeID: NodeID, image: MetadataImage, leader: NodeID) {
         self.nodeID = nodeID
@@ -55,9 +57,12 @@ package struct NodeStatus: Sendable {
             : "controller \(self.leader) has not answered the registration of this broker"
     }
 
-    /// Why the node does not serve its roles, for a node that does not.
+    /// Why the node does not serve its roles, for a node that does not or is hung.
     package var healthProblem: String {
         if self.isShuttingDown { return "the node is shutting down" }
+        if self.isHung {
+            return "the node has stopped handling metadata; check whether the disk of its metadata log hangs"
+        }
         return self.joinProblem
             ?? (self.broker == nil
                 ? "the controller is reading the metadata log"

@@ -33,11 +33,12 @@ enum NodeRun {
 
     private static func health(of node: NodeServer) -> HealthReport {
         let health = node.health
-        guard health.isServing else { return self.report(health, problem: node.status.healthProblem) }
+        let status = node.status
+        guard health.isServing, !status.isHung else { return self.report(health, problem: status.healthProblem) }
         let problems = StoreProblems(node.storeProblems)
         var report = self.report(health, problem: problems.reason)
         report.facts += problems.facts
-        if let warning = node.status.joinProblem {
+        if let warning = status.joinProblem {
             report.facts.append(JSONValue.Member(name: "warning", value: .string(warning)))
         }
         return report
