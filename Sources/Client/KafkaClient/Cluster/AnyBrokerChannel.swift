@@ -35,6 +35,8 @@ final class AnyBrokerChannel: RequestChannelObserver {
     private var wasOpened = false
     /// Whether a listener closed the connection at the first request, as one with SASL does without a login.
     private var suspectsLogin = false
+    /// When the requests for the controller that are in flight time out, in their order.
+    private var forwardedTimeouts: [Instant] = []
 
     /// The maximum number of requests that wait for a connection.
     private static let waitingMax = 1000
@@ -59,7 +61,13 @@ final class AnyBrokerChannel: RequestChannelObserver {
         let attempt = { [weak self] (channel: RequestChannel) in
             let began = channel.loop.now
             let fitted = (message as? MetadataRequest)?.fitted(to: channel) as? Message
-            channel.send(fitted ?? message, newest: newest, timeout: attemptTimeout) { result in
+            // A timeout behind a slow change would close the connection, and the change would be sent again.
+            let due = max(began + attemptTimeout, self?.forwardedTimeouts.last ?? began)
+            if Message.apiKey.needsController { self?.forwardedTimeouts.append(due) }
+            channel.send(fitted ?? message, newest: newest, timeout: due - began) { result in
+                if Message.apiKey.needsController, let index = self?.forwardedTimeouts.firstIndex(of: due) {
+                    self?.forwardedTimeouts.remove(at: index)
+                }
                 switch result {
                 case .success(let response):
                     self?.answered()

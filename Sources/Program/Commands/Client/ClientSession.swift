@@ -37,8 +37,8 @@ struct ClientSession: Sendable {
         var configuration = ClientConfiguration(bootstrapServers: try connection.bootstrapServers())
         configuration.clientID = options.clientID ?? properties["client.id"] ?? "apus"
         if let timeout = try parsed.interval("--timeout") {
-            // A broker that knows the timeout of a request has a second to report it.
-            configuration.requestTimeout = min(configuration.requestTimeout, min(timeout, .seconds(3600)) + .seconds(1))
+            // A shorter attempt would send a slow request again. A broker that knows the timeout has a second to report it.
+            configuration.requestTimeout = min(timeout, .milliseconds(Int64(Int32.max))) + .seconds(1)
         }
         // The demos kill the nodes of their own clusters.
         if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }

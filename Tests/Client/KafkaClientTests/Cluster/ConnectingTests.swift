@@ -110,9 +110,9 @@ struct ConnectingTests {
         let refreshes = Mutex(0)
         let broker = try FakeBroker { request in
             if request.key == .metadata { refreshes.withLock { $0 += 1 } }
-            guard request.key == .deleteTopics else { return .usual }
+            guard request.key == .deleteGroups else { return .usual }
             deletions.withLock { $0 += 1 }
-            return .message(DeleteTopicsResponse(), after: .milliseconds(1500))
+            return .message(DeleteGroupsResponse(), after: .milliseconds(1500))
         }
         defer { broker.stop() }
         let runtime = try ClientRuntime()
@@ -122,11 +122,33 @@ struct ConnectingTests {
         let cluster = ClusterClient(configuration, runtime: runtime)
         defer { cluster.close() }
         cluster.loop.execute { cluster.requestRefresh() }
-        _ = try await cluster.request(DeleteTopicsRequest())
+        _ = try await cluster.request(DeleteGroupsRequest())
         #expect(deletions.withLock { $0 } == 1)
         let count = refreshes.withLock { $0 }
         let goesOn = eventually { refreshes.withLock { $0 } > count }
         #expect(goesOn)
+    }
+
+    @Test("is not repeated for a slow change behind which a refresh waits")
+    func refreshBehindChange() async throws {
+        let deletions = Mutex(0)
+        let broker = try FakeBroker { request in
+            guard request.key == .deleteTopics else { return .usual }
+            deletions.withLock { $0 += 1 }
+            return .message(DeleteTopicsResponse(), after: .milliseconds(1500))
+        }
+        defer { broker.stop() }
+        let runtime = try ClientRuntime()
+        defer { runtime.stop() }
+        let cluster = ClusterClient(broker.configuration, runtime: runtime)
+        defer { cluster.close() }
+        await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
+            _ = cluster.loop.execute {
+                cluster.ask(DeleteTopicsRequest(), of: .anyBroker, deadline: .distantFuture) { _ in done.resume() }
+                cluster.requestRefresh()
+            }
+        }
+        #expect(deletions.withLock { $0 } == 1)
     }
 
     @Test("An API that the broker does not know is unsupported, not malformed")
