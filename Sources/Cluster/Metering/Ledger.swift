@@ -127,8 +127,10 @@ package struct Ledger: Sendable {
             }
             var coverage = hour.coverage
             coverage.totalCount = Int64(hour.counts.entries.count)
+            coverage.hasSeals = true
             // An hour is complete only when its totals are written.
-            return totals + [LedgerEntry(hour: hour.start, key: writer, .coverage(coverage))]
+            let entries = totals + [LedgerEntry(hour: hour.start, key: writer, .coverage(coverage))]
+            return coverage.isComplete ? entries.map(\.sealed) + entries : entries
         }
     }
 

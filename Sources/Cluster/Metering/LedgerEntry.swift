@@ -20,6 +20,8 @@ package struct LedgerEntry: Equatable, Sendable {
         package var minutes: [Minute] = []
         /// The number of totals that the process has written for the hour; 0 if the record does not have it.
         var totalCount: Int64 = 0
+        /// Whether the process writes a sealed copy of each entry when the hour ends.
+        var hasSeals = false
     }
 
     /// Bytes in one minute. A reservation of zero means that there was none.
@@ -31,28 +33,41 @@ package struct LedgerEntry: Equatable, Sendable {
     }
 
     package static let hourLength: Int64 = 3_600_000
-    private static let version: Int64 = 0
+    private static let sealMark: Character = "="
+
+    /// Whether this is the final value of an entry, under a key of its own that no late write can replace.
+    var isSealed: Bool { self.key.first == Self.sealMark }
+
+    var sealed: LedgerEntry { LedgerEntry(hour: self.hour, key: "\(Self.sealMark)\(self.key)", self.content) }
+
+    var unsealed: LedgerEntry {
+        self.isSealed ? LedgerEntry(hour: self.hour, key: String(self.key.dropFirst()), self.content) : self
+    }
+
+    /// A sealed entry has version 1, so that earlier releases do not count it twice.
+    private static func version(of key: String) -> Int64 { key.first == Self.sealMark ? 1 : 0 }
 
     init(hour: Timestamp, key: String, _ content: Content) {
         (self.hour, self.key, self.content) = (hour, key, content)
     }
 
     /// `{"version": 0, "user": …, "topic": …, "usage": [in, out, across zones, byte-hours]}` or
-    /// `{"version": 0, "complete": …, "totals": …, "minutes": [[in, out, reserved in, reserved out], …]}`
+    /// `{"version": 0, "complete": …, "totals": …, "seals": …, "minutes": [[in, out, reserved in, reserved out], …]}`
     package var value: JSONValue {
         func numbers(_ values: Int64...) -> JSONValue { .array(values.map { .integer($0) }) }
         switch self.content {
         case .usage(let user, let topic, let usage):
             return .object([
-                "version": .integer(Self.version), "user": user.map { .string($0) } ?? .null,
+                "version": .integer(Self.version(of: self.key)), "user": user.map { .string($0) } ?? .null,
                 "topic": topic.map { .string($0) } ?? .null,
                 "usage": numbers(usage.bytesIn, usage.bytesOut, usage.bytesAcrossZones, usage.storedByteHours),
             ])
         case .coverage(let coverage):
             let minutes = coverage.minutes.map { numbers($0.bytesIn, $0.bytesOut, $0.reservedIn, $0.reservedOut) }
             return .object([
-                "version": .integer(Self.version), "complete": .boolean(coverage.isComplete),
-                "totals": .integer(coverage.totalCount), "minutes": .array(minutes),
+                "version": .integer(Self.version(of: self.key)), "complete": .boolean(coverage.isComplete),
+                "totals": .integer(coverage.totalCount), "seals": .boolean(coverage.hasSeals),
+                "minutes": .array(minutes),
             ])
         }
     }
@@ -64,7 +79,7 @@ package struct LedgerEntry: Equatable, Sendable {
             let numbers = values.prefix(4).compactMap(\.integer).filter { $0 >= 0 }
             return numbers.count == 4 ? numbers : nil
         }
-        guard value["version"]?.integer == Self.version else { return nil }
+        guard value["version"]?.integer == Self.version(of: key) else { return nil }
         if let amounts = numbers(value["usage"]) {
             let usage = Usage(
                 bytesIn: amounts[0], bytesOut: amounts[1], bytesAcrossZones: amounts[2], storedByteHours: amounts[3])
@@ -78,6 +93,7 @@ package struct LedgerEntry: Equatable, Sendable {
         guard minutes.count == listed.count else { return nil }
         var coverage = Coverage(isComplete: value["complete"] == .boolean(true), minutes: minutes)
         coverage.totalCount = value["totals"]?.integer ?? 0
+        coverage.hasSeals = value["seals"] == .boolean(true)
         self.init(hour: hour, key: key, .coverage(coverage))
     }
 }

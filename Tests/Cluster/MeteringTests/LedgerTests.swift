@@ -93,9 +93,18 @@ struct LedgerTests {
         log = try first + write(Self.reading(2), at: 2) + first
         #expect(total(log) == 3)
         log += try write(Ledger.Reading(), at: 60)
-        let compacted = log.enumerated().filter { index, entry in !log[(index + 1)...].contains { $0.key == entry.key }
+        // Earlier releases read only version 0.
+        #expect(total(log.filter { $0.value["version"]?.integer == 0 }) == 3)
+        var random = SeededRandom(seed: 1)
+        for _ in 0..<50 {
+            var history = History()
+            history.append(
+                log.indices.filter { index in !log[(index + 1)...].contains { $0.key == log[index].key } }.map {
+                    log[$0]
+                })
+            try #require(history.sheet().total.bytesIn == 3 && history.sheet().clusterHours.map(\.isComplete) == [true])
+            log.shuffle(using: &random)
         }
-        #expect(total(compacted.map(\.element)) == 3)
     }
 
     @Test("totals that compaction has left behind the end of their hour count, and only once")
@@ -181,7 +190,7 @@ struct LedgerTests {
             history.append(entries)
             ledger.writeEnded(isCommitted: true)
         }
-        #expect(entryCount == 6)
+        #expect(entryCount == 7)
         #expect(
             history.sheet([.account]).rows == [
                 .init(.init(start: nil, account: "(cluster)", topic: nil), Usage(storedByteHours: 6_000_000))
