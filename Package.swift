@@ -231,7 +231,7 @@ let targets: [Target] =
                 "Shares",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "ClusterMetadata",
+                    "ClusterMetadata", "LossReports",
                 ]),
             target("Tiering", ["ApusCore", "StoredObjects", "KafkaPrimitives"]),
             target("Metering", ["ApusCore"]),

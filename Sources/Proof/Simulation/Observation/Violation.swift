@@ -78,6 +78,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case oneHolder = "one-holder"
     /// The leader does not deliver a record to a share group after its acknowledgement was answered.
     case keptAcknowledgements = "kept-acknowledgements"
+    /// No record of a share group is given up for another one: a member with a last attempt holds nothing else.
+    case onlyPoison = "only-poison"
     /// An id of the schema registry never means two schemas.
     case oneSchema = "one-schema"
     /// A read of the registry finds each id that was acknowledged before.
