@@ -87,7 +87,7 @@ struct ReassignmentTests {
             #"{"topic":"t","partition":0,"replicas":[4294967297]}"#,
             #"{"topic":"t","partition":2147483648,"replicas":[1]}"#,
             #"{"topic":"t","partition":0,"replicas":[1],"log_dirs":[]}"#,
-            #"{"topic":"t","partition":0,"replicas":[1],"log_dirs":["data"]}"#,
+            #"{"topic":"t","partition":0,"replicas":[1],"log_dirs":[""]}"#,
             #"{"topic":"t","partition":0,"replicas":[1]},{"topic":"t","partition":0,"replicas":[2]}"#,
         ])
     func mistakes(entries: String) throws {

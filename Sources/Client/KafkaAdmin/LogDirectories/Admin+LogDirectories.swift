@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaClient
 import KafkaProtocol
 
@@ -88,6 +89,7 @@ extension Admin {
         let directory = try found.directory(path)
         var paths = found.directories.filter { $0.isCordoned && $0.path != directory.path }.map(\.path)
         if isCordoned { paths.append(directory.path) }
+        paths = try await self.asConfigured(paths, on: found.broker)
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         (config.name, config.value) = ("cordoned.log.dirs", paths.joined(separator: ","))
         var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
@@ -108,6 +110,18 @@ extension Admin {
                 throw ClientError(.timedOut, "broker \(found.broker) has not applied cordoned.log.dirs in time")
             }
             await self.pause()
+        }
+    }
+
+    /// Reported paths as the broker's `log.dirs` spells them, which `cordoned.log.dirs` requires.
+    private func asConfigured(_ paths: [String], on broker: NodeID) async throws(ClientError) -> [String] {
+        let names = ["log.dirs", "log.dir"]
+        let configs = try await self.outcomes(of: [.broker(broker)], names: names).first?.value ?? []
+        let list = names.compactMap { name in configs.first { $0.name == name }?.value }.first ?? ""
+        let entries = list.split(separator: ",").map(\.trimmed)
+        return paths.map { path in
+            entries.filter { DirectoryPath($0).mayName(path) }
+                .max { DirectoryPath($0).names.count < DirectoryPath($1).names.count } ?? path
         }
     }
 

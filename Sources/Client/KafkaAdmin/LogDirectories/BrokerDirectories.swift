@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaClient
 package import KafkaProtocol
 
@@ -71,12 +72,12 @@ package struct BrokerDirectories: Hashable, Sendable {
         self.init(broker: broker, directories: directories)
     }
 
-    /// The directory with this path. Trailing slashes do not count.
+    /// The directory with this path. A relative path must fit only one.
     ///
     /// - Throws: `invalidArgument` with the paths that the broker has.
     package func directory(_ path: String) throws(ClientError) -> Directory {
-        func plain(_ path: String) -> [UInt8] { Array(path.utf8.reversed().drop { $0 == UInt8(ascii: "/") }) }
-        if let found = self.directories.first(where: { plain($0.path) == plain(path) }) { return found }
+        let found = self.directories.filter { DirectoryPath(path).mayName($0.path) }
+        if found.count == 1, !path.isEmpty { return found[0] }
         let known = self.directories.map(\.path).joined(separator: ", ")
         throw ClientError(.invalidArgument, "broker \(self.broker) has no log directory '\(path)'; it has \(known)")
     }

@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaClient
 
 /// Where a node that is also a controller keeps its metadata log. No move between log directories takes that log along.
@@ -22,7 +23,7 @@ package struct MetadataLogPlace: Hashable, Sendable {
 
     /// - Throws: `invalidArgument` if the metadata log is in this log directory, or in a directory below it.
     package func checkIsOutside(of directory: String) throws(ClientError) {
-        let (own, other) = (Self.components(of: self.path), Self.components(of: directory))
+        let (own, other) = (DirectoryPath(self.path).names, Array(DirectoryPath(directory).names))
         // A broker may report absolute paths for relative ones, whose working directory is unknown.
         let starts = self.path.hasPrefix("/") ? 0..<1 : other.indices
         guard starts.contains(where: { own.starts(with: other[$0...]) }) else { return }
@@ -31,13 +32,5 @@ package struct MetadataLogPlace: Hashable, Sendable {
             "\(directory) has the metadata log of controller \(self.broker), which does not move with the replicas. To "
                 + "replace the disk, stop the node, copy the whole directory to the new disk with 'cp -a', and mount that "
                 + "in its place. To move only the replicas and keep the directory, use --keep-metadata-log")
-    }
-
-    private static func components(of path: String) -> [Substring] {
-        var components: [Substring] = []
-        for component in path.split(separator: "/") where component != "." {
-            if component == ".." { _ = components.popLast() } else { components.append(component) }
-        }
-        return components
     }
 }

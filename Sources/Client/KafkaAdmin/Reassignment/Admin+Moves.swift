@@ -33,7 +33,8 @@ extension Admin {
 
     /// Plans the replicas of partitions with `ReassignmentPlanner`. Running moves count as done.
     ///
-    /// - Parameter brokers: nil changes only the replication factor, and adds replicas on running brokers.
+    /// - Parameter brokers: nil changes only the replication factor, and adds replicas on running brokers that are not
+    ///   decommissioned.
     /// - Throws: `refused` for a partition or broker that does not exist, or the errors of the planner.
     package func proposeReassignment(
         of partitions: [TopicPartition], brokers: [NodeID]?, replicationFactor: Int?, usesZones: Bool = true
@@ -45,8 +46,9 @@ extension Admin {
         for move in moves { states[move.partition]?.replicas = move.target }
         var zones: [NodeID: String] = [:]
         for broker in cluster.brokers where usesZones { zones[broker.node] = broker.rack }
+        let unfit = brokers == nil ? try await self.listedBrokers(.decommissioned).union(cluster.fenced) : []
         let planner = ReassignmentPlanner(
-            brokers: brokers.map(Set.init) ?? Set(cluster.brokers.map(\.node)).subtracting(cluster.fenced),
+            brokers: brokers.map(Set.init) ?? Set(cluster.brokers.map(\.node)).subtracting(unfit),
             zones: zones, replicationFactor: replicationFactor, rebalances: brokers != nil)
         return (ReassignmentPlan(states.map { .init($0.key, $0.value.replicas) }), try planner.plan(states))
     }
@@ -112,7 +114,7 @@ extension Admin {
         let deadline = self.cluster.now + Self.metadataLagMax
         while true {
             let moves = try await self.runningMoves()
-            let demoted = moves.isEmpty ? [] : try await self.demotedBrokers()
+            let demoted = moves.isEmpty ? [] : try await self.listedBrokers(.demoted)
             guard let plan else { return try await self.progress(ofAll: moves, demoted: demoted) }
             let disks = try await self.disks(of: moves.map { ($0.partition, $0.replicas) } + plan.placedReplicas)
             let states = try await self.partitionStates(of: plan.topics)
@@ -124,9 +126,9 @@ extension Admin {
         }
     }
 
-    /// Empty if the user may not describe the configs of the cluster, which the progress does not otherwise need.
-    private func demotedBrokers() async throws(ClientError) -> Set<NodeID> {
-        let name = BrokerListConfig.demoted.rawValue
+    /// Empty if the user may not describe the configs of the cluster, which moves do not otherwise need.
+    private func listedBrokers(_ list: BrokerListConfig) async throws(ClientError) -> Set<NodeID> {
+        let name = list.rawValue
         let settings = try await self.outcomes(of: [.allBrokers], names: [name]).first?.value
         return BrokerListConfig.brokers(in: settings?.first { $0.name == name }?.value)
     }

@@ -39,15 +39,16 @@ package struct ReassignmentPlan: Hashable, Sendable {
             var entry = Entry(partition, replicas)
             if let given = object["log_dirs"] {
                 guard let paths = given.strings, paths.count == replicas.count,
-                    paths.allSatisfy({ $0 == Self.anyDirectory || $0.hasPrefix("/") })
+                    !paths.contains("")
                 else {
                     throw ClientError(
                         .invalidArgument,
-                        "the \"log_dirs\" of \(partition) need \"any\" or an absolute path for each replica")
+                        "the \"log_dirs\" of \(partition) need \"any\" or a path for each replica")
                 }
                 for (node, path) in zip(replicas, paths) where path != Self.anyDirectory {
-                    // A broker knows its directories only in this form.
-                    entry.directories[node] = "/" + path.split(separator: "/").joined(separator: "/")
+                    // Kafka knows its directories only without extra slashes.
+                    entry.directories[node] =
+                        (path.hasPrefix("/") ? "/" : "") + path.split(separator: "/").joined(separator: "/")
                 }
             }
             entries.append(entry)

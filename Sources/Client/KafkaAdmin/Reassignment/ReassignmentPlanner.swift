@@ -74,11 +74,12 @@ package struct ReassignmentPlanner: Sendable {
         _ entry: inout ReassignmentPlan.Entry, to count: Int, inSync: [NodeID], _ tally: inout Tally
     ) throws(ClientError) {
         while entry.replicas.count > max(count, 1) {
-            // Without a rebalance, the preferred leader stays unless it is out of sync.
-            func surplus(_ node: NodeID) -> (Int, Int, Int, Int, Int) {
+            // Without a rebalance, the preferred leader stays unless it is out of sync, or its broker takes no replicas.
+            func surplus(_ node: NodeID) -> (Int, Int, Int, Int, Int, Int) {
                 let isSpared = !self.rebalances && node == entry.replicas.first
                 return (
-                    inSync.contains(node) ? 0 : 1, isSpared ? 0 : 1, self.neighbours(of: node, in: entry.replicas),
+                    inSync.contains(node) ? 0 : 1, self.brokers.contains(node) ? 0 : 1, isSpared ? 0 : 1,
+                    self.neighbours(of: node, in: entry.replicas),
                     tally[node].0, tally[node].1
                 )
             }
@@ -91,7 +92,7 @@ package struct ReassignmentPlanner: Sendable {
                 throw ClientError(
                     .invalidArgument,
                     "\(entry.partition) needs \(count) brokers, but there are only \(entry.replicas.count) for it; "
-                        + "add brokers or lower the replication factor")
+                        + "add, start or recommission brokers, or lower the replication factor")
             }
             entry.replicas.append(node)
             tally.add(1, to: node)

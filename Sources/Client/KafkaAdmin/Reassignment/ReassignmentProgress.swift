@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaClient
 
 /// How far a cluster has come with a plan, or with all running reassignments. No side effects.
@@ -59,7 +60,7 @@ package struct ReassignmentProgress: Hashable, Sendable {
                 row.state = .missing
             } else if !entry.directories.keys.contains(where: { disks[$0]?.futureReplicas[partition] != nil }) {
                 let isPlaced = entry.directories.allSatisfy { node, path in
-                    disks[node]?.replicas[partition]?.directory.split(separator: "/") == path.split(separator: "/")
+                    disks[node]?.replicas[partition].map { DirectoryPath(path).mayName($0.directory) } == true
                 }
                 row.state = row.replicas == entry.replicas && isPlaced ? .complete : .different
                 row.needsElection = row.state == .complete && state?.leader != entry.replicas.first

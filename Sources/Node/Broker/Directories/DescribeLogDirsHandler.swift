@@ -24,13 +24,13 @@ struct DescribeLogDirsHandler: Sendable {
             return wanted.map { $0[name.topic]?.contains(name.partition) ?? false } ?? true
         }
         var response = DescribeLogDirsResponse()
-        response.results = self.store.usage(by: selected).map(Self.entry)
+        response.results = self.store.usage(by: selected).map(self.entry)
         request.respond(response)
     }
 
-    private static func entry(_ usage: DirectoryUsage) -> DescribeLogDirsResponse.DescribeLogDirsResult {
+    private func entry(_ usage: DirectoryUsage) -> DescribeLogDirsResponse.DescribeLogDirsResult {
         var entry = DescribeLogDirsResponse.DescribeLogDirsResult()
-        entry.logDir = usage.path
+        entry.logDir = self.store.absolute(usage.path)
         guard let volume = usage.volume else {
             entry.errorCode = .kafkaStorageError
             return entry

@@ -91,8 +91,10 @@ package final class ReplicaMover: Sendable {
     }
 
     private func accept(_ request: Request) -> ErrorCode {
-        guard let target = self.store.directories.firstIndex(where: { $0.directory.path == request.path }) else {
-            return self.store.offlinePaths.contains(request.path) ? .kafkaStorageError : .logDirNotFound
+        let wanted = DirectoryPath(self.store.absolute(request.path))
+        func isWanted(_ path: String) -> Bool { DirectoryPath(self.store.absolute(path)) == wanted }
+        guard let target = self.store.directories.firstIndex(where: { isWanted($0.directory.path) }) else {
+            return self.store.offlinePaths.contains(where: isWanted) ? .kafkaStorageError : .logDirNotFound
         }
         guard !self.state.isStopped, !self.store.isFailed(directory: target) else { return .kafkaStorageError }
         let isCordoned = self.store.isCordoned(directory: target)

@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import FileSystem
 import LogStorage
 import Replication
@@ -31,6 +32,17 @@ extension LogStore {
     package func usage(by partitions: [Partition]) -> [DirectoryUsage] {
         self.usageOfOpened(by: partitions)
             + self.offlinePaths.map { DirectoryUsage(path: $0, volume: nil, isCordoned: false, replicas: []) }
+    }
+
+    /// A relative path from the working directory of this process; any other path as it is.
+    package func absolute(_ path: String) -> String {
+        guard !path.hasPrefix("/"), !path.isEmpty else { return path }
+        do {
+            return DirectoryPath(try self.directories[0].directory.fileSystem.resolved(".") + "/" + path).text
+        } catch {
+            // The working directory was deleted.
+            return path
+        }
     }
 
     private func usageOfOpened(by partitions: [Partition]) -> [DirectoryUsage] {

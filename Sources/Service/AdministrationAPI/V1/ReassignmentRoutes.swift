@@ -53,9 +53,9 @@ enum ReassignmentRoutes {
         return { v throws(APIError) in
             var entry = ReassignmentPlan.Entry(TopicPartition(topic: v[topic], partition: v[index]), v[replicas])
             guard let paths = v[paths] else { return entry }
-            guard paths.count == entry.replicas.count,
-                paths.allSatisfy({ $0 == Self.anyDirectory || $0.hasPrefix("/") })
-            else { throw .invalid("must have \"any\" or an absolute path for each replica", field: "log_dirs") }
+            guard paths.count == entry.replicas.count else {
+                throw .invalid("must have \"any\" or a path for each replica", field: "log_dirs")
+            }
             for (node, path) in zip(entry.replicas, paths) where path != Self.anyDirectory {
                 entry.directories[node] = path
             }
