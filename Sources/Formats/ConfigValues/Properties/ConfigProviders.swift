@@ -60,9 +60,12 @@ package struct ConfigProviders {
         }
         guard !providers.isEmpty else { return properties }
         var resolved = Properties()
+        let own = properties.effective.filter { ownKeys.contains($0.key) || $0.key == "config.providers" }
         for var property in properties.effective where !ownKeys.contains(property.key) {
             do throws(ConfigurationError) {
+                let given = property
                 property.value = try self.resolve(property.value, providers)
+                if property.value != given.value { property.unresolved = own + [given] }
                 if case .java(let text) = property.otherReading {
                     // The paths of variables exist only in the reading that was just resolved.
                     let hasPlainVariables = text.split(separator: "${").dropFirst().allSatisfy { rest in
@@ -76,6 +79,11 @@ package struct ConfigProviders {
             resolved.set(property)
         }
         return resolved
+    }
+
+    /// A property that `resolve` has returned, with the values that its variables have now.
+    package func refreshed(_ property: Property) throws(ConfigurationError) -> Property {
+        try self.resolve(Properties(property.unresolved))[property.key] ?? property
     }
 
     private func resolve(_ text: String, _ providers: [String: Result<Provider, ConfigurationError>])

@@ -55,6 +55,8 @@ package struct Property: Hashable, Sendable {
     package var origin: PropertyOrigin
     /// The reading of a value in UTF-8 that was not chosen; nil if there is only one.
     package var otherReading: Reading?
+    /// If the value has come from config providers: their configs, and this property with its variables.
+    package var unresolved: [Property] = []
 
     package enum Reading: Hashable, Sendable {
         /// As ISO-8859-1.

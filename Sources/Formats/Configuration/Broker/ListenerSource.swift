@@ -41,9 +41,8 @@ struct ListenerSource {
                 let names = SecurityProtocol.allCases.map(\.name).joined(separator: ", ")
                 throw self.conflict(key, "'\(entry)' is not of the form NAME:PROTOCOL with one of \(names)")
             }
-            guard map.updateValue(securityProtocol, forKey: parts[0].uppercased()) == nil else {
-                throw self.conflict(key, "\(parts[0]) occurs twice")
-            }
+            // As in Kafka, the last entry for a name applies.
+            map[parts[0].uppercased()] = securityProtocol
         }
         if self.layers.text(key) == nil {
             let names = controllerNames + self.settings.list("listeners").compactMap { ListenerEndpoint($0)?.name }

@@ -2,6 +2,7 @@ package import ApusCore
 import ClusterMetadata
 package import Configuration
 import EventLoop
+import Glibc
 package import Networking
 package import Serving
 import Synchronization
@@ -81,10 +82,40 @@ package final class ListenerSecurity: Sendable {
 // MARK: Reloading
 
 extension ListenerSecurity {
-    /// Reads the files of all TLS contexts again, for new connections. Invalid ones do not replace the current ones.
-    /// Blocks on the disk.
+    /// Reads the files of all TLS contexts and of their config providers again, for new connections. Invalid ones do not
+    /// replace the current ones. Blocks on the disk.
     func reload() {
-        self.reloading.withLock { _ in self.reload(self.contexts, checksIdentity: false) }
+        self.reloading.withLock { _ in
+            let isComplete = self.resolveVariables()
+            self.reload(self.contexts, checksIdentity: false, logsSuccess: isComplete)
+        }
+    }
+
+    /// Returns false if a TLS config keeps its value, because its provider fails.
+    private func resolveVariables() -> Bool {
+        let providers = ConfigProviders(file: Self.bytes, environment: { getenv($0).map { String(cString: $0) } })
+        var entries = self.state.withLock { $0.layers.properties.entries }
+        var isComplete = true
+        for index in entries.indices where self.reads(entries[index].key) {
+            do throws(ConfigurationError) {
+                entries[index] = try providers.refreshed(entries[index])
+            } catch {
+                isComplete = false
+                self.log.error(
+                    "cannot read a TLS config from its provider; the current value remains in use. Repair the file, and "
+                        + "send SIGHUP again", ["error": LogValue(error.message)])
+            }
+        }
+        self.state.withLock { [entries] in $0.layers.properties = Properties(entries) }
+        return isComplete
+    }
+
+    private static func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {
+        do {
+            return try InputFile.contents(of: path, bytesMax: PropertyFile.bytesMax)
+        } catch {
+            throw ConfigurationError(.unreadableFile, "\(error)")
+        }
     }
 
     /// Logs that the reload was rejected because the queue for blocking work is full.
@@ -116,11 +147,11 @@ extension ListenerSecurity {
     }
 
     private func take(_ dynamic: [String: String]) -> Bool {
-        let layers = self.layers(with: dynamic)
+        let configs = self.layers(with: dynamic).dynamicBroker
         return self.state.withLock { state in
             guard !state.contexts.isEmpty else { return false }
-            guard layers != state.layers else { return !layers.dynamicBroker.isEmpty }
-            state.layers = layers
+            guard configs != state.layers.dynamicBroker else { return !configs.isEmpty }
+            state.layers.dynamicBroker = configs
             state.version += 1
             return true
         }
@@ -146,7 +177,7 @@ extension ListenerSecurity {
 
     /// Other dynamic configs are left out, so that an invalid one cannot hold up a change of TLS.
     private func layers(with dynamic: [String: String]) -> ConfigLayers {
-        var layers = self.configuration.layers
+        var layers = self.state.withLock { $0.layers }
         layers.dynamicBroker = dynamic.filter { self.reads($0.key) }
         return layers
     }
@@ -171,7 +202,7 @@ extension ListenerSecurity {
     private var contexts: [TLSInUse] { self.state.withLock { $0.contexts } }
 
     /// Called with the lock `reloading`.
-    private func reload(_ contexts: [TLSInUse], checksIdentity: Bool) {
+    private func reload(_ contexts: [TLSInUse], checksIdentity: Bool, logsSuccess: Bool = true) {
         let configuration: BrokerConfiguration
         do throws(ConfigurationError) {
             configuration = try BrokerConfiguration(self.state.withLock { $0.layers })
@@ -182,7 +213,9 @@ extension ListenerSecurity {
             let name = LogValue(context.listener.name)
             let side = LogValue(context.side == .server ? "server" : "client")
             let failed = context.reload(configuration, checksIdentity: checksIdentity)
-            if failed.isEmpty { self.log.info("reloaded keys and certificates", ["listener": name, "side": side]) }
+            if failed.isEmpty, logsSuccess {
+                self.log.info("reloaded keys and certificates", ["listener": name, "side": side])
+            }
             for (part, problem) in failed {
                 self.log.error(
                     "cannot reload a part of the TLS settings; the current ones remain in use. Repair its file, or "

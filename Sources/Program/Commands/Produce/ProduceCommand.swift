@@ -18,7 +18,7 @@ enum ProduceCommand {
         discussion: """
             Records with a key are written to the same partition as with Kafka's clients, others to all partitions in \
             turn. Brokers with auto.create.topics.enable create a missing topic. Exits when all records were \
-            acknowledged, with 1 if some were not. An invalid line or a denial ends the input.
+            acknowledged, with 1 if some were not. An invalid line or a denial ends the input. A line ends with LF, CR or CR LF.
             """,
         options: [
             OptionDeclaration("--topic", short: "-t", value: "NAME", required: true, "The topic to write to."),

@@ -7,6 +7,8 @@ package struct LineInput {
     private let descriptor: Int32
     private var rest: [UInt8] = []
     private var isAtEnd = false
+    /// Whether the last byte was a carriage return. A line feed after it belongs to the same line break.
+    private var isAfterReturn = false
 
     private static let chunkBytes = 256 << 10
     /// The maximum length of a line. Brokers do not accept larger records.
@@ -15,6 +17,9 @@ package struct LineInput {
     package init(descriptor: Int32) {
         self.descriptor = descriptor
     }
+
+    /// A line ends with LF, CR or both, as in Kafka's console producer.
+    static func endsLine(_ byte: UInt8) -> Bool { byte == 10 || byte == 13 }
 
     /// The next lines with their newlines, or nil at the end. The last line may have no newline.
     ///
@@ -29,9 +34,11 @@ package struct LineInput {
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else { throw CommandFailure("cannot read the input: \(String(cString: strerror(errno)))") }
             self.isAtEnd = count == 0
+            let bytes = buffer[..<count].dropFirst(self.isAfterReturn && buffer[0] == 10 ? 1 : 0)
+            self.isAfterReturn = bytes.last == 13
             // The rest of earlier chunks has no newline.
-            let newline = buffer[..<count].lastIndex(of: 10).map { self.rest.count + $0 }
-            self.rest.append(contentsOf: buffer[..<count])
+            let newline = bytes.lastIndex(where: Self.endsLine).map { self.rest.count + $0 - bytes.startIndex }
+            self.rest.append(contentsOf: bytes)
             if self.isAtEnd { break }
             if let newline {
                 let lines = ByteSlice(Array(self.rest[...newline]))

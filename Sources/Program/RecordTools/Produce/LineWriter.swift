@@ -110,9 +110,9 @@ package final class LineWriter: ProducerHandler, @unchecked Sendable {
     private func append(_ bytes: UnsafeRawBufferPointer, to producer: Producer, now: Timestamp) -> Bool {
         while self.consumed < bytes.count, !self.isStopped {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[self.consumed...])
-            let length = rest.firstIndex(of: 10) ?? rest.count
-            let hasReturn = length > 0 && length < rest.count && rest[length - 1] == 13
-            let line = UnsafeRawBufferPointer(rebasing: rest[..<(hasReturn ? length - 1 : length)])
+            let length = rest.firstIndex(where: LineInput.endsLine) ?? rest.count
+            let isPair = length + 1 < rest.count && rest[length] == 13 && rest[length + 1] == 10
+            let line = UnsafeRawBufferPointer(rebasing: rest[..<length])
             do throws(LineFormat.LineError) {
                 let parts = try self.format.parse(line)
                 let partition = producer.partition(self.topic, self.partition(for: parts.key))
@@ -125,7 +125,7 @@ package final class LineWriter: ProducerHandler, @unchecked Sendable {
                 self.stopped.store(true, ordering: .relaxed)
                 self.fail("line \(self.lineNumber + 1) and the following ones were not written: \(error.message)")
             }
-            self.consumed += length + 1
+            self.consumed += length + (isPair ? 2 : 1)
             self.lineNumber += 1
         }
         return true

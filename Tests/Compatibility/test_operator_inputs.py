@@ -1,0 +1,79 @@
+"""Plans, configs and lines in their less usual forms."""
+
+import json
+import signal
+import ssl
+import subprocess
+
+import pytest
+from cluster import alter_broker, free_port, wait_until
+from command_line import Shell
+from single_node import Node, secured_node, serving
+
+
+def shell(node):
+    return Shell(node.program, "-b", f"127.0.0.1:{node.port}")
+
+
+def test_a_higher_replication_factor_avoids_a_decommissioned_broker(own_cluster):
+    commands = shell(own_cluster)
+    commands.run("topics create -t orders --replica-assignment 0")
+    alter_broker(own_cluster, "apus.brokers.decommissioned", "1")
+    commands.run("topics create -t later --replica-assignment 0")
+    own_cluster.await_topic("later")
+    commands.run("reassign execute -t orders --replication-factor 2")
+    wait_until(lambda: commands.partitions("orders", "replicas") != [[0]], 20, "the move has begun")
+    assert commands.partitions("orders", "replicas") == [[0, 2]]
+
+
+def test_a_relative_log_directory_has_both_of_its_names(apus, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with serving(Node(apus, tmp_path, free_port(), ["log.dirs=one,./two/"])) as node:
+        shell(node).run("topics create -t orders --partitions 1")
+        for path in (f"{tmp_path}/two", "one", "./two", f"{tmp_path}/one/"):
+            plan = json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1], "log_dirs": [path]}]})
+            shell(node).run("reassign execute -f -", input=plan)
+            wait_until((tmp_path / path / "orders-0").exists, 20, "the replica has moved")
+            wait_until(lambda plan=plan: shell(node).run("reassign verify -f -", input=plan, code=None).returncode == 0, 20, "it is verified")
+            shell(node).run("log-dirs cordon --broker 1", path)
+            shell(node).run("log-dirs uncordon --broker 1", path)
+
+
+def test_a_hang_up_reads_the_certificate_of_a_config_provider(apus, tmp_path):
+    def renew():
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key",
+                        "-out", "chain", "-subj", "/CN=localhost"], check=True, capture_output=True, cwd=tmp_path)
+        return (tmp_path / "chain").read_text()
+
+    def shown_after(line):
+        node.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: line in (tmp_path / "server.log").read_text(), 10, line)
+        return ssl.get_server_certificate(("127.0.0.1", node.port + 2))
+
+    renew()
+    with serving(secured_node(apus, tmp_path, "SSL", [
+            "config.providers=dir", "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+            "ssl.keystore.type=PEM", f"ssl.keystore.key=${{dir:{tmp_path}:key}}",
+            f"listener.name.ssl.ssl.keystore.certificate.chain=${{dir:{tmp_path}:chain}}"])) as node:
+        renewed = renew()
+        assert shown_after("reloaded keys and certificates") == renewed
+        (tmp_path / "key").unlink()
+        assert shown_after("cannot read a TLS config from its provider") == renewed
+
+
+@pytest.mark.parametrize("line", ["listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+                                  "log.cleanup.policy=delete,delete"])
+def test_a_repeated_entry_is_accepted(apus, tmp_path, line):
+    with serving(Node(apus, tmp_path, free_port(), [line])) as node:
+        shell(node).run("topics create -t orders --config cleanup.policy=compact,compact")
+
+
+def test_a_line_ends_at_a_carriage_return(apus, tmp_path):
+    with serving(Node(apus, tmp_path, free_port(), [])) as node:
+        # The first line break spans two reads.
+        first = "a" * (256 * 1024 - 1)
+        (tmp_path / "lines").write_bytes(first.encode() + b"\r\nb\rc\r\r\nd\n\re\r")
+        with open(tmp_path / "lines", "rb") as lines:
+            subprocess.run([apus, "produce", "-t", "lines", *shell(node).options], stdin=lines, check=True)
+        printed = shell(node).run("consume -t lines --from-beginning -e --property line.separator=|").stdout
+        assert printed.removeprefix(first) == "|b|c||d||e|"
