@@ -19,6 +19,10 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     private weak var handler: (any ShareConsumerHandler)?
     private var links: [NodeID: ShareLink] = [:]
     private var linkCount = 0
+    private var fetchCount = 0
+    /// How many more records the handler takes; nil for any number. It lowers this before it proceeds. The fetches to all
+    /// brokers together ask for no more, because a record that is acquired in vain loses one of its deliveries.
+    package var recordsLeft: Int?
     /// Set when the consumer ends: why, and when it stops waiting for its sessions to close.
     private var ending: (error: ClientError?, by: Instant)?
     private var isLeaving = false
@@ -26,6 +30,8 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     private var stateless: [TopicPartition: (first: Instant, last: Instant)] = [:]
 
     private static let retryPause = Interval.milliseconds(50)
+    /// How long a broker without records keeps a part of `recordsLeft` from the others.
+    private static let turnMax = Interval.milliseconds(50)
     private static let closeMax = Interval.seconds(5)
     private static let statelessMax = Interval.seconds(10)
 
@@ -70,10 +76,12 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     /// The handler is ready for more records of a broker.
     package func proceed(at node: NodeID) {
         self.links[node]?.isBusy = false
+        self.links[node]?.reserved = 0
         self.advance()
     }
 
-    /// Sends the queued acknowledgements, releases all other records, and leaves the group. The last call is `ended`.
+    /// Sends the queued acknowledgements, releases all other records, and leaves the group. The handler still gets the records
+    /// of fetches in flight. The last call is `ended`.
     package func leave() { self.end(nil) }
 
     package func clusterChanged() { self.advance() }
@@ -90,8 +98,9 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         guard !self.isLeaving else { return }
         let now = self.cluster.loop.now
         let wanted = self.partitionsByLeader()
-        for node in Set(wanted.keys).union(self.links.keys).sorted() {
-            self.advance(node, wanted[node] ?? [], now: now)
+        let turns = Set(wanted.keys).union(self.links.keys).map { (self.links[$0]?.turn ?? 0, $0) }
+        for (_, node) in turns.sorted(by: { $0 < $1 }) {
+            self.advance(node, wanted[node] ?? [], self.nextFetch(brokerCount: wanted.count), now: now)
         }
         if let ending = self.ending, self.links.isEmpty || now >= ending.by {
             self.abandonSessions()
@@ -99,6 +108,18 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         }
         let due = self.links.values.lazy.map(\.retryAt).filter { $0 > now } + [self.ending?.by].compactMap(\.self)
         self.wake.schedule(due.min()) { [weak self] in self?.advance() }
+    }
+
+    /// The configuration with one broker's share of the records that are left.
+    private func nextFetch(brokerCount: Int) -> ShareConsumerConfiguration {
+        var fetch = self.configuration
+        guard let left = self.recordsLeft else { return fetch }
+        let free = left - self.links.values.reduce(0) { $0 + $1.reserved }
+        let share = max(0, min(free, max(1, left / max(1, brokerCount))))
+        if share < fetch.recordCountMax, brokerCount > 1 { fetch.waitMax = min(fetch.waitMax, Self.turnMax) }
+        fetch.recordCountMax = min(fetch.recordCountMax, Int32(clamping: share))
+        fetch.isExact = true
+        return fetch
     }
 
     private func partitionsByLeader() -> [NodeID: [TopicIDPartition]] {
@@ -114,16 +135,22 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         self.cluster.metadata.name(of: id.topicID).map { TopicPartition(topic: $0, partition: id.partition) }
     }
 
-    private func advance(_ node: NodeID, _ wanted: [TopicIDPartition], now: Instant) {
+    private func advance(
+        _ node: NodeID, _ wanted: [TopicIDPartition], _ fetch: ShareConsumerConfiguration, now: Instant
+    ) {
         if let link = self.links[node], link.isBusy || link.retryAt > now { return }
+        guard fetch.recordCountMax > 0 || wanted.isEmpty || self.links[node]?.hasUnsent == true else { return }
         guard let channel = self.cluster.channel(to: node) else { return self.drop(node) }
         if self.links[node] == nil { self.links[node] = self.makeLink() }
-        guard let step = self.links[node]?.next(wanted, self.configuration, member: self.member.id) else {
+        guard let step = self.links[node]?.next(wanted, fetch, member: self.member.id) else {
             return self.drop(node)
         }
         self.links[node]?.isBusy = true
         switch step {
         case .fetch(let request):
+            self.fetchCount += 1
+            self.links[node]?.turn = self.fetchCount
+            self.links[node]?.reserved = Int(request.maxRecords)
             self.send(request, channel) { consumer, response in consumer.take(response, from: node, requestedAt: now) }
         case .acknowledge(let request):
             self.send(request, channel) { consumer, response in
@@ -160,6 +187,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             self.report([], of: node)
             self.drop(node)
             self.links[node] = self.makeLink()
+            self.links[node]?.turn = self.fetchCount
             self.links[node]?.retryAt = self.cluster.loop.now + Self.retryPause
             self.advance()
         }
@@ -216,7 +244,9 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
                     id: id,
                     session: session))
         }
-        guard !deliveries.isEmpty, self.ending == nil, let handler = self.handler else { return self.proceed(at: node) }
+        guard !deliveries.isEmpty, self.ending?.error == nil, let handler = self.handler else {
+            return self.proceed(at: node)
+        }
         handler.received(deliveries, from: node)
     }
 

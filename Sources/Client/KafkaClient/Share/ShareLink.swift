@@ -7,7 +7,7 @@ import Shares
 struct ShareLink {
     enum Step {
         case fetch(ShareFetchRequest)
-        /// Renews locks, or closes the session.
+        /// Acknowledges without fetching, renews locks, or closes the session.
         case acknowledge(ShareAcknowledgeRequest)
     }
 
@@ -17,6 +17,10 @@ struct ShareLink {
     let number: Int
     /// A request is in flight, or the handler has not finished its response.
     var isBusy = false
+    /// The records that it may bring until the handler proceeds.
+    var reserved = 0
+    /// When it last fetched, counted in the fetches of the consumer.
+    var turn = 0
     var retryAt = Instant(nanoseconds: 0)
     /// Those of the request in flight.
     private var sent: Acknowledgements = []
@@ -29,6 +33,8 @@ struct ShareLink {
     }
 
     var isClosing: Bool { self.epoch == ShareSessions.closingEpoch }
+
+    var hasUnsent: Bool { !self.queued.isEmpty }
 
     /// Those that were not sent.
     var unsent: Acknowledgements {
@@ -57,7 +63,7 @@ struct ShareLink {
         let epoch = wanted.isEmpty ? ShareSessions.closingEpoch : self.epoch
         self.epoch = wanted.isEmpty ? epoch : epoch == .max ? 1 : epoch + 1
         let renews = self.sent.contains { $0.value.contains { $0.kind == .renew } }
-        guard !wanted.isEmpty, !renews else {
+        guard !wanted.isEmpty, !renews, configuration.recordCountMax > 0 else {
             var request = ShareAcknowledgeRequest()
             request.groupId = configuration.group
             request.memberId = member

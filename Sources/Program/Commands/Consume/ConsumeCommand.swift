@@ -22,6 +22,7 @@ enum ConsumeCommand {
             applies to partitions without a committed offset.
 
             With --share-group, the topic is a queue: each record goes to one member, which accepts it when it has printed it. \
+            A record in a pipe counts as printed even if it is never read, so use --max-messages instead of head. \
             The group's configs share.auto.offset.reset and share.isolation.level say which records it reads.
             """,
         options: [
@@ -113,13 +114,8 @@ enum ConsumeCommand {
         defer { cluster.close() }
         let failure: ClientError?
         if let shareGroup {
-            var member = ShareConsumerConfiguration(
+            let member = ShareConsumerConfiguration(
                 group: shareGroup, topics: try self.topics(parsed, session).map(\.name))
-            // Each record that it acquires and does not print loses one of its delivery attempts.
-            if let limit {
-                member.recordCountMax = min(member.recordCountMax, Int32(clamping: limit))
-                member.isExact = true
-            }
             let coordination = session.makeCluster()
             defer { coordination.close() }
             failure = printer.print(member, coordination: coordination, fetching: cluster)
@@ -128,6 +124,7 @@ enum ConsumeCommand {
         } else {
             failure = printer.print(try self.starts(parsed, start, session), configuration, cluster)
         }
+        if let code = printer.outputError { Terminal.end(code) }
         terminal.complain("Processed a total of \(printer.printedCount) messages")
         if let failure { throw failure }
         return 0

@@ -7,7 +7,7 @@ package import Shares
 
 /// Prints the records of a consumer or a group member on its loop until the command ends.
 package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
-    // Unchecked: the state is accessed on the loop; `printedCount` is read after the end.
+    // Unchecked: the state is accessed on the loop; `printedCount` and `outputError` are read after the end.
     private let format: RecordFormat
     private var content: RecordContent
     private let limit: Int?
@@ -23,6 +23,12 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private var left: Set<PartitionIndex> = []
     private var lastArrival = Instant(nanoseconds: 0)
     package private(set) var printedCount = 0
+    /// Why the output could not be written. A member has then left its group without the records of that write.
+    package private(set) var outputError: CInt?
+    /// Whether a batch could not be read or written.
+    private var hasFailed = false
+
+    private static let outputCheckPause = Interval.milliseconds(100)
 
     private enum Reader: Sendable {
         case partitions(Consumer)
@@ -76,7 +82,10 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         let member = ShareConsumer(
             configuration, memberID: .random(using: &random), coordination: coordination, fetching: fetching,
             handler: self)
-        return self.print(as: .queue(member)) { member.start() }
+        return self.print(as: .queue(member)) {
+            member.recordsLeft = self.limit
+            member.start()
+        }
     }
 
     private func print(as reader: Reader, start: @escaping @Sendable () -> Void) -> ClientError? {
@@ -93,6 +102,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             }
             start()
             self.watch()
+            self.watchOutput()
         }
         return self.waitForEnd()
     }
@@ -115,7 +125,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         return self.write(batch.batch, of: batch.partition) { $0 >= batch.firstOffset } ?? batch.firstOffset
     }
 
-    /// Returns the offset after the last printed record, or nil if the batch cannot be read.
+    /// Returns the offset after the last printed record, or nil if the batch cannot be read or written.
     private func write(_ batch: RecordBatchView, of partition: PartitionIndex, where isWanted: (Offset) -> Bool)
         -> Offset?
     {
@@ -140,8 +150,24 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             next = nil
             self.end(.failure(error as? ClientError ?? ClientError(.malformed, "partition \(partition): \(error)")))
         }
-        self.terminal.write(output)
+        if let code = self.terminal.tryWriting(output) {
+            next = nil
+            self.loseOutput(code)
+        }
+        if next == nil { self.hasFailed = true }
         return next
+    }
+
+    /// A member with nothing to print would not notice that its reader has gone, and would keep its partitions.
+    private func watchOutput() {
+        guard self.outcome == nil else { return }
+        if let code = self.terminal.outputError { return self.loseOutput(code) }
+        _ = self.loop.schedule(after: Self.outputCheckPause) { [weak self] in self?.watchOutput() }
+    }
+
+    private func loseOutput(_ code: CInt) {
+        self.outputError = code
+        self.end(.success(()))
     }
 
     package func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
@@ -205,7 +231,8 @@ extension RecordPrinter: ShareConsumerHandler {
         guard case .queue(let member) = self.reader else { return }
         for delivery in deliveries {
             var end: Offset = 0
-            for batch in delivery.batches where self.outcome == nil {
+            // Records that arrive after a signal or a timeout are printed too, or they would lose a delivery.
+            for batch in delivery.batches where !self.hasFailed && self.printedCount != self.limit {
                 let isWanted = { (offset: Offset) in !batch.header.isControl && delivery.range(of: offset) != nil }
                 end = self.write(batch, of: delivery.partition.partition, where: isWanted) ?? end
             }
@@ -214,6 +241,7 @@ extension RecordPrinter: ShareConsumerHandler {
                 printed.map { ShareAcknowledgement($0.firstOffset, min($0.lastOffset, end - 1), .accept) }, of: delivery
             )
         }
+        member.recordsLeft = self.limit.map { $0 - self.printedCount }
         member.proceed(at: node)
     }
 

@@ -5,6 +5,7 @@ extension Terminal {
     /// would continue in vain, or commit the offsets of records that were not printed.
     package static let standard = Terminal(
         isWatched: isatty(STDERR_FILENO) == 1 && getenv("TERM").map { strcmp($0, "dumb") != 0 } ?? false,
+        descriptor: STDOUT_FILENO,
         output: { bytes in
             if let code = Self.write(bytes, to: STDOUT_FILENO) { Self.end(code) }
         },
@@ -12,6 +13,20 @@ extension Terminal {
             // An error of standard error cannot be reported.
             _ = Self.write(Array(text.utf8), to: STDERR_FILENO)
         })
+
+    /// Writes results for a command that must clean up before it calls `end`. Returns the code of the error, if any.
+    package func tryWriting(_ bytes: [UInt8]) -> CInt? {
+        if let descriptor = self.descriptor { return Self.write(bytes, to: descriptor) }
+        self.write(bytes)
+        return nil
+    }
+
+    /// `EPIPE` if the reader of the results has gone; otherwise nil.
+    package var outputError: CInt? {
+        guard let descriptor = self.descriptor else { return nil }
+        var state = pollfd(fd: descriptor, events: 0, revents: 0)
+        return poll(&state, 1, 0) == 1 && state.revents & Int16(POLLERR | POLLHUP) != 0 ? EPIPE : nil
+    }
 
     /// Writes all bytes. Waits while a non-blocking descriptor accepts none.
     ///
@@ -36,8 +51,9 @@ extension Terminal {
         return nil
     }
 
-    /// Ends the process without running exit handlers, because other threads still use what these release.
-    private static func end(_ code: CInt) -> Never {
+    /// Ends the process after an error of the output. It runs no exit handlers, because other threads still use what these
+    /// release.
+    package static func end(_ code: CInt) -> Never {
         // The reader has what it wants. The status is the one after SIGPIPE.
         if code == EPIPE { _exit(128 + SIGPIPE) }
         _ = Self.write(Array("cannot write the output: \(String(cString: strerror(code)))\n".utf8), to: STDERR_FILENO)

@@ -3,15 +3,19 @@ package struct Terminal: Sendable {
     private let output: @Sendable ([UInt8]) -> Void
     private let errors: @Sendable (String) -> Void
 
+    /// The file descriptor behind `output`, if there is one.
+    let descriptor: CInt?
+
     /// Whether the output is a terminal that supports overwriting a line.
     package let isWatched: Bool
 
     /// - Parameter output: receives results. They may contain bytes that are not UTF-8.
     package init(
-        isWatched: Bool = false, output: @escaping @Sendable ([UInt8]) -> Void,
+        isWatched: Bool = false, descriptor: CInt? = nil, output: @escaping @Sendable ([UInt8]) -> Void,
         errors: @escaping @Sendable (String) -> Void
     ) {
         self.isWatched = isWatched
+        self.descriptor = descriptor
         self.output = output
         self.errors = errors
     }
