@@ -79,8 +79,8 @@ package struct BrokerParts: Sendable {
             storage: platform.storage, seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
         self.services.schemas.use(self.coordinators.schemas)
         self.shares = ShareLeader(
-            services: self.services, coordinators: self.coordinators.shareState, log: logs.logger("groups"),
-            registry: node.metrics)
+            services: self.services, coordinators: self.coordinators.shareState, calls: self.calls,
+            log: logs.logger("groups"), registry: node.metrics)
         self.runtime = BrokerRuntime(
             self.services, store: store, platform: platform, access: access, calls: self.calls,
             observers: self.coordinators.observers, components: node.components, incarnationID: incarnationID,

@@ -60,7 +60,28 @@ import Testing
         }
         #expect(seen == ["0-7x1", "0-7x2", "0-7x3", "0-3x4", "0-0x5"])
         #expect(test.stored.startOffset == 1)
-        #expect(test.takeEffects().tally.exhausted == 1)
+        #expect(test.takeEffects().tally.givenUp == [0])
+    }
+
+    @Test("Only a record that came alone is given up, also after the limit was lowered")
+    func loweredLimit() {
+        let test = PartitionHarness(sizes: [2])
+        #expect(test.fetch() == "0-1x1")
+        test.acknowledge((0...1, .release))
+        #expect(test.fetch() == "0-1x2")
+        test.machine.policy.deliveryCountMax = 2
+        test.acknowledge((0...1, .release))
+        #expect(test.fetch() == "0-0x3")
+        test.acknowledge((0...0, .release))
+        #expect(test.takeEffects().tally.givenUp == [0])
+    }
+
+    @Test("The deliveries of a session that the broker evicts do not count")
+    func evicted() {
+        let test = PartitionHarness(sizes: [2])
+        #expect(test.fetch() == "0-1x1")
+        test.run { $0.evict(self.alice, now: test.now, effects: &$1) }
+        #expect(test.fetch(self.bob) == "0-1x1")
     }
 
     @Test("A suspect record is not delivered with others")

@@ -58,9 +58,10 @@ struct Acquisition {
             let run = window.runs[index]
             let first = max(run.first, position)
             guard first <= min(last, self.stop ?? last) else { return }
+            let suspicion = self.policy.suspicion(after: run.deliveryCount)
             if let countMax = self.policy.redeliveryMax(after: run.deliveryCount, width: run.width) {
                 // Suspect records come alone.
-                guard self.ranges.isEmpty else {
+                guard self.ranges.isEmpty, suspicion <= self.demand.suspicionMax else {
                     self.stop = first - 1
                     return
                 }
@@ -71,6 +72,7 @@ struct Acquisition {
             window.change(first, end, in: .available) { run in
                 run.state = .acquired
                 run.deliveryCount = deliveryCount
+                run.isLastAttempt = suspicion == .lastAttempt
                 run.holder = self.holder
                 run.lockEnd = self.lockEnd
             }

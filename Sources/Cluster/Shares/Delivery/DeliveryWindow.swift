@@ -16,6 +16,8 @@ struct DeliveryWindow: Sendable {
         var first: Offset
         var last: Offset
         var state: State
+        /// Whether the run is one record that was delivered alone.
+        var isLastAttempt = false
         var deliveryCount: Int16 = 0
         /// The length of the run in which the offsets were first delivered.
         var width: Int32 = 1
@@ -213,6 +215,16 @@ struct DeliveryWindow: Sendable {
         tally.released += self.unlock(policy, &tally) { $0.holder == holder }
     }
 
+    /// Takes back the records of a holder as if they had not been delivered. That is what the coordinator has stored.
+    mutating func revoke(from holder: ShareHolder, _ tally: inout ShareTally) {
+        self.change(self.startOffset, self.endOffset, in: .acquired) { run in
+            guard run.holder == holder else { return }
+            tally.released += run.length
+            run.state = .available
+            run.deliveryCount -= 1
+        }
+    }
+
     /// Gives back the records whose lock has ended.
     mutating func expire(now: Instant, _ policy: SharePolicy, _ tally: inout ShareTally) {
         guard self.nextExpiry <= now else { return }
@@ -261,8 +273,9 @@ struct DeliveryWindow: Sendable {
 
 extension DeliveryWindow.Run {
     fileprivate mutating func giveBack(_ policy: SharePolicy, _ tally: inout ShareTally) {
-        let isExhausted = self.deliveryCount >= policy.deliveryCountMax
+        // If the limit was lowered during a delivery with other records, one more follows.
+        let isExhausted = self.isLastAttempt && self.deliveryCount >= policy.deliveryCountMax
         self.state = isExhausted ? .archived : .available
-        if isExhausted { tally.exhausted += self.length }
+        if isExhausted { tally.givenUp.append(self.first) }
     }
 }

@@ -87,7 +87,7 @@ package struct ShareTally: Hashable, Sendable {
     /// Their lock ended.
     package var expired: Int64 = 0
     /// Released or expired at the limit of deliveries, and therefore archived.
-    package var exhausted: Int64 = 0
+    package var givenUp: [Offset] = []
 
     package init() {}
 }

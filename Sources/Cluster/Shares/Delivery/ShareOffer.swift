@@ -8,6 +8,8 @@ package struct ShareDemand: Hashable, Sendable {
     package var isExact: Bool
     /// Unless the count is exact, a range of new records ends with the first batch that makes it this long.
     package var rangeLength: Int64
+    /// The acquisition ends before a record that is more suspect.
+    package var suspicionMax = Suspicion.lastAttempt
 
     package init(recordCount: Int64, isExact: Bool, rangeLength: Int64 = .max) {
         self.recordCount = recordCount
@@ -50,6 +52,8 @@ package struct AcquiredRange: Hashable, Sendable {
 package struct ShareOffer: Sendable {
     /// Where to read.
     package let firstOffset: Offset
+    /// Of the first record.
+    package let suspicion: Suspicion
     package private(set) var batches: [ShareBatch] = []
     /// The last offset to deliver again, and the number of those offsets.
     private let redelivery: (last: Offset, count: Int64)
@@ -66,6 +70,12 @@ package struct ShareOffer: Sendable {
         var last = Offset.unknown
         var count: Int64 = 0
         var next = window.availableFrom.flatMap { window.availableRun(from: window.index(of: $0)) }
+        var recordCount = recordCount
+        let head = next.map { window.runs[$0] }
+        if let head, let countMax = policy.redeliveryMax(after: head.deliveryCount, width: head.width) {
+            recordCount = min(recordCount, countMax, head.length)
+        }
+        self.suspicion = head.map { policy.suspicion(after: $0.deliveryCount) } ?? .unsuspected
         // A response has all batches between its records, so records that are far apart go into separate ones.
         func isNear(_ offset: Offset) -> Bool { count == 0 || offset - last <= max(recordCount, Self.gapMin) }
         while let index = next, count < recordCount, isNear(window.runs[index].first) {

@@ -110,6 +110,17 @@ package struct SharePartition: Sendable {
         self.proceed(now, &effects)
     }
 
+    /// The broker has ended a session, which says nothing about its records. Their deliveries do not count.
+    package mutating func evict(_ holder: ShareHolder, now: Instant, effects: inout ShareEffects) {
+        self.window.revoke(from: holder, &effects.tally)
+        effects.woken += self.line.watching
+        self.detach(holder, now: now, effects: &effects)
+    }
+
+    package func hasLocks(of holder: ShareHolder) -> Bool {
+        self.window.runs.contains { $0.state == .acquired && $0.holder == holder }
+    }
+
     /// Applies all acknowledgements, or none.
     ///
     /// - Returns: true if `waiter` gets a completion when they are stored; false if there is nothing to store.

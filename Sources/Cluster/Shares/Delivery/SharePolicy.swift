@@ -13,15 +13,31 @@ package struct SharePolicy: Hashable, Sendable {
 
     package init() {}
 
-    /// The most records of a range that are delivered together, if they have failed so often that one of them may be the
-    /// cause; otherwise nil.
+    /// From this number of failed deliveries on, a record may be the cause of the failures.
+    private var threshold: Int { max(2, (Int(self.deliveryCountMax) + 1) / 2) }
+
+    func suspicion(after deliveryCount: Int16) -> Suspicion {
+        if Int(deliveryCount) + 1 >= Int(self.deliveryCountMax) { return .lastAttempt }
+        return Int(deliveryCount) >= self.threshold ? .suspect : .unsuspected
+    }
+
+    /// The most records of a range that are delivered together; nil if they are not suspected.
     ///
     /// - Parameter width: the number of records in their first delivery.
     func redeliveryMax(after deliveryCount: Int16, width: Int32) -> Int64? {
-        let count = Int(deliveryCount)
-        let limit = Int(self.deliveryCountMax)
-        let threshold = max(2, (limit + 1) / 2)
-        guard count >= threshold else { return nil }
-        return count >= limit - 1 ? 1 : max(1, Int64(width) >> (count - threshold + 1))
+        switch self.suspicion(after: deliveryCount) {
+        case .unsuspected: nil
+        case .suspect: max(1, Int64(width) >> (Int(deliveryCount) - self.threshold + 1))
+        case .lastAttempt: 1
+        }
     }
+}
+
+/// How far a record is kept from others, because it may be what makes its consumers fail.
+package enum Suspicion: Hashable, Comparable, Sendable {
+    case unsuspected
+    /// Its response has only a part of the records with which it has failed.
+    case suspect
+    /// Its member holds no other record; see `MemberGate`.
+    case lastAttempt
 }

@@ -78,7 +78,10 @@ package struct ShareSessions: Sendable {
 
     package var count: Int { self.sessions.count }
 
-    package func isOpen(_ key: Key, for holder: ShareHolder) -> Bool { self.sessions[key]?.holder == holder }
+    /// Nil if the member has no session.
+    package func holder(of key: Key) -> ShareHolder? { self.sessions[key]?.holder }
+
+    package func isOpen(_ key: Key, for holder: ShareHolder) -> Bool { self.holder(of: key) == holder }
 
     /// Opens, continues or closes a session. A refused request changes nothing.
     package mutating func handle(_ request: Request) throws(ShareRefusal) -> Turn {

@@ -1,5 +1,6 @@
 package import ApusCore
 package import ClusterMetadata
+import LossReports
 package import StateMachine
 
 /// The share partitions of one partition of `__share_group_state`: what their leaders must not forget (KIP-932).
@@ -56,8 +57,11 @@ package struct ShareCoordinator: CoordinatorMachine {
         _ context: MachineContext
     ) -> Decision {
         var records: [ShareRecord] = []
-        let answer = self.refusal(of: operation, key, argument) ?? self.run(operation, key, argument, context, &records)
-        return Decision(records: records, response: [.answer(call, answer)])
+        var notices: [ShareStateEffect] = []
+        let answer =
+            self.refusal(of: operation, key, argument)
+            ?? self.run(operation, key, argument, context, &records, &notices)
+        return Decision(records: records, response: [.answer(call, answer)] + notices)
     }
 
     private func refusal(of operation: ShareOperation, _ key: SharePartitionKey, _ argument: ShareState) -> ShareAnswer?
@@ -89,21 +93,27 @@ package struct ShareCoordinator: CoordinatorMachine {
 
     private func run(
         _ operation: ShareOperation, _ key: SharePartitionKey, _ argument: ShareState, _ context: MachineContext,
-        _ records: inout [ShareRecord]
+        _ records: inout [ShareRecord], _ notices: inout [ShareStateEffect]
     ) -> ShareAnswer {
         let entry = self.entries[key]
         switch operation {
         case .initialize:
             // A repeated request must not make the leader choose the start offset again, which would skip records.
             if argument.startOffset < 0, entry?.current.state.stateEpoch == argument.stateEpoch { break }
+            // Earlier elections say nothing about the new start offset.
+            let known = entry?.current.state.leaderEpoch ?? 0
+            let leaderEpoch = self.elections(of: key.partition, after: known).last?.leaderEpoch ?? known
             let state = ShareState(
-                stateEpoch: argument.stateEpoch, leaderEpoch: entry?.current.state.leaderEpoch ?? 0,
+                stateEpoch: argument.stateEpoch, leaderEpoch: leaderEpoch,
                 startOffset: max(argument.startOffset, .unknown), finishedCount: argument.startOffset < 0 ? -1 : 0)
             records.append(Self.snapshot(key, state, after: entry, context))
         case .read:
             guard let entry else { break }
             var state = entry.current.state
             if argument.leaderEpoch > state.leaderEpoch {
+                let lost = self.firstLostOffset(
+                    of: key.partition, after: state.leaderEpoch, through: argument.leaderEpoch)
+                if let lost, state.truncate(to: lost) { notices.append(.movedBack(key, to: lost)) }
                 state.leaderEpoch = argument.leaderEpoch
                 records.append(Self.snapshot(key, state, after: entry, context))
             }

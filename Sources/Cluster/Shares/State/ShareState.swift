@@ -73,6 +73,8 @@ package enum ShareStateEffect: CoordinatorEffect, Equatable {
     case prune(before: Offset)
     /// The state of so many share partitions was deleted, because their topic does not exist.
     case forgot(count: Int)
+    /// An unclean election has lost the records from this offset on, and the state has forgotten them.
+    case movedBack(SharePartitionKey, to: Offset)
 
     package var answer: (call: CallID, answer: ShareAnswer)? {
         guard case .answer(let call, let answer) = self else { return nil }

@@ -16,7 +16,11 @@ struct ShareFetch {
     let holder: ShareHolder
     let settings: ShareSettings
     /// When the wait for records ends.
-    let deadline: Instant
+    private(set) var deadline: Instant
+    /// Whether the pass waits for the member's gate, which then wakes the fetch.
+    private(set) var isHeldBack = false
+    private var access = MemberGate.Access.all
+    private var hasSteppedAside = false
     /// Those that the request names, in its order, and then the others of the session.
     var parts: [SharePart]
     private(set) var cold: ColdPass
@@ -31,6 +35,9 @@ struct ShareFetch {
     private var unread: ArraySlice<Int> = []
     private var left: (records: Int64, bytes: Int) = (0, 0)
     private var throttleTime = Interval.zero
+
+    /// The acknowledgements that a gate waits for may be behind this fetch in its connection.
+    private static let heldBackWaitMax = Interval.milliseconds(50)
 
     init(
         _ request: Request, _ call: ShareCall, session: ShareSessions.Key, _ turn: ShareSessions.Turn, waiter: UInt64,
@@ -132,6 +139,41 @@ struct ShareFetch {
         self.left = (self.limits?.demand.recordCount ?? 0, self.limits?.maxBytes ?? 0)
         self.cold = ColdPass(account: self.cold.account)
         for index in self.order { (self.parts[index].read, self.parts[index].watched) = (nil, nil) }
+        self.isHeldBack = false
+        self.access = self.leader.gates.withGate(of: self.session) { [waiter = self.waiter] in $0.access(for: waiter) }
+        switch self.access {
+        case .all: break
+        case .only(let id): self.unread = self.order.filter { self.parts[$0].id == id }[...]
+        case .nothing:
+            self.unread = []
+            self.holdBack()
+        }
+    }
+
+    private mutating func holdBack() {
+        self.isHeldBack = true
+        if self.leader.hasLocks(of: self.session) {
+            self.deadline = min(self.deadline, self.request.loop.now + Self.heldBackWaitMax)
+        }
+        guard !self.hasSteppedAside else { return }
+        self.hasSteppedAside = true
+        // At the head of a line, it would hold up the other members.
+        for queue in self.parts.compactMap(\.queue) {
+            queue.change { [waiter = self.waiter, holder = self.holder] machine, effects in
+                machine.leave(waiter, effects: &effects)
+                machine.join(waiter, of: holder, isDemanding: true)
+            }
+        }
+    }
+
+    /// The first part whose read begins with a suspect record. The response has no records of other parts.
+    private var suspect: (index: Int, suspicion: Suspicion)? {
+        for index in self.order {
+            if let suspicion = self.parts[index].read?.offer.suspicion, suspicion != .unsuspected {
+                return (index, suspicion)
+            }
+        }
+        return nil
     }
 
     /// Continues the pass. Returns a read that a thread that may block must scan for `add`; nil when the pass is complete.
@@ -143,6 +185,11 @@ struct ShareFetch {
             }
             guard read.scan(mayBlock: false) else { return read }
             self.add(read)
+        }
+        if let suspect = self.suspect, suspect.suspicion == .lastAttempt {
+            self.leader.claim(self.session, for: self.parts[suspect.index].id, waiter: self.waiter)
+        } else if case .only = self.access {
+            self.leader.changeGate(of: self.session) { gate, _, effects in gate.withdraw(effects: &effects) }
         }
         return nil
     }
@@ -207,7 +254,7 @@ struct ShareFetch {
             bytes += max(reply.byteCount, reply.availableBytes)
         }
         return bytes >= self.limits?.minBytes ?? 0 || self.left.records <= 0 || self.cold.byteCount > 0
-            || self.mustAnswer
+            || self.mustAnswer || self.suspect != nil
     }
 
     // MARK: - Responding
@@ -222,9 +269,21 @@ struct ShareFetch {
         let holder = self.holder
         let now = self.request.loop.now
         let wanted = demand.recordCount
-        for index in self.order where demand.recordCount > 0 {
+        let suspect = self.suspect
+        demand.suspicionMax = suspect?.suspicion ?? .unsuspected
+        for index in suspect.map({ [$0.index] }) ?? self.order where demand.recordCount > 0 {
             guard let offer = self.parts[index].read?.offer, let queue = self.parts[index].queue else { continue }
-            let ranges = queue.change { $0.acquire(offer, by: holder, demand, now: now, effects: &$1) }
+            let ranges = queue.change {
+                [gates = self.leader.gates, session = self.session] machine, effects -> [AcquiredRange]? in
+                guard gates.withGate(of: session, { $0.admit(demand.suspicionMax, now: now) }) else { return nil }
+                return machine.acquire(offer, by: holder, demand, now: now, effects: &effects)
+            }
+            guard let ranges else {
+                // Otherwise the gate has just closed, which the next pass sees.
+                if demand.suspicionMax == .lastAttempt { self.holdBack() }
+                break
+            }
+            if ranges.isEmpty { self.leader.settleClaim(of: self.session) }
             self.parts[index].acquired = ranges
             self.parts[index].read?.keep(ranges)
             unsentBytes -= self.parts[index].read?.reply.byteCount ?? 0

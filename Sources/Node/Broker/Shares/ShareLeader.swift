@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 import Configuration
 package import Coordinators
 import EventLoop
@@ -17,6 +18,7 @@ package final class ShareLeader: NodeComponent {
     private struct State {
         var sessions: ShareSessions
         var queues: [ExactText: [TopicIDPartition: ShareQueue]] = [:]
+        var givenUp = GivenUpRecords()
         /// The groups that the log has warned of, until `warningsEnd`.
         var warned: Set<ExactText> = []
         var warningsEnd = Instant(nanoseconds: 0)
@@ -24,20 +26,39 @@ package final class ShareLeader: NodeComponent {
 
     let services: BrokerServices
     let coordinators: ShareStateClient
+    let calls: NodeCalls
     let log: Logger
+    let gates = MemberGates()
     let metrics = ShareMetrics()
     private let defaults: ShareDefaults
     /// Its lock is acquired before that of a queue.
     private let state: Mutex<State>
 
-    package init(services: BrokerServices, coordinators: ShareStateClient, log: Logger, registry: MetricRegistry) {
+    package init(
+        services: BrokerServices, coordinators: ShareStateClient, calls: NodeCalls, log: Logger,
+        registry: MetricRegistry
+    ) {
         let settings = services.configuration.settings
         self.services = services
         self.coordinators = coordinators
+        self.calls = calls
         self.log = log
         self.defaults = ShareDefaults(settings)
         self.state = Mutex(State(sessions: ShareSessions(countMax: settings.int("group.share.max.share.sessions"))))
+        self.serveClaims()
         self.metrics.register(registry)
+        registry.counters("apus_share_given_up_total", "Records of a group that have reached the limit of deliveries.")
+        { [weak self] in
+            guard let self else { return [] }
+            let image = self.services.metadata.current.image
+            return self.givenUp.all.compactMap { entry -> MetricRegistry.Sample? in
+                let id = entry.key.partition
+                guard let topic = image.topic(id: id.topicID)?.name else { return nil }
+                return (
+                    ["group": entry.key.group.text, "topic": topic, "partition": "\(id.partition)"], Double(entry.count)
+                )
+            }
+        }
         registry.gauge("apus_share_sessions", "Sessions of share consumers.") { [weak self] in
             Double(self?.state.withLock { $0.sessions.count } ?? 0)
         }
@@ -74,6 +95,20 @@ package final class ShareLeader: NodeComponent {
         }
     }
 
+    package var givenUp: GivenUpRecords { self.state.withLock { $0.givenUp } }
+
+    /// Reports a record before it is stored as finished, so that no crash can hide it.
+    func gaveUp(_ offset: Offset, in queue: ShareQueue, account: Account) {
+        let now = self.services.clock.monotonic
+        self.state.withLock { $0.givenUp.add(offset, of: queue.key, account: account, now: now) }
+        self.log.warn(
+            "a share group gives up a record at its limit of deliveries",
+            [
+                "group": LogValue(queue.key.group.text), "partition": LogValue(queue.replica.topicPartition),
+                "offset": LogValue(offset),
+            ])
+    }
+
     func settings(of group: ExactText) -> ShareSettings {
         self.defaults.settings(of: group, self.services.metadata.current.image)
     }
@@ -86,7 +121,12 @@ package final class ShareLeader: NodeComponent {
         if request.epoch == ShareSessions.openingEpoch {
             connection.endSessionsWhenClosed { [weak self] in self?.connectionClosed(request.connection) }
         }
-        if let evicted = turn.evicted { self.release(evicted.holder, of: evicted.group) }
+        if let evicted = turn.evicted {
+            let now = self.services.clock.monotonic
+            for queue in self.queues(of: evicted.group) {
+                queue.change { $0.evict(evicted.holder, now: now, effects: &$1) }
+            }
+        }
         return turn
     }
 
@@ -99,12 +139,26 @@ package final class ShareLeader: NodeComponent {
     /// Releases the records of a session that has ended, also in partitions that it had forgotten.
     func release(_ holder: ShareHolder, of group: ExactText) {
         let now = self.services.clock.monotonic
-        for queue in self.state.withLock({ $0.queues[group]?.values.sorted { $0.key < $1.key } }) ?? [] {
+        for queue in self.queues(of: group) {
             queue.change { $0.detach(holder, now: now, effects: &$1) }
         }
     }
 
+    /// Whether a member holds records of this broker.
+    package func hasLocks(ofMember member: String, in group: String) -> Bool {
+        self.hasLocks(of: ShareSessions.Key(group: group, member: member))
+    }
+
+    func hasLocks(of member: ShareSessions.Key) -> Bool {
+        guard let holder = self.state.withLock({ $0.sessions.holder(of: member) }) else { return false }
+        return self.queues(of: member.group).contains { queue in queue.withMachine { $0.hasLocks(of: holder) } }
+    }
+
     // MARK: - Share partitions
+
+    private func queues(of group: ExactText) -> [ShareQueue] {
+        self.state.withLock { $0.queues[group] }?.values.sorted { $0.key < $1.key } ?? []
+    }
 
     /// The share partition in which the group may hold records.
     func queue(_ key: SharePartitionKey) -> ShareQueue? { self.state.withLock { $0.queues[key.group]?[key.partition] } }

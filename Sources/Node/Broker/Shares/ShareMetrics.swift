@@ -19,7 +19,7 @@ final class ShareMetrics: Sendable {
         self.rejected.increment(by: Int(tally.rejected))
         self.released.increment(by: Int(tally.released))
         self.expired.increment(by: Int(tally.expired))
-        self.exhausted.increment(by: Int(tally.exhausted))
+        self.exhausted.increment(by: tally.givenUp.count)
     }
 
     func register(_ registry: MetricRegistry) {

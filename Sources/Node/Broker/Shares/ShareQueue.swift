@@ -53,6 +53,7 @@ final class ShareQueue: Sendable {
     func execute(_ effects: ShareEffects) {
         if effects.hasEnded { self.leader.forget(self) }
         self.leader.metrics.add(effects.tally)
+        for offset in effects.tally.givenUp { self.leader.gaveUp(offset, in: self, account: self.account) }
         if !effects.woken.isEmpty || !effects.completions.isEmpty {
             self.services.loops.wake(
                 fetches: effects.woken.map { FetchWaiterID(rawValue: $0) },
@@ -149,7 +150,7 @@ final class ShareQueue: Sendable {
                 "a share group is beyond the end of the log, as after an unclean election, and is moved back",
                 ["group": group, "partition": partition, "from": LogValue(from), "to": LogValue(to)])
         case .skipped(let from, let to):
-            log.info(
+            log.warn(
                 "records were deleted before a share group had finished them",
                 ["group": group, "partition": partition, "from": LogValue(from), "to": LogValue(to)])
         case .stateless:

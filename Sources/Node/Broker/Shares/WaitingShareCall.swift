@@ -61,6 +61,7 @@ final class WaitingShareCall: DelayedFetch {
         if call.epoch == ShareSessions.closingEpoch {
             self.leader.release(self.fetch.holder, of: self.fetch.session.group)
         }
+        self.leader.settleClaim(of: self.fetch.session)
         guard self.storingCount > 0 else { return self.beginFetching() }
         self.setTimer(at: self.loop.loop.now + Self.storeTimeout) { $0.giveUpStoring() }
     }
@@ -157,10 +158,14 @@ final class WaitingShareCall: DelayedFetch {
         if isLate || self.fetch.isSatisfied {
             // If the batches have yielded nothing, they were aborted or another fetch was faster.
             guard !self.fetch.acquire(), !isLate, !self.fetch.mustAnswer else { return self.answer() }
-            mustReadAgain = true
+            mustReadAgain = isWoken || !self.fetch.isHeldBack
         }
         if self.timer == nil {
             self.request.connection.endWhenClosed(ConnectionFetch(id: self.id, loop: self.loop))
+            self.setTimer(at: self.fetch.deadline) { $0.wake() }
+        } else if self.fetch.isHeldBack {
+            // The deadline may have moved.
+            self.cancelTimer()
             self.setTimer(at: self.fetch.deadline) { $0.wake() }
         }
         if mustReadAgain || !self.registerWaits() { self.loop.wake(self.id) }

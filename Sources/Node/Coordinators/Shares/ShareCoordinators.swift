@@ -49,6 +49,10 @@ package struct ShareCoordinators: Sendable {
         case .answer: break
         case .forgot(let count):
             log.info("deleted the share state of deleted topics", ["partition": name, "count": LogValue(count)])
+        case .movedBack(let key, let offset):
+            log.warn(
+                "a share group had passed records that an unclean election has lost, and is moved back",
+                ["share_partition": LogValue(key.description), "to": LogValue(offset)])
         case .prune(let offset):
             // The later snapshots must survive a power loss first. If the new log start offset does not, the next load
             // only reads more.

@@ -1,0 +1,151 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaPrimitives
+import Networking
+import Replicas
+import Replication
+import Serving
+import Shares
+import Synchronization
+import Telemetry
+
+/// The `MemberGate`s of a broker that are not open. Thread-safe. Its lock is acquired after that of a queue.
+final class MemberGates: Sendable {
+    private let gates = Mutex<[ShareSessions.Key: MemberGate]>([:])
+    fileprivate let claimCount = Atomic<Int64>(0)
+
+    func withGate<Result: Sendable>(of member: ShareSessions.Key, _ body: (inout MemberGate) -> Result) -> Result {
+        self.gates.withLock { gates in
+            var gate = gates[member] ?? MemberGate()
+            let wasOpen = gate.isOpen
+            let result = body(&gate)
+            if !wasOpen || !gate.isOpen { gates[member] = gate.isOpen ? nil : gate }
+            return result
+        }
+    }
+}
+
+/// Tells another broker that a claim lasts or has ended. The response has one byte if the member is busy, and is otherwise empty.
+private struct ClaimCall {
+    let member: ShareSessions.Key
+    let claim: MemberGate.Claim
+    let hasEnded: Bool
+
+    static let kind = NodeCallKind(90, "share-claims")
+    private static let version: Int8 = 0
+
+    var payload: ByteSlice {
+        var writer = ByteWriter()
+        writer.writeInt8(Self.version)
+        writer.writeLongString(self.member.group.text)
+        writer.writeLongString(self.member.member.text)
+        writer.writeVarint(self.claim.broker.rawValue)
+        writer.writeVarlong(self.claim.number)
+        writer.writeBoolean(self.hasEnded)
+        return writer.finish()
+    }
+
+    static func decode(_ payload: ByteSlice) throws(DecodeError) -> ClaimCall {
+        var reader = ByteReader(payload)
+        guard try reader.readInt8() == Self.version else { throw reader.failure(.unsupportedVersion) }
+        return ClaimCall(
+            member: ShareSessions.Key(group: try reader.readLongString(), member: try reader.readLongString()),
+            claim: MemberGate.Claim(broker: NodeID(try reader.readVarint()), number: try reader.readVarlong()),
+            hasEnded: try reader.readBoolean())
+    }
+}
+
+// The driver of the gates.
+extension ShareLeader {
+    func serveClaims() {
+        self.calls.serve(ClaimCall.kind) { payload, reply in
+            do {
+                reply(.success(self.isBusy(after: try ClaimCall.decode(payload)) ? ByteSlice([1]) : .empty))
+            } catch {
+                reply(.failure(.unsupported))
+            }
+        }
+    }
+
+    /// A fetch has read a last attempt.
+    func claim(_ member: ShareSessions.Key, for partition: TopicIDPartition, waiter: UInt64) {
+        let number = self.gates.claimCount.add(1, ordering: .relaxed).newValue
+        let claim = MemberGate.Claim(broker: self.services.configuration.nodeID, number: number)
+        self.changeGate(of: member) { $0.want(partition, as: claim, waiter: waiter, now: $1, effects: &$2) }
+    }
+
+    /// Ends this broker's claim if the member has had its last attempt.
+    func settleClaim(of member: ShareSessions.Key) {
+        guard let claim = self.gates.withGate(of: member, { $0.delivered }), !self.hasLocks(of: member) else { return }
+        self.changeGate(of: member) { gate, _, effects in gate.end(claim, effects: &effects) }
+    }
+
+    /// Calls `body` with the lock held, and then executes the effects.
+    func changeGate<Result: Sendable>(
+        of member: ShareSessions.Key, _ body: (inout MemberGate, Instant, inout MemberGate.Effects) -> Result
+    ) -> Result {
+        let now = self.services.clock.monotonic
+        var effects = MemberGate.Effects()
+        let result = self.gates.withGate(of: member) { body(&$0, now, &effects) }
+        if effects.isUnconfirmed {
+            self.log.warn(
+                "a last attempt goes to a member that may hold other records, because a broker does not answer; check the "
+                    + "inter-broker listeners", ["group": LogValue(member.group.text)])
+        }
+        if let claim = effects.ended { self.send(ClaimCall(member: member, claim: claim, hasEnded: true)) { _ in } }
+        if let claim = effects.asked { self.ask(claim, of: member) }
+        if let waiter = effects.woken {
+            self.services.loops.wake(fetches: [FetchWaiterID(rawValue: waiter)], produces: [])
+        }
+        if let instant = effects.timer { self.setTimer(instant, of: member) }
+        return result
+    }
+
+    private func isBusy(after call: ClaimCall) -> Bool {
+        guard !call.hasEnded else {
+            self.changeGate(of: call.member) { gate, _, effects in gate.end(call.claim, effects: &effects) }
+            return false
+        }
+        // The gate closes first, so that no fetch acquires after the locks were counted.
+        let isGranted = self.changeGate(of: call.member) { $0.grant(call.claim, now: $1, effects: &$2) }
+        return !isGranted || self.hasLocks(of: call.member)
+    }
+
+    private func ask(_ claim: MemberGate.Claim, of member: ShareSessions.Key) {
+        self.send(ClaimCall(member: member, claim: claim, hasEnded: false)) { others in
+            let answer = self.hasLocks(of: member) ? MemberGate.Answer.busy : others
+            self.changeGate(of: member) { $0.answered(answer, to: claim, now: $1, effects: &$2) }
+        }
+    }
+
+    /// Calls the other brokers that are not fenced.
+    private func send(_ call: ClaimCall, completion: @escaping @Sendable (MemberGate.Answer) -> Void) {
+        let image = self.services.metadata.current.image
+        let brokers = image.brokerIDs.filter { $0 != call.claim.broker && image.brokers[$0]?.isFenced == false }
+        guard !brokers.isEmpty else { return completion(.idle) }
+        let answers = CollectedParts<MemberGate.Answer>(count: brokers.count) { completion($0.max() ?? .idle) }
+        for (index, broker) in brokers.enumerated() {
+            self.calls.call(ClaimCall.kind, call.payload, to: broker, timeout: MemberGate.timeout) { result in
+                switch result {
+                case .success(let payload): answers.add(payload.isEmpty ? .idle : .busy, at: index)
+                // Kafka and earlier releases hold nothing back, however long this broker waits.
+                case .failure(.unsupported): answers.add(.idle, at: index)
+                case .failure: answers.add(.silent, at: index)
+                }
+            }
+        }
+    }
+
+    private func setTimer(_ instant: Instant, of member: ShareSessions.Key) {
+        let loop = self.services.loops.largeRequests.loop
+        loop.execute { [weak self] in
+            _ = loop.schedule(at: instant) { [weak self] in
+                guard let self else { return }
+                self.settleClaim(of: member)
+                self.changeGate(of: member) { $0.tick(now: $1, effects: &$2) }
+            }
+        }
+    }
+}
