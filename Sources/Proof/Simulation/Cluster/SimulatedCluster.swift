@@ -20,6 +20,8 @@ package final class SimulatedCluster {
     var disturbances = DisturbanceLog()
     /// The log levels of the nodes' logs in the trace.
     let logLevels: LogLevels
+    /// They get each line that a node logs.
+    var logReaders: [(LogLine) -> Void] = []
 
     /// Adds the machines to the world and formats their disks. Does not start the nodes.
     ///

@@ -175,6 +175,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         let number = host.number
         return LogSink(levels: self.cluster.logLevels) { [weak self] line in
             self?.world.note(.check, host: number, line.summary)
+            for read in self?.cluster.logReaders ?? [] { read(line) }
         }
     }
 

@@ -24,7 +24,6 @@ struct ShareLedger {
     }
 
     static let lockDuration = Interval.seconds(1)
-    static let deliveryCountMax: Int16 = 25
 
     private let name: String
     private var offsets: [Offset: History] = [:]
@@ -33,11 +32,8 @@ struct ShareLedger {
         self.name = name
     }
 
-    /// Whether the group may have finished an offset. Deliveries whose response was lost also count towards the limit.
-    func mayBeFinished(_ offset: Offset) -> Bool {
-        guard let history = self.offsets[offset] else { return false }
-        return history.isHandled || history.locks.contains { $0.deliveryCount > Self.deliveryCountMax / 2 }
-    }
+    /// Whether a member has sent an acknowledgement that finishes an offset.
+    func isHandled(_ offset: Offset) -> Bool { self.offsets[offset]?.isHandled == true }
 
     mutating func received(_ lock: Lock) throws(Violation) {
         defer { self.offsets[lock.offset, default: History()].locks.append(lock) }

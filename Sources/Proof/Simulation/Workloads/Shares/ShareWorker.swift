@@ -20,6 +20,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     private var clusters: [ClusterClient] = []
     /// The acknowledgements without an answer, in the order in which they were queued.
     private var sent: [TopicPartition: [Sent]] = [:]
+    private var jobs: HeldJobs?
     private var life = 0
     private var isHurried = false
     var isWinding = false
@@ -58,8 +59,10 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         configuration.waitMax = .milliseconds(Bool.random(using: &self.random) ? 200 : 1000)
         configuration.bytesMax = Bool.random(using: &self.random) ? 300 : 1 << 20
         self.clusters = [self.client.makeCluster(), self.client.makeCluster()]
+        let id = KafkaUUID.random(using: &self.random)
+        self.jobs = HeldJobs(member: id.description, of: self.group)
         self.consumer = ShareConsumer(
-            configuration, memberID: .random(using: &self.random), coordination: self.clusters[0],
+            configuration, memberID: id, coordination: self.clusters[0],
             fetching: self.clusters[1],
             handler: self)
         self.consumer?.start()
@@ -76,10 +79,16 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
             self.group.context.world.note(
                 .client, host: self.client.host.number, "\(delivery.partition) delivers \(offsets)")
         }
+        let jobs: [HeldJobs.Job] = held.flatMap { delivery, locks in locks.map { (delivery.partition, $0) } }
+        self.jobs?.received(jobs, from: node)
         let pauses: [Int64] = self.isWinding ? [0] : [0, 0, 0, 0, 0, 0, 5, 50, 300, 1500]
         let pause = Interval.milliseconds(pauses[Int.random(in: pauses.indices, using: &self.random)])
         _ = self.client.loop.schedule(after: pause) { [weak self, weak consumer = self.consumer] in
             guard let self, let consumer, consumer === self.consumer else { return }
+            if !self.isWinding, jobs.contains(where: { self.group.poison.isPoison($0.lock.offset, of: $0.partition) }) {
+                return self.die()
+            }
+            self.jobs?.finished(node)
             for (delivery, locks) in held {
                 for lock in locks { if let kind = self.chooseKind() { self.send(kind, for: lock, of: delivery) } }
             }
@@ -87,8 +96,15 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         }
     }
 
+    private func die() {
+        self.group.context.world.schedule(after: .zero, .client, label: "a worker dies of poison") {
+            [weak self, life = self.life] in
+            if self?.life == life { self?.start() }
+        }
+    }
+
     private func chooseKind() -> ShareAcknowledgement.Kind? {
-        switch self.isWinding ? -1 : Int.random(in: 0..<40, using: &self.random) {
+        switch self.isWinding || self.group.hasPoison ? -1 : Int.random(in: 0..<40, using: &self.random) {
         case 0: nil
         case 1...4: .release
         case 5, 6: .reject

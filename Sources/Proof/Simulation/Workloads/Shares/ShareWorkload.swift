@@ -6,7 +6,8 @@ import KafkaClient
 import NodeAssembly
 import Serving
 
-/// A share group that reads topics of other workloads from their beginning. Its members leave and crash.
+/// A share group that reads topics of other workloads from their beginning. Its members leave, crash, and in
+/// some seeds die of poison jobs.
 package final class ShareWorkload: Workload, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
@@ -21,10 +22,13 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
 
     private static let resetKey = "share.auto.offset.reset"
 
-    package init(_ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int) {
+    /// - Parameter forcesPoison: false lets the seed decide whether there are poison jobs.
+    package init(_ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int, forcesPoison: Bool = false) {
         self.context = context
         self.random = context.random("shares")
-        let group = SharingGroup(topics: topics, readsCommitted: Bool.random(using: &self.random), context: context)
+        let group = SharingGroup(
+            topics: topics, readsCommitted: Bool.random(using: &self.random), forcesPoison: forcesPoison,
+            context: context)
         self.group = group
         self.admin = context.makeClient("share-configs")
         self.workers = (0..<memberCount).map {
@@ -37,7 +41,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
             SettingChange(.set, Self.resetKey, "earliest"),
             SettingChange(
                 .set, "share.isolation.level", self.group.readsCommitted ? "read_committed" : "read_uncommitted"),
-            SettingChange(.set, "share.delivery.count.limit", "\(ShareLedger.deliveryCountMax)"),
+            SettingChange(.set, "share.delivery.count.limit", "\(self.group.deliveryCountMax)"),
         ])
         self.beginWhenConfigured()
     }
@@ -99,6 +103,9 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
             for worker in self.workers { worker.hurry() }
         }
     }
+
+    /// The records that the brokers have reported as given up.
+    package var givenUpCount: Int { self.group.poison.givenUpCount }
 
     package var isQuiet: Bool { !self.hasBegun || self.group.unhandled == nil }
 

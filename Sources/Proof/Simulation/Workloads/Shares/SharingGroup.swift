@@ -10,6 +10,9 @@ final class SharingGroup {
     let id = "queue"
     let topics: [WorkloadTopic]
     let readsCommitted: Bool
+    let hasPoison: Bool
+    let deliveryCountMax: Int16
+    let poison: PoisonJobs
     let context: WorkloadContext
     private var ledgers: [TopicPartition: ShareLedger] = [:]
     /// For each partition, all earlier records were handled.
@@ -17,10 +20,18 @@ final class SharingGroup {
     /// The epoch of each partition in which it was last seen, and since when at the latest.
     private var epochs: [TopicPartition: (epoch: LeaderEpoch, since: Instant)] = [:]
 
-    init(topics: [WorkloadTopic], readsCommitted: Bool, context: WorkloadContext) {
+    init(topics: [WorkloadTopic], readsCommitted: Bool, forcesPoison: Bool, context: WorkloadContext) {
         self.topics = topics
         self.readsCommitted = readsCommitted
         self.context = context
+        var random = context.random("poison jobs")
+        // A ceiling charges a whole batch for each last attempt, and the group would not finish in time.
+        self.hasPoison = forcesPoison || Bool.random(using: &random) && !context.cluster.shape.hasCeilings
+        self.deliveryCountMax = self.hasPoison ? Int16.random(in: 2...5, using: &random) : 25
+        self.poison = PoisonJobs(countMax: self.hasPoison ? 4 : 0, random: random)
+        context.cluster.logReaders.append { [weak self] line in
+            if let self { self.poison.read(line, now: self.context.world.now) }
+        }
     }
 
     private var memory: ClusterMemory { self.context.watch.memory }
@@ -130,6 +141,10 @@ final class SharingGroup {
         return nil
     }
 
+    private func isFinished(_ offset: Offset, of partition: TopicPartition) -> Bool {
+        self.ledgers[partition]?.isHandled(offset) == true || self.poison.isGivenUp(offset, of: partition)
+    }
+
     private func firstUnhandled(of partition: TopicPartition) -> Offset? {
         guard let id = self.memory.id(of: partition), let log = self.memory.committed[id] else { return nil }
         // A restart can set the log start back, but not a group that has passed the deleted records.
@@ -142,7 +157,7 @@ final class SharingGroup {
         for batch in log.batches[log.index(after: from)...] {
             guard let isDue = self.isDue(batch, of: id) else { return nil }
             let offsets = (max(from, batch.baseOffset).rawValue..<batch.endOffset.rawValue).lazy.map { Offset($0) }
-            if isDue, let offset = offsets.first(where: { self.ledgers[partition]?.mayBeFinished($0) != true }) {
+            if isDue, let offset = offsets.first(where: { !self.isFinished($0, of: partition) }) {
                 return offset
             }
             self.handledEnds[partition] = batch.endOffset

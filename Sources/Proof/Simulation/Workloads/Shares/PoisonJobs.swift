@@ -1,0 +1,111 @@
+import ApusCore
+import ClusterMetadata
+import NodeAssembly
+import Serving
+import Telemetry
+
+/// The records that end every worker that gets to them, and what the brokers have logged about last attempts.
+final class PoisonJobs {
+    private struct Job: Hashable {
+        let partition: String
+        let offset: String
+    }
+
+    private var random: SeededRandom
+    private var countLeft: Int
+    private var verdicts: [Job: Bool] = [:]
+    private var givenUp: Set<Job> = []
+    /// When a broker last reported a last attempt without the answers of all others.
+    private(set) var unconfirmedAt: Instant?
+
+    init(countMax: Int, random: SeededRandom) {
+        self.countLeft = countMax
+        self.random = random
+    }
+
+    /// Decided when a worker first gets to the record.
+    func isPoison(_ offset: Offset, of partition: TopicPartition) -> Bool {
+        let job = Job(partition: "\(partition)", offset: "\(offset)")
+        if self.verdicts[job] == nil, self.countLeft > 0 {
+            let isPoison = Int.random(in: 0..<10, using: &self.random) == 0
+            self.verdicts[job] = isPoison
+            if isPoison { self.countLeft -= 1 }
+        }
+        return self.verdicts[job] == true
+    }
+
+    var givenUpCount: Int { self.givenUp.count }
+
+    func isGivenUp(_ offset: Offset, of partition: TopicPartition) -> Bool {
+        self.givenUp.contains(Job(partition: "\(partition)", offset: "\(offset)"))
+    }
+
+    func read(_ line: LogLine, now: Instant) {
+        if line.event.hasPrefix("a last attempt goes to a member") { self.unconfirmedAt = now }
+        func field(_ name: String) -> LogValue? { line.fields.fields.first { $0.name == name }?.value }
+        guard line.event.hasPrefix("a share group gives up"), case .text(let partition) = field("partition"),
+            case .text(let offset) = field("offset")
+        else { return }
+        self.givenUp.insert(Job(partition: partition, offset: offset))
+    }
+}
+
+/// The responses that one member has not finished. A last attempt among them must be its only record, or the member could die
+/// of another one.
+///
+/// A fault can still end a last attempt. Such a record counts as finished only if its broker has reported it.
+struct HeldJobs {
+    typealias Job = (partition: TopicPartition, lock: ShareLedger.Lock)
+
+    private let member: String
+    private let group: SharingGroup
+    private let joinedAt: Instant
+    /// The leader epochs that all nodes knew when the member joined. A leader that began later may have missed a claim.
+    private var epochs: [TopicPartition: LeaderEpoch] = [:]
+    private var responses: [NodeID: [Job]] = [:]
+
+    /// So long after its fetch, the claim for a last attempt lasts even if its broker is cut off.
+    private static let claimMin = Interval.milliseconds(1500)
+
+    init(member: String, of group: SharingGroup) {
+        self.member = member
+        self.group = group
+        self.joinedAt = group.context.world.now
+        let images = group.context.cluster.running.compactMap { $0.node?.metadata.image }
+        for partition in group.topics.flatMap(\.partitions) {
+            let known = Set(images.map { $0.partition(partition)?.leaderEpoch ?? .unknown })
+            if known.count == 1 { self.epochs[partition] = known.first }
+        }
+    }
+
+    mutating func finished(_ node: NodeID) { self.responses[node] = nil }
+
+    mutating func received(_ jobs: [Job], from node: NodeID) {
+        self.responses[node] = jobs
+        self.check(jobs)
+        guard self.group.poison.unconfirmedAt.map({ $0 < self.joinedAt }) ?? true else { return }
+        self.check(self.responses.sorted { $0.key < $1.key }.flatMap { self.stillLocked($0.value, at: $0.key) })
+    }
+
+    /// No broker can know of records whose locks have ended.
+    private func stillLocked(_ jobs: [Job], at node: NodeID) -> [Job] {
+        let context = self.group.context
+        guard context.cluster.node(node).node?.hasLocks(ofMember: self.member, in: self.group.id) == true else {
+            return []
+        }
+        return jobs.filter { partition, lock in
+            lock.epoch != nil && lock.epoch == self.epochs[partition]
+                && context.world.now - lock.requestedAt < Self.claimMin
+        }
+    }
+
+    private func check(_ jobs: [Job]) {
+        guard jobs.count > 1, let last = jobs.first(where: { $0.lock.deliveryCount == self.group.deliveryCountMax })
+        else { return }
+        self.group.context.watch.report(
+            Violation(
+                .onlyPoison,
+                "the last attempt of \(last.lock.offset) of \(last.partition) is one of \(jobs.count) records of its member"
+            ))
+    }
+}
