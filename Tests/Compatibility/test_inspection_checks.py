@@ -10,7 +10,7 @@ import time
 
 import pytest
 from cluster import PATIENCE, wait_until
-from confluent_kafka import Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka.protocol.consumer import JoinGroupRequest, LeaveGroupRequest
 from receivers import QUICK
 from single_node import secured_node, serving
@@ -231,3 +231,50 @@ def test_an_intermediate_certificate_that_expires_first(apus, tmp_path):
     with serving(node):
         found = finding(node, "certificate")
     assert (found["subject"], found["severity"]) == ("broker 1 listener SSL", "warning")
+
+
+def alerts(node):
+    return {one["subject"]: one for one in json.loads(inspect(node).stdout or "{}").get("data", []) if one["subject"].startswith("group ")}
+
+
+def standing(node, group, topic):
+    """A consumer that has committed the first offset of a topic."""
+    consumer = Consumer({"bootstrap.servers": node.address, "group.id": group})
+    consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
+    return consumer
+
+
+def test_a_group_that_has_moved_to_another_topic_has_no_stuck_member(apus, tmp_path):
+    with inspected(apus, tmp_path) as node, Wire(node.port) as wire:
+        create(node, "old")
+        create(node, "new")
+        assert append(wire, "old") == 0
+        with contextlib.closing(standing(node, "moved", "old")) as consumer:
+            consumer.subscribe(["new"])
+            wait_until(lambda: consumer.poll(0.1) or consumer.assignment(), 20, "the member has joined")
+            node.run("alerts", "add", "stalls", "--group", "moved", "--stalled", "--for", "0s", "-b", node.address)
+            found = wait_until(lambda: alerts(node).get("group moved"), 20, "the rule fires", pause=0.2)
+            assert found["cause"].endswith("No member subscribes to this topic.")
+
+
+def test_an_old_record_does_not_expire_while_newer_ones_keep_its_segment(apus, tmp_path):
+    with inspected(apus, tmp_path, "log.initial.task.delay.ms=3600000") as node, Wire(node.port) as wire:
+        for topic in ("kept", "old"):
+            create(node, topic, "retention.ms=86400000")
+            assert wire.produce(topic, batch([b"x"], timestamp=int(time.time() * 1000) - 2 * 86_400_000)).error_code == 0
+            standing(node, f"of-{topic}", topic).close()
+        assert append(wire, "kept") == 0
+        node.run("alerts", "add", "expiry", "--group-prefix", "of-", "--expiring", "--for", "0s", "-b", node.address)
+        assert list(wait_until(lambda: alerts(node), 20, "the rule fires", pause=0.2)) == ["group of-old"]
+
+
+def test_a_failed_directory_explains_its_partitions_and_probes(apus, tmp_path):
+    with inspected(apus, tmp_path, f"log.dirs={tmp_path}/data,{tmp_path}/more") as node:
+        node.run("topics", "create", "-b", node.address, "--topic", "orders", "--partitions", 4)
+        node.run("log-dirs", "move", "-b", node.address, "--broker", 0, "--to", tmp_path / "data", "__apus_management-0", "__apus_history-0")
+        node.stop()
+        shutil.rmtree(tmp_path / "more")
+        (tmp_path / "more").write_text("not a directory")
+        node.start(ready=False)
+        wait_until(lambda: findings(node, "partitions") or "offline: 'orders'" in str(findings(node, "disk")), 20, "they are named", pause=0.2)
+        assert findings(node, "partitions") + findings(node, "probe") == []

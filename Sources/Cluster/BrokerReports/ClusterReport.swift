@@ -45,6 +45,8 @@ package struct GroupSummary: Hashable, Sendable {
     package var lag: PartitionLag
     /// False if a coordinator has omitted positions because the group has too many, or a share coordinator is missing.
     package var hasAllPositions = true
+    /// The topics of `positions` to which none of its members subscribes.
+    package var leftTopics: [String] = []
 
     /// Whether it is a share group.
     package var isQueue: Bool { self.type == "share" }
@@ -182,6 +184,7 @@ package final class ClusterReport: Sendable {
                     id: group.id, type: group.type, state: group.state, protocolType: group.protocolType,
                     coordinator: broker, members: group.members, rebalances: group.rebalances,
                     lastRebalance: group.lastRebalance, positions: [], lag: .unknown)
+                summary.leftTopics = group.leftTopics
                 if summary.isQueue {
                     summary.hasAllPositions = queues.hasAllPositions(of: id)
                     summary.positions = queues.positions(of: id).compactMap { stored in

@@ -14,6 +14,8 @@ package struct CoordinatedGroup: Hashable, ReportPart {
     package var lastRebalance: Rebalance?
     /// Nil if the coordinator has too many to report them.
     package var commits: [ReportedCommit]?
+    /// The topics with positions to which none of its members subscribes. `CoordinatedGroups` encodes them.
+    package var leftTopics: [String] = []
 
     package init(
         id: String, type: String, state: String, protocolType: String, members: Int, rebalances: Int,
@@ -49,6 +51,26 @@ package struct CoordinatedGroup: Hashable, ReportPart {
         writer.put(self.rebalances)
         writer.put(self.lastRebalance)
         writer.put(self.commits)
+    }
+}
+
+/// A coordinator's answer. The left topics follow all groups, because 0.3.0 neither sends nor reads them.
+package struct CoordinatedGroups: Equatable, ReportPart {
+    package var groups: [CoordinatedGroup]
+
+    package init(_ groups: [CoordinatedGroup]) { self.groups = groups }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.groups = try reader.part()
+        guard reader.remaining > 0 else { return }
+        for (index, topics) in zip(self.groups.indices, try [[String]](from: &reader)) {
+            self.groups[index].leftTopics = topics
+        }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.groups)
+        writer.put(self.groups.map(\.leftTopics))
     }
 }
 

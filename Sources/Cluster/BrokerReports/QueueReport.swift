@@ -8,6 +8,8 @@ package struct QueueReport: Hashable, ReportPart {
     package var coordinated: [PartitionIndex]
     package var positions: [ReportedQueue<QueuePosition>]
     package var deliveries: [ReportedQueue<QueueDelivery>]
+    /// 0.3.0 neither sends nor reads it.
+    package var givenUp: [ReportedQueue<GivenUp>] = []
 
     package init(
         coordinated: [PartitionIndex], positions: [ReportedQueue<QueuePosition>],
@@ -20,12 +22,14 @@ package struct QueueReport: Hashable, ReportPart {
 
     package init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(coordinated: try reader.part(), positions: try reader.part(), deliveries: try reader.part())
+        if reader.remaining > 0 { self.givenUp = try reader.part() }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(self.coordinated)
         writer.put(self.positions)
         writer.put(self.deliveries)
+        writer.put(self.givenUp)
     }
 }
 
@@ -93,6 +97,8 @@ package struct QueueDelivery: Hashable, ReportPart {
     package var redeliveredCount: Int64 = 0
     /// For how long new records have waited for the one at the start offset, in milliseconds; nil if they do not.
     package var stalledFor: Int64?
+    /// Not encoded: the receiver adds up what all brokers have given up, because leaders change.
+    package var givenUp: GivenUp?
 
     package init(partition: TopicIDPartition) { self.partition = partition }
 
@@ -111,15 +117,47 @@ package struct QueueDelivery: Hashable, ReportPart {
     }
 }
 
+/// The records of a partition that have reached a share group's limit of deliveries.
+package struct GivenUp: Hashable, ReportPart {
+    package var count: Int64
+    package var last: LogPlace
+    /// The milliseconds since the last one was given up.
+    package var age: Int64
+
+    package init(count: Int64, last: LogPlace, age: Int64) {
+        self.count = count
+        self.last = last
+        self.age = age
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(count: try reader.part(), last: try reader.part(), age: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.put(self.count, self.last, self.age) }
+
+    /// The sums of what several brokers have reported for one group.
+    package static func totals(_ parts: [GivenUp]) -> [TopicIDPartition: GivenUp] {
+        Dictionary(parts.map { ($0.last.partition, $0) }) { one, other in
+            var sum = (one.age, one.last.offset) < (other.age, other.last.offset) ? one : other
+            sum.count = one.count.addingClamped(other.count)
+            return sum
+        }
+    }
+}
+
 /// The `QueueReport`s of one round, by group.
 struct QueueTable {
     private var positions: [ExactText: [TopicIDPartition: QueuePosition]] = [:]
     private var omitted: Set<ExactText> = []
     private let hasAllCoordinators: Bool
+    private let givenUp: [ExactText: [TopicIDPartition: GivenUp]]
     /// By the broker that has reported. Nil for a group that it has omitted.
     private var deliveries: [NodeID: [ExactText: [TopicIDPartition: QueueDelivery]?]] = [:]
 
     init(_ reports: [NodeID: QueueReport], _ image: MetadataImage) {
+        self.givenUp = Dictionary(grouping: reports.values.flatMap(\.givenUp)) { ExactText($0.id) }
+            .mapValues { queues in GivenUp.totals(queues.flatMap { $0.entries ?? [] }) }
         let coordinated = Set(reports.values.flatMap(\.coordinated))
         self.hasAllCoordinators =
             image.topic(named: InternalTopic.shares)?.partitionIndexes.allSatisfy(coordinated.contains) ?? true
@@ -147,6 +185,8 @@ struct QueueTable {
         guard let leader = image.partition(partition)?.leader, let groups = self.deliveries[leader],
             let partitions = groups[group, default: [:]]
         else { return nil }
-        return partitions[partition] ?? QueueDelivery(partition: partition)
+        var delivery = partitions[partition] ?? QueueDelivery(partition: partition)
+        delivery.givenUp = self.givenUp[group]?[partition]
+        return delivery
     }
 }

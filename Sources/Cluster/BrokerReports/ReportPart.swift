@@ -152,7 +152,7 @@ extension TopicIDPartition: ReportPart {
     }
 }
 
-/// A leader's answer about some offsets. The skipped counts follow all logs, because 0.2.0 neither sends nor reads them.
+/// A leader's answer about some offsets. Newer fields follow all logs, because earlier releases neither send nor read them.
 package struct UnreadLogs: Equatable, ReportPart {
     package var logs: [UnreadLog?]
 
@@ -162,11 +162,16 @@ package struct UnreadLogs: Equatable, ReportPart {
         self.logs = try reader.part()
         guard reader.remaining > 0 else { return }
         for (index, count) in zip(self.logs.indices, try [Int64](from: &reader)) { self.logs[index]?.skipped = count }
+        guard reader.remaining > 0 else { return }
+        for (index, time) in zip(self.logs.indices, try [Timestamp?](from: &reader)) {
+            self.logs[index]?.retainedFrom = time
+        }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(self.logs)
         writer.put(self.logs.map { $0?.skipped ?? 0 })
+        writer.put(self.logs.map { $0?.retainedFrom })
     }
 }
 

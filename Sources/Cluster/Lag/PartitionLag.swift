@@ -23,6 +23,9 @@ package struct UnreadLog: Hashable, Sendable {
     package var bytes: Int64?
     /// The size of the whole log.
     package var logBytes: Int64
+    /// The newest timestamp up to the end of the segment with the first unread record; nil if it is unknown. Retention
+    /// deletes whole segments in their order, so `retention.ms` counts from it.
+    package var retainedFrom: Timestamp?
 
     package init(
         start: Offset = 0, end: Offset, stableEnd: Offset? = nil, first: First = .unknown, bytes: Int64? = nil,

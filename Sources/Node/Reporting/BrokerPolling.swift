@@ -52,7 +52,8 @@ struct BrokerPolling: Sendable {
         let hasQueues = image.topic(named: InternalTopic.shares) != nil
         async let queues: [NodeID: QueueReport] = self.ask(.queues, of: hasQueues ? brokers : [])
         var answers = ClusterReport.Answers()
-        answers.groups = await self.ask(.groups, of: brokers)
+        let groups: [NodeID: CoordinatedGroups] = await self.ask(.groups, of: brokers)
+        answers.groups = groups.mapValues(\.groups)
         answers.reports = await reports
         answers.queues = await queues
         answers.logs = await self.logs(at: answers.places, image, among: Set(answers.reports.keys))
@@ -74,13 +75,18 @@ struct BrokerPolling: Sendable {
     func deliveries(
         to group: String, of partitions: [TopicIDPartition], _ image: MetadataImage, among brokers: Set<NodeID>
     ) async -> [TopicIDPartition: QueueDelivery] {
+        async let givenUp: [NodeID: [GivenUp]] = self.ask(.givenUp, group.payload, of: brokers.sorted())
         let byLeader = Dictionary(grouping: partitions) { image.partition($0)?.leader ?? .none }
         let parts = await byLeader.filter { brokers.contains($0.key) }.concurrentMap { leader, partitions in
             let result: Result<[QueueDelivery], NodeCallError> = await self.ask(.deliveries, group.payload, of: leader)
             guard case .success(let reported) = result else { return [QueueDelivery]() }
             return partitions.map { QueueDelivery(partition: $0) } + reported
         }
-        return Dictionary(parts.joined().map { ($0.partition, $0) }) { $1 }
+        var deliveries = Dictionary(parts.joined().map { ($0.partition, $0) }) { $1 }
+        for (partition, total) in GivenUp.totals(Array(await givenUp.values.joined())) {
+            deliveries[partition]?.givenUp = total
+        }
+        return deliveries
     }
 
     /// The lag in records at those positions whose leaders respond.

@@ -23,6 +23,7 @@ extension NodeCallKind {
     package static let queues = NodeCallKind(7, "queues")
     static let deliveries = NodeCallKind(8, "deliveries")
     static let obstacle = NodeCallKind(9, "obstacles")
+    static let givenUp = NodeCallKind(10, "given-up")
 }
 
 /// Reports on this broker when another one asks. It does nothing in between.
@@ -66,6 +67,7 @@ package final class BrokerReporter: NodeComponent {
             queues.readCoordinators { machines in self.compute(reply) { queues.report(machines).payload } }
         }
         calls.serve(.deliveries) { payload, reply in reply(Self.answer(payload, with: queues.deliveries)) }
+        calls.serve(.givenUp) { payload, reply in reply(Self.answer(payload, with: queues.givenUp)) }
         calls.serve(.obstacle) { payload, reply in self.obstacle(payload, reply) }
     }
 
@@ -133,7 +135,7 @@ package final class BrokerReporter: NodeComponent {
         let partitions = shards.activePartitions
         let collected = CollectedParts<[GroupOutline]?>(count: partitions.count) { parts in
             guard !parts.contains(nil) else { return reply(.failure(.refused(.coordinatorLoadInProgress))) }
-            self.compute(reply) { self.report(parts.flatMap { $0 ?? [] }).payload }
+            self.compute(reply) { CoordinatedGroups(self.report(parts.flatMap { $0 ?? [] })).payload }
         }
         for (index, partition) in partitions.enumerated() {
             shards.read(partition) {
@@ -153,10 +155,12 @@ package final class BrokerReporter: NodeComponent {
                 }
             }
             let rebalances = history[group.id]
-            return CoordinatedGroup(
+            var reported = CoordinatedGroup(
                 id: group.id.text, type: group.type.rawValue, state: group.state, protocolType: group.protocolType,
                 members: group.memberCount, rebalances: rebalances.count { $0.time >= since },
                 lastRebalance: rebalances.last.map(Rebalance.init), commits: commits)
+            reported.leftTopics = group.leftTopics
+            return reported
         }
     }
 

@@ -36,10 +36,21 @@ struct QueueReporter: Sendable {
             return (group: key.group, entry: QueuePosition(start: start, finishedCount: state.finishedCount))
         }
         let deliveries = self.leader.figures.map { (group: $0.group, entry: self.delivery($0.partition, $1)) }
-        return QueueReport(
+        var report = QueueReport(
             coordinated: coordinators.map(\.0),
             positions: ReportedQueue.list(positions, countMax: Self.entryCountMax, in: image),
             deliveries: ReportedQueue.list(deliveries, countMax: Self.entryCountMax, in: image))
+        let givenUp = self.leader.givenUp.all.map { (group: $0.key.group, entry: self.reported($0)) }
+        report.givenUp = ReportedQueue.list(givenUp, countMax: Self.entryCountMax, in: image)
+        return report
+    }
+
+    func givenUp(by group: String) -> [GivenUp] { self.leader.givenUp.all(of: ExactText(group)).map(self.reported) }
+
+    private func reported(_ entry: GivenUpRecords.Entry) -> GivenUp {
+        GivenUp(
+            count: entry.count, last: LogPlace(partition: entry.key.partition, offset: entry.lastOffset),
+            age: (self.services.clock.monotonic - entry.lastAt).milliseconds)
     }
 
     func deliveries(to group: String) -> [QueueDelivery] {

@@ -210,7 +210,9 @@ struct AlertRoutes: Sendable {
 
     /// Refuses a bare id, which would match no finding and so hold nothing back.
     private static func checkSubject(of silence: Silence) throws(APIError) {
-        let kinds = [AlertRule.check: "group", "group": "group", "queue": "group", "broker": "broker"]
+        let kinds = [
+            AlertRule.check: "group", "group": "group", "queue": "group", "given-up": "group", "broker": "broker",
+        ]
         guard let subject = silence.subject, let kind = kinds[silence.check],
             !subject.utf8.starts(with: "\(kind) ".utf8)
         else { return }

@@ -70,6 +70,9 @@ struct ClusterReportTests {
         let logs = [UnreadLog(start: 1, end: 5, stableEnd: 3, first: .data(9), bytes: 2, logBytes: 8), nil]
         #expect(try BrokerReport(payload: report.payload) == report)
         #expect(try [CoordinatedGroup](payload: groups.payload) == groups)
+        // Earlier releases send and read only the groups.
+        #expect(try CoordinatedGroups(payload: groups.payload).groups == groups)
+        #expect(try [CoordinatedGroup](payload: CoordinatedGroups(groups).payload) == groups)
         var answer = UnreadLogs(logs)
         #expect(try UnreadLogs(payload: logs.payload) == answer)
         answer.logs[0]?.skipped = 3

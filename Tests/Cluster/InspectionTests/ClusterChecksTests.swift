@@ -58,6 +58,22 @@ struct ClusterChecksTests {
         #expect(results.silentBrokers == [2])
     }
 
+    @Test("make one finding of a full disk, with its other directory, its partitions and its probes")
+    func fullDisk() throws {
+        var view = try view(isr: [0, 1])
+        var sample = NodeSample()
+        sample.directories = ["/a", "/b"].map { NodeSample.Directory(path: $0, volume: (100, 0)) }
+        for index in 0..<2 { sample.directories[index].volumeID = "v" }
+        sample.directories[1].hasFailed = true
+        var checks = NodeHealthChecks(broker: 2, pace: pace)
+        var health = checks.examine(sample, now: Instant(nanoseconds: 0), time: 0)
+        health.observations.append(
+            Observation(check: "probe", subject: "broker 2", severity: .critical, value: "", cause: "", remedy: ""))
+        view.answers[2] = .health(try #require(BrokerHealth(json: health.json)), asked: 0, answered: 0)
+        #expect(check(view) == ["disk broker 2 directory /b critical 0"])
+        #expect(ClusterChecks(view, pace: pace).results.observations.first?.consequences.count == 3)
+    }
+
     @Test("give a broker its time to restart although a topic needs all its replicas")
     func topicWithoutSpareReplica() throws {
         var view = try view(fenced: [2], isr: [0, 1])

@@ -37,13 +37,14 @@ package struct InspectorTerm: Sendable {
         view.resumedAt = self.resumedAt
         var results = ClusterChecks(view, pace: self.pace).results
         guard let groups else {
-            results.unknownChecks.formUnion(["group", QueueCheck.name, AlertRule.check])
+            results.unknownChecks.formUnion(["group", QueueCheck.name, GivenUpCheck.name, AlertRule.check])
             results.isExtra = true
             return results
         }
         self.adviser.take(groups)
         results.add(ClusterChecks.results(of: groups))
         results.add(QueueCheck.results(of: groups, pace: self.pace, at: view.time))
+        results.add(GivenUpCheck.results(of: groups, pace: self.pace))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         return results
     }

@@ -97,6 +97,8 @@ package struct RuleCheck: Sendable {
                 ("The group has no members.", "Start its consumers.")
             } else if !group.isReady {
                 ("The group has no tasks, because its topics are not ready.", "apus groups describe names the cause.")
+            } else if group.leftTopics.contains(position.partition.topic) {
+                ("No member subscribes to this topic.", "Start its consumers." + ifLeft)
             } else if let first = position.unread?.openTransaction, first - position.committed <= 1 {
                 // The group may stand before the marker of the previous transaction.
                 (
@@ -180,7 +182,9 @@ package struct RuleCheck: Sendable {
                     ? (position: position, since: $0, isLonger: trail.wasFoundStuck) : nil
             }
         }
-        guard let (position, since, isLonger) = stalled.min(by: { $0.since < $1.since }) else {
+        // A topic that the group has left must not hide a stuck member.
+        let read = stalled.filter { !group.leftTopics.contains($0.position.partition.topic) }
+        guard let (position, since, isLonger) = (read.isEmpty ? stalled : read).min(by: { $0.since < $1.since }) else {
             return trails.contains(where: \.wasFoundStuck) || group.positions.contains { $0.unread == nil }
                 ? .unknown : .clear
         }
@@ -238,7 +242,9 @@ package struct RuleCheck: Sendable {
     {
         guard unread.records > 0 else { return nil }
         var times: [Int64] = []
-        if let limit = retention.milliseconds, let first = unread.firstAt, now - first > limit / 2 {
+        if let limit = retention.milliseconds, let first = unread.retainedFrom ?? unread.firstAt,
+            now - first > limit / 2
+        {
             times.append(max(0, limit - (now - first)))
         }
         if let limit = retention.bytes, let bytes = unread.bytes, bytes > limit / 2 {

@@ -17,6 +17,8 @@ package struct GroupOutline: Equatable, Sendable {
     package var memberCount: Int
     /// Nil if the group has too many.
     package var commits: [Commit]?
+    /// The topics with offsets to which no member subscribes; empty without members.
+    package var leftTopics: [String] = []
 }
 
 extension GroupCoordinator {
@@ -36,7 +38,9 @@ extension GroupCoordinator {
             return GroupOutline(
                 id: entry.id, type: entry.group.type, state: entry.group.stateName,
                 protocolType: entry.group.protocolType, memberCount: memberCount,
-                commits: fitting.contains(position) ? self.commits(entry.offsets) : nil)
+                commits: fitting.contains(position) ? self.commits(entry.offsets) : nil,
+                leftTopics: memberCount > 0 && fitting.contains(position)
+                    ? self.leftTopics(of: entry.group, entry.offsets, image) : [])
         }
     }
 
@@ -47,6 +51,12 @@ extension GroupCoordinator {
         } owner: {
             self.groups[position: $0].map { image.owners(ofGroup: $0.id.text) }
         }
+    }
+
+    private func leftTopics(of group: Group, _ offsets: GroupOffsets, _ image: MetadataImage) -> [String] {
+        var names = offsets.sortedTopics.map { topic, _ in self.topics[topic] }
+        if case .share(let queue) = group { names = queue.topics.all.compactMap { image.topic(id: $0)?.name }.sorted() }
+        return names.filter { !group.isSubscribed(to: $0) }
     }
 
     private func commits(_ offsets: GroupOffsets) -> [GroupOutline.Commit] {

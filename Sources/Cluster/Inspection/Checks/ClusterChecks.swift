@@ -1,7 +1,7 @@
 import ApusCore
 import ClusterMetadata
 
-/// The checks of the whole cluster. What a fenced broker explains becomes a consequence of its one finding.
+/// The checks of the whole cluster. What a fenced broker or a disk explains becomes a consequence of its one finding.
 package struct ClusterChecks {
     private let view: ClusterView
     private let pace: Pace
@@ -12,7 +12,7 @@ package struct ClusterChecks {
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
         "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name, LossCheck.name,
-        QueueCheck.name,
+        QueueCheck.name, GivenUpCheck.name,
     ]
 
     /// The checks that see a node which is down, or its effects.
@@ -64,6 +64,8 @@ package struct ClusterChecks {
         }
         results.observations += self.clocks + FailoverCheck.observations(in: image) + [self.zoneRisk].compactMap(\.self)
         results.add(self.controllers)
+        self.blameDisks(in: &results.observations)
+        Self.joinVolumes(in: &results.observations)
         if let loss = LossCheck.observation(in: image, at: self.view.time, pace: self.pace) {
             results.observations.append(loss)
         }
@@ -73,6 +75,42 @@ package struct ClusterChecks {
             results.heldChecks = Self.outageChecks
         }
         return results
+    }
+
+    /// A directory that has failed or hangs explains the missing replicas of its broker, and the probes that need them.
+    private func blameDisks(in observations: inout [Observation]) {
+        for disk in observations where disk.stopsReplicas {
+            guard let broker = disk.witness else { continue }
+            let isBlocking = self.partitions.damage[broker]?.isBlocking == true
+            func isEffect(_ seen: Observation) -> Bool {
+                seen.subject == "broker \(broker)" && ["partitions", ProbeCheck.name].contains(seen.check)
+                    || isBlocking && seen.check == ProbeCheck.name && seen.severity == .critical
+            }
+            Self.fold(into: disk, &observations, where: isEffect)
+        }
+    }
+
+    /// The directories on one volume have one finding: that of the first among the worst.
+    private static func joinVolumes(in observations: inout [Observation]) {
+        func rank(_ seen: Observation) -> Int { seen.stopsReplicas ? 0 : seen.severity == .critical ? 1 : 2 }
+        for disk in observations.filter({ $0.volume != nil }).sorted(by: { (rank($0), $0.key) < (rank($1), $1.key) }) {
+            Self.fold(into: disk, &observations) { $0.volume == disk.volume && $0.key != disk.key }
+        }
+    }
+
+    /// Turns observations into consequences of `cause`, if that is still among them.
+    private static func fold(
+        into cause: Observation, _ observations: inout [Observation], where isEffect: (Observation) -> Bool
+    ) {
+        guard let index = observations.firstIndex(where: { $0.key == cause.key }) else { return }
+        for effect in observations.filter(isEffect) {
+            let room = Self.consequencesMax - observations[index].consequences.count
+            guard room > 0 else { break }
+            observations[index].consequences += (["\(effect.subject): \(effect.value)"] + effect.consequences).prefix(
+                room)
+            observations[index].topics = Set(observations[index].topics + effect.topics).sorted()
+        }
+        observations.removeAll(where: isEffect)
     }
 
     /// Without a controller, no broker is fenced and no ISR shrinks. So a broker that is down shows as silence, failed probes

@@ -73,6 +73,8 @@ package struct GroupsView: Sendable {
         package var positions: [Position]
         /// False if a coordinator has omitted positions, or a share coordinator has not answered.
         package var hasAllPositions = true
+        /// The topics of `positions` to which none of its members subscribes.
+        package var leftTopics: Set<String> = []
 
         package init(id: String, positions: [Position] = []) {
             self.id = id
@@ -102,6 +104,8 @@ package struct GroupsView: Sendable {
         package var finishedCount: Int64
         /// For how many milliseconds newer records have waited for the first one; nil if they do not.
         package var stalledFor: Int64?
+        /// The records that have reached the limit of deliveries, the last of them, and the milliseconds since then.
+        package var givenUp: (count: Int64, lastOffset: Offset, age: Int64)?
 
         package init(inFlightCount: Int64, finishedCount: Int64, stalledFor: Int64?) {
             self.inFlightCount = inFlightCount
@@ -117,6 +121,8 @@ package struct GroupsView: Sendable {
         package var milliseconds: Int64?
         /// The timestamp of the first unread batch.
         package var firstAt: Timestamp?
+        /// The timestamp from which `retention.ms` counts for that batch; nil if the leader does not tell.
+        package var retainedFrom: Timestamp?
         package var logStart: Offset = 0
         /// The high watermark.
         package var end: Offset = 0

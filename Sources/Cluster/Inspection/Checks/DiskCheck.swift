@@ -63,6 +63,17 @@ struct DiskCheck: Sendable {
         of directory: NodeSample.Directory, on node: String, _ sample: NodeSample, now: Instant, pace: Pace
     ) -> Observation? {
         let subject = "\(node) directory \(directory.path)"
+        guard var seen = self.failure(of: directory, subject: subject, on: node, pace: pace) else {
+            return self.shortage(in: directory, subject: subject, sample, now: now)
+        }
+        seen.stopsReplicas = directory.hasReplicas
+        if self.filled[directory.path] != nil { seen.volume = directory.volumeID }
+        return seen
+    }
+
+    private func failure(of directory: NodeSample.Directory, subject: String, on node: String, pace: Pace)
+        -> Observation?
+    {
         if let used = self.filled[directory.path] {
             return Observation(
                 check: "disk", subject: subject, severity: .critical,
@@ -86,6 +97,12 @@ struct DiskCheck: Sendable {
                 cause: "A flush does not return, so the logs on this disk fall behind.",
                 remedy: "Check the device and the kernel's log. Stop \(node) if the disk does not recover.")
         }
+        return nil
+    }
+
+    private func shortage(in directory: NodeSample.Directory, subject: String, _ sample: NodeSample, now: Instant)
+        -> Observation?
+    {
         guard let (total, usable) = directory.volume, total > 0 else { return nil }
         let (share, left) = (1 - Double(usable) / Double(total), self.timeLeft(of: directory, now: now) ?? .max)
         guard share >= 0.8 || left <= 24 * Self.hour else { return nil }
@@ -109,6 +126,7 @@ struct DiskCheck: Sendable {
                 ? "Free space on the volume, or enlarge it."
                 : "Lower the retention of these topics, move replicas to other disks, or enlarge the volume.")
         if directory.hasReplicas { seen.cause += self.ownShare(of: directory, used: total - usable) }
+        seen.volume = directory.volumeID
         seen.topics = named.map(\.topic)
         return seen
     }

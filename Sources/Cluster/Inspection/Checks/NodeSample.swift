@@ -6,6 +6,8 @@ package struct NodeSample: Sendable {
         package var path: String
         /// The size of the volume and its free bytes; nil if it does not answer.
         package var volume: (total: Int64, usable: Int64)?
+        /// The same for all directories on one volume, also for those of other nodes; nil if it is unknown.
+        package var volumeID: String?
         /// The size of the replicas in it.
         package var logBytes: Int64 = 0
         package var hasFailed = false

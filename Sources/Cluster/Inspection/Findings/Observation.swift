@@ -49,6 +49,10 @@ package struct Observation: Hashable, Sendable {
     package var group: String?
     /// The topics that the texts name, so that they can be hidden from those who may not describe them.
     package var topics: [String] = []
+    /// For a lack of space, identifies the volume among those of all machines.
+    package var volume: String?
+    /// Whether the problem stops replicas of the witness.
+    package var stopsReplicas = false
 
     /// These limits keep the records of a finding below 20 kB, whatever names users choose.
     static let subjectBytesMax = 400
@@ -101,7 +105,8 @@ extension Observation: StoredValue {
             "after": .integer(self.after.milliseconds), "since": Stored.time(self.since),
             "consequences": Stored.texts(self.consequences), "rule": Stored.text(self.rule),
             "witness": Stored.node(self.witness), "group": Stored.text(self.group), "topics": Stored.texts(self.topics),
-            "tenant": Stored.text(self.tenant),
+            "tenant": Stored.text(self.tenant), "volume": Stored.text(self.volume),
+            "stopsReplicas": .boolean(self.stopsReplicas),
         ])
     }
 
@@ -117,6 +122,8 @@ extension Observation: StoredValue {
         (self.consequences, self.topics) = (json.texts("consequences"), json.texts("topics"))
         self.group = json.text("group")
         self.tenant = json.text("tenant")
+        self.volume = json.text("volume")
+        self.stopsReplicas = json.flag("stopsReplicas")
     }
 }
 

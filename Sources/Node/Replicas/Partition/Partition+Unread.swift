@@ -35,6 +35,7 @@ extension Partition {
             (log.first, log.bytes) = (.nothing, 0)
             return log
         }
+        log.retainedFrom = self.withState { $0.newestTime(throughSegmentOf: offset) }
         do throws(LogError) {
             guard let read = try self.headers(from: offset, to: log.end) else {
                 return self.withState { [log] in $0.estimate(log, from: offset) }
@@ -79,6 +80,13 @@ extension Partition {
 }
 
 extension Partition.State {
+    /// Of the segments on the disk and in the object store.
+    fileprivate func newestTime(throughSegmentOf offset: Offset) -> Timestamp? {
+        let stored = self.remote?.segments.lazy.prefix { $0.baseOffset <= offset }.map(\.maxTimestamp).max()
+        let newest = max(stored ?? Timestamp.none, self.log.newestTime(throughSegmentOf: offset) ?? Timestamp.none)
+        return newest >= 0 ? newest : nil
+    }
+
     /// The bytes from `offset` on that are only in the object store. The offsets of a segment count as equally large.
     fileprivate func remoteBytes(from offset: Offset) -> Int64 {
         let localStart = self.log.firstSegmentOffset

@@ -10,6 +10,8 @@ extension GroupReport {
     struct Delivery: Hashable, Sendable {
         var inFlight: Int64?
         var redelivered: Int64?
+        var givenUp: Int64?
+        var lastGivenUp: Int64?
         /// For how many milliseconds newer records have waited for the one at the start offset.
         var stalledFor: Int64?
     }
@@ -23,6 +25,8 @@ extension GroupReport {
             deliveries[TopicPartition(topic: topic, partition: PartitionIndex(Int32(clamping: index)))] = Delivery(
                 inFlight: entry.text("in_flight").flatMap { Int64($0) },
                 redelivered: entry.text("redelivered").flatMap { Int64($0) },
+                givenUp: entry.text("given_up").flatMap { Int64($0) },
+                lastGivenUp: entry.text("last_given_up").flatMap { Int64($0) },
                 stalledFor: entry["stalled_seconds"]?.number.flatMap { Int64(exactly: ($0 * 1000).rounded()) })
         }
         for index in self.rows.indices { self.rows[index].delivery = deliveries[self.rows[index].partition] }

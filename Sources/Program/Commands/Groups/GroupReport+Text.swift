@@ -71,6 +71,9 @@ extension GroupReport {
             notes.append("last commit \(Self.duration(time)) ago")
         }
         if let time = row.delivery?.stalledFor { notes.append("at the limit of locks for \(Self.duration(time))") }
+        if let count = row.delivery?.givenUp, let last = row.delivery?.lastGivenUp {
+            notes.append("\(count) given up (the last at offset \(last))")
+        }
         if row.lag == 0 {
             let time = row.idleSince.flatMap { PartitionLag.age(of: $0, now: self.now) }
             notes.append(time.map { "idle for \(Self.duration($0))" } ?? "idle")
@@ -111,6 +114,7 @@ extension GroupReport {
                 "unownedSince": Self.number(row.unownedSince?.rawValue),
                 "member": AdminOutput.json(text: self.group.kind == .share ? nil : row.owner?.id),
                 "inFlight": Self.number(row.delivery?.inFlight), "redelivered": Self.number(row.delivery?.redelivered),
+                "givenUp": Self.number(row.delivery?.givenUp), "lastGivenUp": Self.number(row.delivery?.lastGivenUp),
                 "stalledSeconds": Self.seconds(row.delivery?.stalledFor),
             ])
         }

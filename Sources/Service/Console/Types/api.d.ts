@@ -517,6 +517,10 @@ declare namespace API {
     in_flight: Int64 | null;
     /** Since the leader has loaded the share group's state. */
     redelivered: Int64 | null;
+    /** The records that have reached the limit of deliveries since the brokers started. */
+    given_up: Int64 | null;
+    /** The offset of the last of them. */
+    last_given_up: Int64 | null;
     /** For how long new records have waited for the first unfinished one. */
     stalled_seconds: number | null;
     /** Why the state of a share group is unknown here. */

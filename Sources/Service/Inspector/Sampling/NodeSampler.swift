@@ -137,7 +137,23 @@ package final class NodeSampler: Sendable {
         if let path = self.metadataPath {
             sample.directories.append(NodeSample.Directory(path: path, volume: self.volume(of: path)))
         }
+        for (index, directory) in sample.directories.enumerated() {
+            sample.directories[index].volumeID = Self.volumeID(of: directory.path)
+        }
         self.state.withLock { ($0.sample, $0.isReading) = (sample, false) }
+    }
+
+    /// The running kernel and the device. Containers on one machine see the same.
+    private static func volumeID(of path: String) -> String? {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return nil }
+        do {
+            let boot = try InputFile.contents(of: "/proc/sys/kernel/random/boot_id", bytesMax: 100)
+            return "\(String(decoding: boot, as: UTF8.self).trimmed):\(status.st_dev)"
+        } catch {
+            // Each directory then has a finding of its own.
+            return nil
+        }
     }
 
     private func volume(of path: String) -> (total: Int64, usable: Int64)? {

@@ -36,6 +36,7 @@ extension GroupsView.Group {
         (self.members, self.rebalances) = (summary.members, summary.rebalances)
         self.lastRebalance = summary.lastRebalance?.reason
         self.hasAllPositions = summary.hasAllPositions
+        self.leftTopics = Set(summary.leftTopics)
     }
 }
 
@@ -46,6 +47,7 @@ extension GroupsView.Position {
             GroupsView.Delivery(
                 inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
         }
+        self.delivery?.givenUp = position.delivery?.givenUp.map { ($0.count, $0.last.offset, $0.age) }
     }
 }
 
@@ -55,6 +57,7 @@ extension GroupsView.Unread {
         self.init(records: records, bytes: position.lag.bytes, milliseconds: position.lag.milliseconds)
         (self.logStart, self.end) = (log.start, log.end)
         self.openTransaction = log.stableEnd < log.end ? log.stableEnd : nil
+        self.retainedFrom = log.retainedFrom
         if case .data(let time) = log.first, time >= 0 { self.firstAt = time }
     }
 }

@@ -218,6 +218,15 @@ extension GroupRoutes {
         o.field("redelivered", .int64.orNull, "Since the leader has loaded the share group's state.") {
             $0.delivery?.redeliveredCount
         }
+        o.field(
+            "given_up", .int64.orNull,
+            "The records that have reached the limit of deliveries since the brokers started."
+        ) {
+            $0.delivery.map { $0.givenUp?.count ?? 0 }
+        }
+        o.field("last_given_up", .offset.orNull, "The offset of the last of them.") {
+            $0.delivery?.givenUp?.last.offset
+        }
         o.field("stalled_seconds", .double.orNull, "For how long new records have waited for the first unfinished one.")
         {
             $0.delivery?.stalledFor.map { Double($0) / 1000 }

@@ -4,6 +4,11 @@ extension PartitionLog {
     /// The base offset of the first segment on the local disk.
     package var firstSegmentOffset: Offset { self.segments.first?.baseOffset ?? self.logEndOffset }
 
+    /// The newest time of the local segments that begin at or before `offset`; nil if there are none. Reads no files.
+    package func newestTime(throughSegmentOf offset: Offset) -> Timestamp? {
+        self.segments.prefix { $0.baseOffset <= offset }.map(\.newestTime).max()
+    }
+
     /// The stored bytes from a position to the end of the log. Reads no files.
     package func bytes(after position: LogPosition) -> Int64 {
         let later = self.segments.reversed().prefix { $0.baseOffset >= position.segmentBaseOffset }

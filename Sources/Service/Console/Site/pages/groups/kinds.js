@@ -17,6 +17,14 @@ const STALLED_SHOWN = 3;
 export const deliveryColumns = [
   { title: "In flight", kind: "number", cell: ({ in_flight }) => count(in_flight) },
   { title: "Redelivered", kind: "number", minor: true, cell: ({ redelivered }) => count(redelivered) },
+  {
+    title: "Given up",
+    kind: "number",
+    cell: ({ topic, partition, given_up, last_given_up: at }) =>
+      at === null
+        ? count(given_up)
+        : h("a", { href: href("topic", { name: topic, partitions: partition, from: "offset", at }) }, count(given_up)),
+  },
 ];
 
 /** Names the partitions of a share group in which new records wait for an old one. @param {API.GroupDetails} group */

@@ -1,0 +1,162 @@
+"""A queue gives up only the jobs that fail by themselves, and says so."""
+
+import contextlib
+import json
+import subprocess
+import uuid
+
+import pytest
+from cluster import PATIENCE, Cluster, free_port, log, wait_until
+from command_line import Shell
+from confluent_kafka import ShareConsumer
+from messages import Connection
+from share_groups import ACCEPT, QUICK, RELEASE, Session, new_group, offsets, write
+from topics import leader, new_topic
+
+LIMIT = "share.delivery.count.limit"
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, tmp_path_factory):
+    port = free_port()
+    with Cluster(apus, tmp_path_factory.mktemp("jobs") / "cluster", port, extra=lambda node: [
+            *QUICK, "apus.inspection.enable=true", "apus.inspection.interval.ms=2000", "offsets.topic.num.partitions=3",
+            "group.initial.rebalance.delay.ms=0", f"apus.http.listener=127.0.0.1:{port + 250 + node}"]).running() as running:
+        yield running
+
+
+def shell(cluster):
+    return Shell(cluster.program, "-b", cluster.plain)
+
+
+def queue(cluster, partitions, jobs, limit=5):
+    topic, group = new_topic(cluster, partitions), new_group(cluster, **{LIMIT: str(limit)})
+    write(cluster, topic, map(str, range(jobs)), partitions)
+    shell(cluster).run(f"groups reset-offsets -g {group} -t {topic} --share --to-earliest --execute")
+    return topic, group
+
+
+def topic_id(cluster, topic):
+    with Connection(cluster.port) as connection:
+        return connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
+
+
+def is_drained(cluster, group):
+    return {lag for _, lag in offsets(cluster, group) or []} == {0}
+
+
+def work(cluster, group, identifier, leaders, poison, done):
+    """One life of a worker that fetches from all leaders, and then accepts everything or dies."""
+    names = {"GroupId": group, "MemberId": uuid.uuid4().hex}
+    with contextlib.ExitStack() as stack:
+        links = {node: stack.enter_context(Connection(cluster.port + node)) for node in set(leaders)}
+        for epoch in range(0, 200, 2):
+            held = {}
+            for node, link in links.items():
+                own = [{"PartitionIndex": index} for index, one in enumerate(leaders) if one == node]
+                response = link.ask("ShareFetch", 2, **names, ShareSessionEpoch=epoch, MaxWaitMs=100, MinBytes=1, MaxRecords=500,
+                                    BatchSize=500, Topics=[{"TopicId": identifier, "Partitions": own}])
+                held[node] = {one["PartitionIndex"]: [(each["FirstOffset"], each["LastOffset"]) for each in one["AcquiredRecords"]]
+                              for topic in response["Responses"] for one in topic["Partitions"]}
+            jobs = {offset * len(leaders) + index for found in held.values() for index, ranges in found.items()
+                    for first, last in ranges for offset in range(first, last + 1)}
+            if not jobs or jobs & poison:
+                return
+            done |= jobs
+            for node, link in links.items():
+                link.ask("ShareAcknowledge", 2, **names, ShareSessionEpoch=epoch + 1, Topics=[{"TopicId": identifier, "Partitions": [
+                    {"PartitionIndex": index, "AcknowledgementBatches": [
+                        {"FirstOffset": first, "LastOffset": last, "AcknowledgeTypes": [ACCEPT]} for first, last in ranges]}
+                    for index, ranges in held[node].items()]}])
+
+
+@pytest.mark.parametrize(("limit", "poison"), [(5, {0}), (2, {0, 7, 32})], ids=["one", "three"])
+def test_workers_that_die_of_poison_lose_no_healthy_job(cluster, limit, poison):
+    (topic, group), done = queue(cluster, 6, 60, limit), set()
+    leaders = [leader(cluster, topic, index).leader_id for index in range(6)]
+    wait_until(lambda: work(cluster, group, topic_id(cluster, topic), leaders, poison, done) or is_drained(cluster, group), 30, "the lag is 0")
+    assert set(range(60)) - done == poison
+
+
+def test_librdkafka_loses_no_healthy_job_either(cluster):
+    (topic, group), done = queue(cluster, 6, 60, 3), set()
+
+    def live():
+        with ShareConsumer({**cluster.settings(), "group.id": group, "share.acknowledgement.mode": "explicit"}) as consumer:
+            consumer.subscribe([topic])
+            while not is_drained(cluster, group):
+                for message in consumer.poll(0.2):
+                    if message.value() == b"0":
+                        return False
+                    done.add(int(message.value()))
+                    consumer.acknowledge(message)
+        return True
+    wait_until(live, 60, "the lag is 0")
+    assert done == set(range(1, 60))
+
+
+@pytest.mark.parametrize("count", [1, 5])
+def test_the_command_takes_only_what_it_prints(cluster, count):
+    def deliveries():
+        return sum(float(line.split()[1]) for node in range(3) for line in cluster.scrape(node).splitlines()
+                   if line.startswith("apus_share_deliveries_total"))
+
+    (topic, group), before, printed = queue(cluster, 3, 15), deliveries(), []
+    for _ in range(15 // count):
+        printed += shell(cluster).run(f"consume -t {topic} --share-group {group} -n {count} --timeout-ms 20000").stdout.split()
+    assert deliveries() - before == 15
+    assert sorted(map(int, printed)) == list(range(15))
+
+
+@pytest.mark.parametrize("reads", [True, False], ids=["closed", "full"])
+@pytest.mark.parametrize("option", ["--share-group", "--from-beginning --group"])
+def test_the_command_leaves_its_group_when_its_output_ends(cluster, option, reads):
+    topic, group = queue(cluster, 1, 3)
+    group += "" if option == "--share-group" else "-classic"
+    line = f"consume -t {topic} {option} {group}"
+    with open("/dev/full", "wb") as full, subprocess.Popen([cluster.program, *line.split(), "-b", cluster.plain],
+                                                           stdout=subprocess.PIPE if reads else full) as process:
+        try:
+            if reads:
+                assert [process.stdout.readline() for _ in range(3)] == [b"0\n", b"1\n", b"2\n"]
+                process.stdout.close()
+            assert process.wait(5 * PATIENCE) == (141 if reads else 1)
+        finally:
+            process.kill()
+    described = shell(cluster).json(f"groups describe -g {group}")
+    assert (described["members"], sum(row["committed"] or 0 for row in described["partitions"])) == ([], 3 if reads else 0)
+
+
+def test_a_job_that_is_given_up_is_counted_logged_shown_and_a_finding(cluster):
+    topic, group = queue(cluster, 1, 1, 2)
+    node = leader(cluster, topic).leader_id
+    member = Session(cluster.port + node, group, topic_id(cluster, topic), "worker")
+    with member.connection:
+        for count in (1, 2):
+            assert wait_until(lambda: member.fetch(1, True, 500)[1], 30, "the job comes") == {0: count}
+            member.ask("ShareAcknowledge", [(0, 0, [RELEASE])])
+    assert f'apus_share_given_up_total{{group="{group}",partition="0",topic="{topic}"}} 1' in cluster.scrape(node)
+    assert f"group={group} partition={topic}-0 offset=0" in log(cluster, node)
+    assert "1 given up (the last at offset 0)" in shell(cluster).run(f"groups describe -g {group}").stdout
+    wait_until(lambda: ("given-up", f"group {group}") in [(one["check"], one["subject"]) for one in json.loads(
+        shell(cluster).run("inspect --json", code=None).stdout or "{}").get("data", [])], 20, "there is a finding", 0.5)
+
+
+@pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
+def test_new_jobs_at_the_offsets_of_lost_ones_are_delivered(own_cluster):
+    commands, group = shell(own_cluster), new_group(own_cluster)
+    commands.run("topics create -t jobs --replica-assignment 0:1 --config min.insync.replicas=1 --config unclean.leader.election.enable=true")
+    own_cluster.await_topic("jobs")
+
+    def pass_through(jobs):
+        write(own_cluster, "jobs", jobs)
+        assert commands.run(f"consume -t jobs --share-group {group} -n {len(jobs)} --timeout-ms 20000").stdout.split() == list(jobs)
+
+    pass_through("ab")
+    own_cluster.leave(1)
+    pass_through("cd")
+    own_cluster.kill(0)
+    own_cluster.start(1)
+    wait_until(lambda: leader(own_cluster, "jobs").leader_id == 1, 30, "the other replica leads")
+    own_cluster.start(0)
+    pass_through("efg")
