@@ -385,7 +385,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry",
+                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "BrokerReports",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -532,7 +532,7 @@ let targets: [Target] =
                 "QuorumRecovery",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
-                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft",
+                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports",
                 ]),
         ])
     + room(
@@ -562,7 +562,7 @@ let targets: [Target] =
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
-                    "Mirroring", "CTaskHook",
+                    "Mirroring", "CTaskHook", "QuorumRecovery",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["ApusCore", "Configuration", "CSystem"]),
@@ -820,6 +820,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
                     "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "SimulatedStorage", "StorageFormat",
+                    "LossReports",
                 ]),
         ])
     + room(

@@ -126,6 +126,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case noFalseVerdict = "no-false-verdict"
     /// Simultaneous verdicts cover one zone at most, or without zones less than half of the brokers.
     case boundedVerdicts = "bounded-verdicts"
+    /// Through recoveries of the quorum, each acknowledged record stays on a disk, and is served, a stray, or reported as lost.
+    case lastCopy = "last-copy"
+    /// Two quorums that reach each other do not both serve, and a recovered node that starts ends no healthy one.
+    case oneQuorum = "one-quorum"
     /// The cluster recovers in time after all faults have ended.
     case convergence = "convergence"
     /// The history of the clients has no anomalies.
