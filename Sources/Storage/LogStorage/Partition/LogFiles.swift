@@ -53,10 +53,10 @@ package struct LogFiles {
         let epochs = try LogError.storage { () throws(FileSystemError) in
             try LeaderEpochCheckpoint.read(folder: self.folder, self.fileSystem)
         }
-        // A log without batches, such as one that has left them to the object store, has only its checkpoint.
-        let listed = epochs?.entries.last {
-            $0.startOffset == end.offset || (end.epoch == .unknown && $0.startOffset < end.offset)
-        }
+        // A log that has left its batches to the object store has only its checkpoint. In any other empty log, earlier
+        // epochs are left over from a skip that a crash has interrupted.
+        let isInStore = try end.epoch == .unknown && self.hasStoredRecords(before: end.offset)
+        let listed = epochs?.entries.last { $0.startOffset == end.offset || (isInStore && $0.startOffset < end.offset) }
         end.epoch = max(end.epoch, listed?.epoch ?? .unknown)
         return end
     }
@@ -75,6 +75,11 @@ package struct LogFiles {
     package func isSound(_ snapshot: SnapshotID) throws(LogError) -> Bool {
         let (file, size) = try self.open(snapshot.fileName)
         return try SnapshotWriter.isSound(file, size: size)
+    }
+
+    private func hasStoredRecords(before offset: Offset) throws -> Bool {
+        try self.fileSystem.attributes("\(self.folder)/\(StoreMark.name)") != nil
+            && RestartOffset.read(folder: self.folder, self.fileSystem) < offset
     }
 
     private func scan(_ name: String, _ body: (StoredBatch, OpenFile) throws -> Bool) throws -> Bool {
