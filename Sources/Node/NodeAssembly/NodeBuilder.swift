@@ -100,14 +100,14 @@ package struct NodeBuilder {
                 ended: ended)
         }
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
+        let calls = broker?.calls ?? components.add(self.callsOfController(node, location))
         let services =
             if let broker { try self.services(ServiceHost(node, broker, quorum: quorum)) } else {
-                try self.servicesOfController(node, controller, location)
+                try self.servicesOfController(calls)
             }
-        if let broker {
-            node.configChanges.connect(broker.calls)
-            controller?.connect(broker.calls)
-        }
+        node.configChanges.connect(calls)
+        controller?.connect(calls)
+        components.add(QuorumGuard(node, quorum: quorum, calls: calls, location: location))
         for service in services { components.add(service) }
 
         if let broker { try broker.listeners.bind(throttle: broker.throttle) }
@@ -119,19 +119,19 @@ package struct NodeBuilder {
             security: security)
     }
 
-    /// The services of a node without the broker role, and the calls through which brokers reach them.
-    private func servicesOfController(
-        _ node: SharedParts, _ controller: ControllerRuntime?, _ location: ControllerLocation
-    ) throws(StartError) -> [any NodeComponent] {
-        let calls = NodeCalls(
+    /// The calls through which brokers reach a node without the broker role.
+    private func callsOfController(_ node: SharedParts, _ location: ControllerLocation) -> NodeCalls {
+        NodeCalls(
             localID: self.configuration.nodeID, metadata: node.metadata, brokers: nil,
             controllers: self.access(to: location))
-        node.configChanges.connect(calls)
-        controller?.connect(calls)
-        guard let assemble = self.controllerServices else { return [calls] }
+    }
+
+    /// The services of a node without the broker role.
+    private func servicesOfController(_ calls: NodeCalls) throws(StartError) -> [any NodeComponent] {
+        guard let assemble = self.controllerServices else { return [] }
         let host = ControllerHost(
             configuration: self.configuration, platform: self.platform, metrics: self.metrics, calls: calls)
-        return [calls] + (try assemble(host))
+        return try assemble(host)
     }
 
     /// How calls reach controllers.

@@ -13,6 +13,8 @@ package struct NodeReport: Equatable, Sendable {
         package var topicID: TopicID
         package var directoryID: KafkaUUID
         package var end: OffsetAndEpoch
+        /// The last plan of the quorum under which it was written. Since version 2.
+        package var plan: String?
     }
 
     package var clusterID: String
@@ -34,9 +36,11 @@ package struct NodeReport: Equatable, Sendable {
     /// The highest id at the ends of its partition logs.
     package var producerID = ProducerID(-1)
     package var logs: [Log] = []
+    /// The addresses of the controllers in its voter set and its configuration. Since version 2.
+    package var controllers: [String] = []
 
     package static let bytesMax = 1 << 30
-    private static let version: UInt8 = 1
+    private static let version: UInt8 = 2
     private static let headerSize = 5
 
     package var id: NodeID { self.key.id }
@@ -63,7 +67,9 @@ package struct NodeReport: Equatable, Sendable {
             writer.writeUUID(log.topicID.uuid)
             writer.writeUUID(log.directoryID)
             writer.write(log.end)
+            writer.writeNullableText(log.plan, compact: true)
         }
+        writer.writeList(self.controllers) { $0.writeString($1, compact: true) }
         let body = writer.finish()
         var header = ByteWriter()
         header.writeInteger(Self.version)
@@ -87,16 +93,17 @@ extension NodeReport {
         var reader = ByteReader(bytes)
         let expected = bytes[Self.headerSize..<bytes.count].withUnsafeBytes { CRC32C.checksum(of: $0) }
         do {
-            guard try reader.readInteger(UInt8.self) == Self.version else { throw damaged("its version is unknown") }
+            let version = try reader.readInteger(UInt8.self)
+            guard (1...Self.version).contains(version) else { throw damaged("its version is unknown") }
             guard try reader.readUInt32() == expected else { throw damaged("its checksum is wrong") }
-            try self.init(from: &reader)
+            try self.init(from: &reader, version: version)
             try reader.expectEnd()
         } catch {
             throw error as? RecoveryError ?? damaged("\(error)")
         }
     }
 
-    private init(from reader: inout ByteReader) throws {
+    private init(from reader: inout ByteReader, version: UInt8) throws {
         self.init(
             clusterID: try reader.readString(compact: true), key: try reader.readKey(),
             time: Timestamp(try reader.readInt64()))
@@ -115,8 +122,10 @@ extension NodeReport {
             Log(
                 name: TopicPartition(
                     topic: try $0.readString(compact: true), partition: PartitionIndex(try $0.readInt32())),
-                topicID: TopicID(try $0.readUUID()), directoryID: try $0.readUUID(), end: try $0.readEnd())
+                topicID: TopicID(try $0.readUUID()), directoryID: try $0.readUUID(), end: try $0.readEnd(),
+                plan: version < 2 ? nil : try $0.readNullableString(compact: true))
         }
+        if version >= 2 { self.controllers = try reader.readList { try $0.readString(compact: true) } }
     }
 }
 

@@ -17,6 +17,8 @@ package struct RecoveryError: Error, Equatable, Sendable, CustomStringConvertibl
         case outdatedReport
         /// The metadata log of the node is already that of another recovery.
         case otherPlan
+        /// Another quorum of the cluster has a leader, or can elect one.
+        case liveQuorum
         case storage
     }
 

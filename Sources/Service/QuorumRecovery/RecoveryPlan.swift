@@ -1,8 +1,10 @@
 package import ApusCore
 import ClusterMetadata
+import Configuration
 import KafkaPrimitives
 import KafkaRecords
 import KafkaStoredMessages
+package import LossReports
 package import Raft
 
 /// The metadata with which a recovered quorum begins, and what the operator must know about it. No side effects.
@@ -10,7 +12,7 @@ package import Raft
 /// The best metadata log may lack committed records. So its counters leap, and the logs of each partition decide who
 /// leads it, because the ISR in that metadata may be outdated.
 package struct RecoveryPlan: Sendable {
-    /// A log that the metadata does not explain.
+    /// A log that the metadata does not explain, or that a rival recovery has written.
     package struct UnknownLog: Equatable, Sendable {
         package var node: NodeID
         package var log: NodeReport.Log
@@ -32,14 +34,21 @@ package struct RecoveryPlan: Sendable {
     package private(set) var corrected: [TopicPartition] = []
     /// Partitions that need an in-sync replica on a broker without a report.
     package private(set) var waiting: [TopicPartition] = []
+    /// That of the new quorum.
+    package private(set) var lineage = QuorumLineage()
 
     /// The new metadata.
     private(set) var image: MetadataImage
     private(set) var checksum: UInt32 = 0
     let time: Timestamp
+    /// The nodes whose logs of a partition cannot be compared with the best one, because a rival recovery has written them.
+    private var rivals: [TopicPartition: Set<NodeID>] = [:]
+    private var losses: [LossReport] = []
 
     /// A client can put any producer id into a batch. One above this was never allocated, and must not use up the ids.
     private static let producerIDMax = ProducerID(1 << 62)
+    /// The longest host name with a port.
+    private static let addressBytesMax = 261
 
     /// - Parameter voter: the controller that becomes the only voter; by default the one with the best log.
     package init(_ reports: [NodeReport], voter: NodeID? = nil) throws(RecoveryError) {
@@ -68,8 +77,26 @@ package struct RecoveryPlan: Sendable {
             throw Self.invalid(source, error)
         }
         self.nextProducerID = MetadataLeap.raised(max(self.image.nextProducerID(at: self.time), used.max() ?? 0))
+        self.lineage = QuorumLineage(self.image)
         try self.rewrite()
         self.seal()
+        self.lineage = QuorumLineage(
+            plans: self.lineage.plans + [self.id], startOffset: self.start.offset, startEpoch: self.start.epoch,
+            formerControllers: self.formerControllers)
+        try self.add([self.lineage.record])
+    }
+
+    /// Throws `liveQuorum` if the plan would begin a second quorum beside that of some running controllers.
+    package func check(against running: [QuorumStanding]) throws(RecoveryError) {
+        let own = QuorumStanding(
+            clusterID: self.source.clusterID, node: self.voter.key.id, plans: self.lineage.plans, phase: .waiting,
+            endOffset: self.start.offset)
+        guard let other = own.obstacle(among: running) else { return }
+        throw RecoveryError(
+            .liveQuorum,
+            "node \(other.node) runs in \(other.quorumName), which \(other.phase == .serving ? "has" : "can elect") a "
+                + "leader, so nothing was changed. Let this node join that quorum; or stop all nodes, and inspect them again"
+        )
     }
 
     /// The voters of the best log that have no report, or have lost their metadata log.
@@ -92,6 +119,7 @@ package struct RecoveryPlan: Sendable {
     /// of a deleted or moved replica, and delete it.
     func explains(_ name: TopicPartition, topicID: TopicID, on node: NodeID) -> Bool {
         guard let topic = self.image.topic(id: topicID), let state = topic[name.partition] else { return false }
+        if self.rivals[name]?.contains(node) == true { return false }
         // Any broker may have the cache of a cloud partition, and needs it if the store lacks records.
         return state.replicas.contains(node) || self.image.isCloudTopic(topic.name)
     }
@@ -146,7 +174,21 @@ package struct RecoveryPlan: Sendable {
         )
     }
 
-    private func hasReport(_ node: NodeID) -> Bool { self.reports.contains { $0.id == node } }
+    func hasReport(_ node: NodeID) -> Bool { self.reports.contains { $0.id == node } }
+
+    /// The latest addresses come first.
+    private var formerControllers: [String] {
+        let listeners = self.voter.endpoints.prefix(1).map(\.listenerName)
+        let registered = self.image.controllers.sorted { $0.key < $1.key }.compactMap { _, controller in
+            controller.endpoints.first { listeners.contains($0.name) } ?? controller.endpoints.first
+        }
+        let all =
+            self.reports.flatMap(\.controllers) + registered.map { "\(HostPort(host: $0.host, port: $0.port))" }
+            + self.lineage.formerControllers
+        var seen: Set<String> = []
+        let usable = all.filter { $0.utf8.count <= Self.addressBytesMax && seen.insert($0).inserted }
+        return Array(usable.prefix(QuorumLineage.controllersMax))
+    }
 
     // MARK: The metadata
 
@@ -179,26 +221,31 @@ package struct RecoveryPlan: Sendable {
                 records.append(.partition(state.record(topic: topic.id, partition: index)))
             }
         }
-        do {
-            for record in records { try self.image.apply(record, at: self.start.offset - 1, epoch: self.start.epoch) }
-        } catch {
-            throw Self.invalid(self.source, error)
-        }
+        try self.add(records + LossReportStore.records(adding: self.losses, to: self.image).map { .config($0) })
         self.unknownLogs = self.reports.flatMap { report in
             report.logs.filter { !self.explains($0.name, topicID: $0.topicID, on: report.id) }
                 .map { UnknownLog(node: report.id, log: $0) }
         }
     }
 
+    private mutating func add(_ records: [MetadataRecord]) throws(RecoveryError) {
+        do {
+            for record in records { try self.image.apply(record, at: self.start.offset - 1, epoch: self.start.epoch) }
+        } catch {
+            throw Self.invalid(self.source, error)
+        }
+    }
+
     /// The state that a controller would leave after it has fenced all brokers, the one with the best log last.
     private mutating func state(
-        after old: PartitionState, of name: TopicPartition, _ replicas: [Replica]
+        after old: PartitionState, of name: TopicPartition, _ all: [Replica]
     ) throws(RecoveryError) -> PartitionState {
         var state = old
         state.leader = .none
-        state.leaderEpoch = try Self.raised(replicas.map(\.log.end.epoch).reduce(old.leaderEpoch, max), of: "\(name)")
+        state.leaderEpoch = try Self.raised(all.map(\.log.end.epoch).reduce(old.leaderEpoch, max), of: "\(name)")
         // The store has the records of a cloud partition, so any broker can own it.
         guard !self.image.isCloudTopic(name.topic) else { return state }
+        let replicas = self.comparable(all, of: name, in: old)
         let complete = old.isr + old.eligibleLeaders
         var eligible = complete.isEmpty ? old.lastKnownEligibleLeaders : complete
         var lastKnown = old.hasLeader ? [old.leader] : old.lastKnownEligibleLeaders
@@ -208,7 +255,9 @@ package struct RecoveryPlan: Sendable {
             Self.place(best, in: &state)
             eligible = [best.node]
             lastKnown = [best.node]
+            self.reportLoss(of: name, state, replicas, best: best)
         } else {
+            self.reportLoss(of: name, state, replicas, best: nil)
             if !isKnown { self.waiting.append(name) }
             if complete.isEmpty { return state }
         }
@@ -220,6 +269,48 @@ package struct RecoveryPlan: Sendable {
         state.eligibleLeaders = eligible.sorted()
         state.lastKnownEligibleLeaders = lastKnown
         return state
+    }
+
+    /// Leaves only the logs of one recovery, because two may have the same epochs and offsets for different records. Those of a
+    /// rival count only if the metadata's own recovery has none, and none can turn up.
+    private mutating func comparable(_ replicas: [Replica], of name: TopicPartition, in state: PartitionState)
+        -> [Replica]
+    {
+        let rivals = replicas.filter { self.lineage.relation(of: $0.log.plan) == .rival }
+        guard !rivals.isEmpty else { return replicas }
+        let hasOwn = replicas.count { $0.log.plan != nil } > rivals.count
+        let mayLead = !self.lineage.isRecovered || (!hasOwn && state.replicas.allSatisfy(self.hasReport))
+        let kept = mayLead ? Self.best(of: replicas, in: state)?.log.plan : nil
+        let dropped = Set(rivals.filter { $0.log.plan != kept }.map(\.node))
+        self.rivals[name] = dropped
+        return replicas.filter { !dropped.contains($0.node) }
+    }
+
+    /// The choice of a leader is an unclean election, unless all replicas are known to have a prefix of its log. The others
+    /// complete the report when they return.
+    ///
+    /// - Parameter best: nil if the partition waits. The replica that returns first may not be the best either.
+    private mutating func reportLoss(
+        of name: TopicPartition, _ state: PartitionState, _ found: [Replica], best: Replica?
+    ) {
+        guard let topicID = self.image.topicIDs[name.topic], state.replicas.count > 1 else { return }
+        func log(_ replica: Replica) -> ReplicaLog {
+            ReplicaLog(
+                epochs: [.init(replica.log.end.epoch, at: 0)], endOffset: replica.log.end.offset, highWatermark: 0)
+        }
+        let replicas = state.replicas.map { node in
+            let answer = Self.best(of: found.filter { $0.node == node }, in: state).map { own in
+                let isPrefix = own.log.end.epoch == best?.log.end.epoch || own.log.end.offset == 0
+                return LossReport.Answer(log(own), leader: isPrefix ? best.map(log) : nil)
+            }
+            // The ISR may be outdated, so each log that is missing may have had all records.
+            return LossReport.Replica(id: node, wasInSync: answer == nil, answer: answer)
+        }
+        let report = LossReport(
+            partition: TopicIDPartition(topicID: topicID, partition: name.partition), topic: name.topic,
+            leaderEpoch: state.leaderEpoch, leader: best?.node ?? .none, trigger: .request, time: self.time,
+            isTiered: self.image.needsObjectStore(topic: name.topic), replicas: replicas)
+        if report.isAlarming { self.losses.append(report) }
     }
 
     /// The log with the highest epoch, and then the longest. The metadata decides between equal ones.

@@ -5,6 +5,7 @@ package import FileSystem
 import KafkaPrimitives
 import KafkaStoredMessages
 import LogStorage
+import LossReports
 import Quorum
 import Raft
 
@@ -22,7 +23,7 @@ package struct StoppedNode {
 
     private typealias Directory = (files: LogDirectory, id: KafkaUUID)
 
-    private let configuration: BrokerConfiguration
+    package let configuration: BrokerConfiguration
     private let fileSystem: FileSystemPort
     private let clusterID: String
     private let metadata: Directory
@@ -96,6 +97,7 @@ package struct StoppedNode {
             var report = try self.metadataReport(of: Self.metadataFolder, now: now)
             for directory in self.logDirectories {
                 let isClean = try directory.files.cleanShutdownMark() != nil
+                let plan = try directory.files.recoveryPlan()
                 let points = try self.recoveryPoints(in: directory.files)
                 for folder in try directory.files.partitionFolders() where folder.state == .current {
                     guard case .log(let topicID)? = try directory.files.content(of: folder) else { continue }
@@ -105,7 +107,7 @@ package struct StoppedNode {
                     report.logs.append(
                         NodeReport.Log(
                             name: folder.partition, topicID: topicID, directoryID: directory.id,
-                            end: OffsetAndEpoch(offset: end.offset, epoch: end.epoch)))
+                            end: OffsetAndEpoch(offset: end.offset, epoch: end.epoch), plan: plan))
                 }
             }
             return report
@@ -134,6 +136,11 @@ package struct StoppedNode {
             if error is FileSystemError || (error as? LogError)?.code == .storage { throw error }
             report.damage = (error as? LogError)?.message ?? "\(error)"
         }
+        let quorum = self.configuration.quorum
+        let voters = (recorded?.members ?? []).compactMap(\.endpoints.first).map {
+            HostPort(host: $0.host, port: $0.port)
+        }
+        report.controllers = (voters + quorum.voters.map(\.endpoint) + quorum.bootstrapServers).map(\.description)
         guard self.configuration.roles.contains(.controller) else { return report }
         // The node replaces this host when it starts with an advertised one.
         let knownHost =
@@ -229,13 +236,18 @@ package struct StoppedNode {
         let copy = Self.folder(.stray, of: plan)
         var current = try self.metadataReport(of: Self.metadataFolder, now: plan.time)
         if current.end.epoch >= plan.start.epoch {
-            if try self.exists(copy) { return false }
+            // The copy alone may be from before a later plan.
+            let lineages = try current.metadata.compactMap { QuorumLineage(record: try MetadataRecord(decoding: $0)) }
+            if lineages == [plan.lineage], try self.exists(copy) { return false }
             throw RecoveryError(
                 .otherPlan,
                 "node \(self.id) already has the metadata of a recovered quorum, but not from plan \(plan.id). If that "
-                    + "quorum works, start the node; to change the plan, inspect all nodes again")
+                    + "quorum works, start the node; to join another one, empty its metadata directory; to change the plan, "
+                    + "inspect all nodes again")
         }
-        if current.end == .zero, try self.exists(copy) { current = try self.metadataReport(of: copy, now: plan.time) }
+        if current.end == .zero, try self.exists(copy), try !self.hasLostRecoveredLog(of: plan) {
+            current = try self.metadataReport(of: copy, now: plan.time)
+        }
         // A broker writes to its partitions only after it has registered, which extends its metadata log.
         guard let report = plan.reports.first(where: { $0.id == self.id }),
             report.key != current.key || report.end != current.end
@@ -245,6 +257,12 @@ package struct StoppedNode {
             .outdatedReport,
             "node \(self.id) has changed since its report: it has run, or has another disk or role. Stop all nodes, and "
                 + "inspect them again")
+    }
+
+    /// Whether the voter has served under the plan. To apply it again would begin a second history with the same id.
+    private func hasLostRecoveredLog(of plan: RecoveryPlan) throws -> Bool {
+        guard plan.voter.key.id == self.id, try !self.exists(Self.folder(.future, of: plan)) else { return false }
+        return try self.logDirectories.contains { try $0.files.recoveryPlan() == plan.id }
     }
 
     /// Renames the logs that the plan does not explain to stray directories, which a broker keeps without a mark that
@@ -263,6 +281,10 @@ package struct StoppedNode {
             guard folder.state != .stray else { continue }
             let id = try self.freeStrayID(for: folder, in: directory, plan)
             paths.append(directory.path(of: try directory.rename(folder, to: .stray, id: id)))
+        }
+        // The plan has judged these logs, so the broker must not set the others aside too.
+        if plan.hasReport(self.id), plan.lineage.relation(of: try directory.recoveryPlan()) == .rival {
+            try directory.setRecoveryPlan(plan.id)
         }
         return paths
     }

@@ -1,7 +1,9 @@
 import ApusCore
 import ClusterMetadata
 import KafkaPrimitives
+import KafkaRecords
 import KafkaStoredMessages
+import LossReports
 import Raft
 import Testing
 
@@ -142,14 +144,76 @@ struct RecoveryPlanTests {
         #expect(plan.image.partition(Sample.orders) == self.led(by: 1, after: 5))
     }
 
+    @Test("A partition has a loss report unless all its replicas are known to have a prefix of the leader's log")
+    func lossReports() throws {
+        func losses(_ state: PartitionState, _ logs: [NodeID: (LeaderEpoch, Offset)?]) throws -> [LossReport] {
+            LossReportStore.all(in: try self.plan(state, logs: logs).image)
+        }
+        #expect(try losses(Sample.inSync, [1: (5, 9), 2: (5, 8), 3: (5, 9)]).isEmpty)
+        let report = try #require(try losses(Sample.inSync, [1: (5, 9), 2: (4, 12)]).first)
+        #expect(report.possible == LossReport.Span(firstOffset: 9, endOffset: nil))
+        #expect(report.replicas.filter(report.awaits).map(\.id) == [2, 3])
+        #expect(try losses(Sample.state(isr: [1], leader: 1), [2: (5, 9)]).map(\.leader) == [NodeID.none])
+    }
+
+    @Test("The logs of two recoveries are never mixed", arguments: [[], ["a"]])
+    func rivalLogs(plans: [String]) throws {
+        let records = Sample.records() + [QuorumLineage(plans: plans).record]
+        var reports = [Sample.report(1, records: records, log: (7, 9)), Sample.report(2, log: (7, 10))]
+        reports[0].logs[0].plan = "a"
+        reports[1].logs[0].plan = "b"
+        let plan = try RecoveryPlan(reports)
+        #expect(plan.unknownLogs.map(\.node) == [plans.isEmpty ? 1 : 2])
+        #expect(QuorumLineage(plan.image).plans == plans + [plan.id])
+    }
+
+    @Test("A plan is refused while another quorum of its cluster has a leader or a majority")
+    func liveQuorum() throws {
+        let plan = try RecoveryPlan([Sample.report(1)])
+        func old(_ node: NodeID, _ phase: QuorumStanding.Phase, cluster: String = "one") -> QuorumStanding {
+            QuorumStanding(clusterID: cluster, node: node, plans: [], phase: phase, endOffset: 9, voterCount: 3)
+        }
+        #expect(refusal { try plan.check(against: [old(2, .serving)]) } == .liveQuorum)
+        #expect(refusal { try plan.check(against: [old(2, .leaderless), old(3, .leaderless)]) } == .liveQuorum)
+        try plan.check(against: [old(2, .leaderless), old(2, .leaderless), old(3, .serving, cluster: "two")])
+    }
+
+    @Test("Of two quorums that serve, the later recovery goes on, and of rivals that with more voters")
+    func replacedQuorum() {
+        func serving(_ plans: [String], voters: Int) -> QuorumStanding {
+            QuorumStanding(
+                clusterID: "one", node: 1, plans: plans, phase: .serving, endOffset: Offset(Int64(plans.count + 1)),
+                voterCount: voters)
+        }
+        let ascending = [
+            serving([], voters: 3), serving(["b"], voters: 1), serving(["c"], voters: 1), serving(["a"], voters: 3),
+        ]
+        for (index, own) in ascending.enumerated() {
+            #expect(ascending.map(own.isReplaced) == ascending.indices.map { $0 > index })
+        }
+    }
+
+    @Test("A report of version 1 is read")
+    func firstVersion() throws {
+        let report = Sample.report(1, log: (5, 9))
+        let body = Array(report.encoded().dropFirst(5).dropLast(2))
+        var header = ByteWriter()
+        header.writeInt8(1)
+        header.writeUInt32(body.withUnsafeBytes { CRC32C.checksum(of: $0) })
+        let bytes = header.finish().array + body
+        #expect(try NodeReport(decoding: ByteSlice(bytes), name: "file") == report)
+    }
+
     @Test("A report is read back, and refused if it is cut or has a changed byte")
     func reportFile() throws {
         var report = Sample.report(1, log: (5, 9))
         report.damage = "some"
         report.quorumEpoch = 4
         report.producerID = 12
+        report.logs[0].plan = "a"
+        report.controllers = ["h1:9093"]
         let bytes = report.encoded()
-        #expect(bytes.first == 1)
+        #expect(bytes.first == 2)
         #expect(try NodeReport(decoding: ByteSlice(bytes), name: "file") == report)
         for index in bytes.indices {
             var changed = bytes

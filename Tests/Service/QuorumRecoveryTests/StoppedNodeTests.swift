@@ -119,6 +119,29 @@ struct StoppedNodeTests {
         #expect(try self.report().logs.last?.end == OffsetAndEpoch(offset: 3, epoch: start == 3 ? 9 : 6))
     }
 
+    @Test("An empty log has the earlier epoch of its file only if its records are in the store")
+    func interruptedSkip() throws {
+        func epoch(with name: String, _ text: String) throws -> LeaderEpoch? {
+            try self.disk.replaceContents(of: "/logs/orders-0/\(name)", with: Array(text.utf8))
+            return try self.report().logs.last?.end.epoch
+        }
+        try self.disk.removeIfPresent("/logs/orders-0/\(Self.segment)")
+        try self.write("/logs/orders-0/00000000000000000020.log", from: 20, epochs: [])
+        #expect(try epoch(with: "leader-epoch-checkpoint", "0\n1\n9 2\n") == .unknown)
+        #expect(try epoch(with: "store-mark", "") == 9)
+        #expect(try epoch(with: "restart-offset", "0\n1\n20\n") == .unknown)
+    }
+
+    @Test("A voter that has served under a plan and lost its metadata log does not take that plan again")
+    func repeatedPlan() throws {
+        let plan = try RecoveryPlan([self.report()])
+        _ = try self.node().apply(plan)
+        try LogDirectory(path: "/logs", cache: OpenFileCache(fileSystem: self.disk, capacity: 1)).setRecoveryPlan(
+            plan.id)
+        try self.disk.removeTree(Self.metadata)
+        #expect(refusal { try self.node().apply(plan) } == .outdatedReport)
+    }
+
     @Test("A node with a damaged snapshot gets the metadata of another")
     func damagedSnapshot() throws {
         try self.damageLastByte(of: "\(Self.metadata)/\(SnapshotID(offset: 100, epoch: 3).fileName)")
@@ -201,5 +224,6 @@ struct StoppedNodeTests {
         let second = try RecoveryPlan([self.report(), reports[1]], voter: 2)
         _ = try self.node().apply(second)
         #expect(try self.report().voters == [reports[1].key])
+        #expect(refusal { try self.node().apply(RecoveryPlan(reports)) } == .otherPlan)
     }
 }

@@ -33,7 +33,7 @@ package struct AbsentTopics: Sendable {
     }
 
     /// Nil keeps strays forever.
-    package let strayDelay: Interval?
+    package private(set) var strayDelay: Interval?
     private var deleted: Set<TopicID> = []
     private var strays: [TopicID: Stray] = [:]
 
@@ -41,6 +41,9 @@ package struct AbsentTopics: Sendable {
     private static let deletedCountMax = 100_000
 
     package init(strayDelay: Interval?) { self.strayDelay = strayDelay }
+
+    /// After the recovery of a quorum, a stray may be a topic whose creation was lost. Call it before the first plan.
+    package mutating func keepStrays() { self.strayDelay = nil }
 
     /// The committed metadata log has the deletion of these topics.
     package mutating func topicsDeleted(_ ids: [TopicID]) {

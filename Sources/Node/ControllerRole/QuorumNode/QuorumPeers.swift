@@ -22,6 +22,7 @@ final class QuorumPeers: RequestChannelObserver {
     private struct Peer {
         let channel: RequestChannel
         let endpoint: QuorumEndpoint
+        let plan: String?
         var usedAt: Instant
         /// Requests that wait for the connection.
         var waiting: [(request: QuorumRequest, completion: Completion)] = []
@@ -36,6 +37,8 @@ final class QuorumPeers: RequestChannelObserver {
     private let log: Logger
     private var peers: [NodeID: Peer] = [:]
     private var isClosed = false
+    /// The last plan of this node's `QuorumLineage`. The client id carries it, because Kafka's requests have no field for it.
+    var plan: String?
 
     /// A lost connection is not opened again after this time without requests, because its node may have been removed.
     private static let idleMax = Interval.seconds(5)
@@ -51,6 +54,12 @@ final class QuorumPeers: RequestChannelObserver {
         self.clusterID = clusterID
         self.timeout = timeout
         self.log = log
+    }
+
+    /// The plan of the node that has opened a connection.
+    static func plan(inClientID id: String) -> String? {
+        let parts = id.split(separator: "-", maxSplits: 3)
+        return parts.count == 4 && parts[0] == "raft" && parts[2] == "plan" ? String(parts[3]) : nil
     }
 
     /// Sends a request. `completion` is called exactly once on the loop.
@@ -77,14 +86,14 @@ final class QuorumPeers: RequestChannelObserver {
     }
 
     private func channel(to peer: NodeID, at endpoint: QuorumEndpoint) -> RequestChannel {
-        if let known = self.peers[peer], known.endpoint == endpoint { return known.channel }
+        if let known = self.peers[peer], known.endpoint == endpoint, known.plan == self.plan { return known.channel }
         self.drop(peer)
         let channel = RequestChannel(
             to: peer, self.location.connection(host: endpoint.host, port: endpoint.port), network: self.network,
-            loop: self.loop, clientID: "raft-\(self.localID)",
+            loop: self.loop, clientID: "raft-\(self.localID)" + (self.plan.map { "-plan-\($0)" } ?? ""),
             backoff: ReconnectBackoff(initial: .milliseconds(10), maximum: .milliseconds(200)),
             seed: UInt64(bitPattern: Int64(peer.rawValue &* 31 &+ self.localID.rawValue)), observer: self)
-        self.peers[peer] = Peer(channel: channel, endpoint: endpoint, usedAt: self.loop.now)
+        self.peers[peer] = Peer(channel: channel, endpoint: endpoint, plan: self.plan, usedAt: self.loop.now)
         channel.open()
         return channel
     }

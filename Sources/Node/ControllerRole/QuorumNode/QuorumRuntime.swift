@@ -9,6 +9,7 @@ package import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
 package import LogStorage
+package import LossReports
 import Networking
 import Quorum
 import Raft
@@ -27,9 +28,13 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private let pool: BlockingPool
     private let flushes: BlockingPool
     /// Terminates the process immediately.
-    private let halt: @Sendable () -> Void
+    let halt: @Sendable () -> Void
     private let follower: any QuorumFollower
     package let metadataLog: LogStorage.MetadataLog
+    let disks: MetadataDirectory
+    package private(set) var lineage = QuorumLineage()
+    /// Whether this node is the only voter of a recovered quorum, and `begin` was not called yet.
+    private(set) var isWaiting = false
     private var made: QuorumDriver?
     private let peers: QuorumPeers
     private let location: ControllerLocation
@@ -62,7 +67,9 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.location = location
         self.layers = configuration.layers
         self.log = log
+        self.disks = disks
         do throws(LogError) {
+            try Self.checkNotReplaced(disks.directory)
             self.metadataLog = try LogStorage.MetadataLog.open(
                 in: disks.directory, configuration: Self.logConfiguration(configuration),
                 now: loop.clock.wall, seed: 1,
@@ -77,9 +84,12 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         do throws(QuorumError) {
             self.made = try QuorumDriver(
                 Self.configuration(configuration, disks), log: self.metadataLog, port: self, seed: seed)
+            self.lineage = try QuorumLineage(storedIn: self.metadataLog)
         } catch {
             throw StartError(.storage, "cannot open the metadata log in \(disks.directory.path): \(error)")
         }
+        self.peers.plan = self.lineage.plans.last
+        self.isWaiting = self.lineage.isRecovered && self.driver.state.isOnlyVoter
         self.driver.setSilenceMax(FailoverConfiguration(self.layers).quorumSilence)
         self.publishVoters()
     }
@@ -128,10 +138,14 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
 
     package func start() {
         // In a later task, so that all components have started when they receive the first metadata.
-        self.loop.execute {
-            self.driver.start()
-            self.housekeep()
-        }
+        if !self.isWaiting { self.loop.execute { self.begin() } }
+    }
+
+    /// Joins the quorum. A voter whose standing is `waiting` needs this call after the start.
+    package func begin() {
+        self.isWaiting = false
+        self.driver.start()
+        self.housekeep()
     }
 
     /// Resigns as leader and calls `completion` when the process can exit.
@@ -212,6 +226,9 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     }
 
     private func receive(_ message: QuorumRequest, _ request: Request) {
+        if let refusal = self.refusal(of: message, from: request.caller.clientID) {
+            return request.respond(quorum: refusal)
+        }
         let id = self.expect { request.respond(quorum: $0) }
         self.driver.receive(message, id: id, listenerName: request.connection.listenerName)
     }
@@ -328,6 +345,8 @@ extension QuorumRuntime {
         self.log.info("loading a metadata snapshot", ["end": LogValue(id.offset), "epoch": LogValue(id.epoch)])
         var records: [MetadataRecord] = []
         try snapshot.forEachBatch { records.append(contentsOf: $0.records) }
+        self.lineage = records.compactMap(QuorumLineage.init(record:)).last ?? QuorumLineage()
+        self.peers.plan = self.lineage.plans.last
         try self.follower.loaded(records, endOffset: id.offset, epoch: id.epoch)
     }
 
@@ -363,7 +382,7 @@ extension QuorumRuntime {
 
     private func publishVoters() {
         let state = self.driver.state
-        self.location.isOnlyVoter = state.isVoter && state.voters.voters.count == 1
+        self.location.isOnlyVoter = state.isOnlyVoter
         self.follower.kraftVersionChanged(to: state.kraftVersion)
     }
 
@@ -405,14 +424,9 @@ extension QuorumRuntime {
     func failed(_ error: QuorumError) {
         guard !self.hasFailed else { return }
         self.hasFailed = true
+        if case .replacedQuorum = error { return self.endAsReplaced(by: "a recovered or restored quorum") }
         // The records on disk remain valid, but a node that cannot write the metadata log must neither vote nor lead.
-        if case .replacedQuorum = error {
-            self.log.error(
-                "shutting down because the quorum was recovered without this node, which has the old metadata log",
-                ["remedy": "apply the plan with 'apus quorum recover', or remove __cluster_metadata-0 from this node"])
-        } else {
-            self.log.error("shutting down because of an error in the metadata log", ["error": LogValue("\(error)")])
-        }
+        self.log.error("shutting down because of an error in the metadata log", ["error": LogValue("\(error)")])
         self.halt()
     }
 }

@@ -190,6 +190,10 @@ extension LogStore {
             guard !image.isCloudTopic(topic.name), let state = topic[id.partition], found.adopt(topic.name) else {
                 continue
             }
+            if let cause = place.origin(image).strayCause(state, localID: localID) {
+                self.setAside(found, because: cause, random: &random)
+                continue
+            }
             guard state.replicas.contains(localID) else {
                 self.setAside(found, because: .replicaMoved, random: &random)
                 continue

@@ -9,6 +9,8 @@ extension LogStore {
         package let directory: LogDirectory
         package let id: KafkaUUID
         let mark: CleanShutdownMark?
+        /// See `LogDirectory.recoveryPlan`.
+        let recoveryPlan: String?
         let recoveryPoints: [TopicPartition: Offset]
         let highWatermarks: [TopicPartition: Offset]
         let logStarts: [TopicPartition: Offset]
@@ -37,6 +39,7 @@ extension LogStore {
             self.directory = directory
             self.id = try Self.id(of: directory, clusterID: clusterID, nodeID: nodeID)
             self.mark = try directory.cleanShutdownMark()
+            self.recoveryPlan = try directory.recoveryPlan()
             self.recoveryPoints = try directory.offsets(.recoveryPoint, reportingTo: log)
             self.highWatermarks = try directory.offsets(.highWatermark, reportingTo: log)
             self.logStarts = try directory.offsets(.logStart, reportingTo: log)

@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import LogStorage
+import LossReports
 import Synchronization
 import Telemetry
 
@@ -20,6 +21,8 @@ extension LogStore {
         case nameIsNeeded = "a new replica needs its name"
         case obsoleteFuture = "its replica is being moved to another log directory"
         case otherFuture = "another future log has become the replica"
+        case lostInRecovery = "the metadata of the recovered quorum lacks this replica"
+        case rivalRecovery = "it was written under another recovery of the quorum"
 
         var allowsDeletion: Bool { [.topicDeleted, .replicaMoved, .obsoleteFuture, .cache].contains(self) }
     }
@@ -43,12 +46,16 @@ extension LogStore {
         self.setAsideFutureCaches(image, random: &random)
         var isUnambiguous = self.offlinePaths.isEmpty
         for (index, place) in self.directories.enumerated() {
+            let origin = place.origin(image)
             for name in place.logs.sorted() {
-                let verdict = self.verdict(on: name, in: place, image, localID: localID, isOnlyVoter: isOnlyVoter)
+                let verdict = self.verdict(
+                    on: name, in: place, origin, image, localID: localID, isOnlyVoter: isOnlyVoter)
                 do throws(LogError) {
                     try self.execute(verdict, on: name, in: index, random: &random)
                 } catch {
                     isUnambiguous = false
+                    // With the current plan in its directory, the log would be served or deleted.
+                    if origin != .same { self.fail(index, error) }
                     self.log.error(
                         "cannot set aside or repair partition directory",
                         ["path": LogValue(place.path(of: name)), "error": LogValue(error)])
@@ -59,6 +66,7 @@ extension LogStore {
         self.findClosedCaches(image, isOnlyVoter: isOnlyVoter)
         let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         self.withheld.withLock { $0.formUnion(undecided) }
+        self.noteRecoveryPlan(QuorumLineage(image).plans.last)
         let missing = self.missingReplicas(image, localID: localID)
         let online = self.directories.map(\.id)
         guard self.offlinePaths.isEmpty else {
@@ -73,6 +81,18 @@ extension LogStore {
                 ["partition": LogValue(replica.name)])
         }
         return undecided.sorted()
+    }
+
+    /// The logs that are left belong to the current quorum. That survives a power loss before any of them is opened.
+    private func noteRecoveryPlan(_ plan: String?) {
+        for (index, place) in self.directories.enumerated()
+        where place.recoveryPlan != plan && !self.isFailed(directory: index) {
+            do throws(LogError) {
+                try place.directory.setRecoveryPlan(plan)
+            } catch {
+                self.fail(index, error)
+            }
+        }
     }
 
     /// Each partition has one log now, so a second one that appears later is not explained by a failed disk.
@@ -90,12 +110,13 @@ extension LogStore {
     }
 
     private func verdict(
-        on name: TopicPartition, in place: Opened, _ image: MetadataImage, localID: NodeID, isOnlyVoter: Bool
+        on name: TopicPartition, in place: Opened, _ origin: QuorumLineage.Relation, _ image: MetadataImage,
+        localID: NodeID, isOnlyVoter: Bool
     ) -> Verdict {
         guard let topicID = place.topicID(of: name) else {
             // Other replicas are a better source. After a crash, the records may be those of an earlier topic.
             guard let namesake = image.topic(named: name.topic), namesake[name.partition]?.replicas == [localID],
-                place.isClean, place.hasServed(name),
+                place.isClean, place.hasServed(name), origin == .same,
                 self.directories.count(where: { $0.contents[name] != nil }) == 1
             else { return .setAside(.noTopicID) }
             return .adopt(namesake.id)
@@ -106,7 +127,9 @@ extension LogStore {
         guard let topic = image.topic(id: topicID) else {
             return .setAside(place.causeOfUnknownTopic(name, image, isOnlyVoter: isOnlyVoter))
         }
-        guard topic.name == name.topic, let state = topic[name.partition] else { return .ignore }
+        guard topic.name == name.topic else { return .ignore }
+        if let cause = origin.strayCause(topic[name.partition], localID: localID) { return .setAside(cause) }
+        guard let state = topic[name.partition] else { return .ignore }
         guard state.replicas.contains(localID) else { return .setAside(.replicaMoved) }
         let copies = self.directories.filter { $0.topicID(of: name) == topicID && !$0.redundant.contains(name) }
         let named = copies.first { $0.id == state.directory(of: localID) }
@@ -205,11 +228,28 @@ extension LogStore {
     }
 }
 
+extension QuorumLineage.Relation {
+    /// Why a log of this origin is neither served nor deleted; nil if the usual rules apply.
+    func strayCause(_ state: PartitionState?, localID: NodeID) -> LogStore.StrayCause? {
+        switch self {
+        case .same: nil
+        case .ancestor: state?.replicas.contains(localID) == true ? nil : .lostInRecovery
+        case .rival: .rivalRecovery
+        }
+    }
+}
+
 extension LogStore.Opened {
+    /// The quorum under which the logs were written.
+    func origin(_ image: MetadataImage) -> QuorumLineage.Relation {
+        QuorumLineage(image).relation(of: self.recoveryPlan)
+    }
+
     /// Whether a topic that the metadata lacks may never have been deleted.
     func mayHaveLostMetadata(_ image: MetadataImage, isOnlyVoter: Bool) -> Bool {
         // The only voter sees every deletion while it runs, and a broker epoch is an offset in the metadata log.
         isOnlyVoter || (self.mark?.brokerEpoch.rawValue ?? -1) >= image.lastOffset.rawValue
+            || self.origin(image) != .same
     }
 
     /// Why a log is here whose topic id the metadata does not know.

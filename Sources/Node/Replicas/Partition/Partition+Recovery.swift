@@ -55,7 +55,9 @@ extension Partition.State {
         let isKept = LostTail.isKept(
             from: offset, highWatermark: highWatermark, lastEpoch: lastEpoch, election: election,
             isCompacted: self.log.configuration.cleanupPolicy.contains(.compact))
-        guard isKept else { return nil }
+        // The recovery of a quorum may have more partitions than the metadata keeps reports.
+        let hasLeapt = Int(self.replica.leaderEpoch.rawValue) - Int(lastEpoch.rawValue) > MetadataLeap.epochs / 2
+        guard isKept || hasLeapt else { return nil }
         return TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
     }
 }

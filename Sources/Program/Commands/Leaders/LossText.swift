@@ -14,8 +14,10 @@ struct LossText {
     /// The line that says which election the report is about.
     var title: String {
         let trigger = Self.triggers[self.report.shown("trigger")] ?? self.report.shown("trigger")
-        return "\(self.report.shown("topic"))-\(self.report.shown("partition")): broker \(self.report.shown("leader")) "
-            + "was elected at \(self.report.shown("time")), after \(trigger)."
+        let name = "\(self.report.shown("topic"))-\(self.report.shown("partition"))"
+        let (leader, time) = (self.report.shown("leader"), self.report.shown("time"))
+        guard leader != "-1" else { return "\(name): the quorum was recovered at \(time) without an in-sync replica." }
+        return "\(name): broker \(leader) was elected at \(time), after \(trigger)."
     }
 
     /// The indented lines about the replicas and the loss.

@@ -4,7 +4,10 @@ import Configuration
 import EventLoop
 import FileSystem
 import Glibc
+import KafkaClient
 import KafkaPrimitives
+import LossReports
+import NodeAssembly
 import QuorumRecovery
 import Raft
 
@@ -35,7 +38,8 @@ enum QuorumRecoveryCommand {
                 each of those nodes, and start them. If it is interrupted, run it again.
 
                 The best metadata log is used, and one controller becomes the only voter of a dynamic quorum. Changes of \
-                the metadata that no surviving node has are lost. Wipe the lost voters before they return.
+                the metadata that no surviving node has are lost. --apply is refused while another quorum of the cluster \
+                answers. A lost node that returns needs the same plan, or an empty metadata directory.
                 """,
             options: [
                 OptionDeclaration(
@@ -98,11 +102,12 @@ enum QuorumRecoveryCommand {
                     + "nodes; without --apply, the command shows their plan and its id")
         }
         let node = try self.node(file, terminal)
+        try plan.check(against: self.runningControllers(plan, node.configuration, terminal))
         let outcome = try node.apply(plan)
         if outcome.isChanged, !plan.reports.contains(where: { $0.id == node.id }) {
             terminal.complain(
                 "warning: node \(node.id) has no report, so the plan ignores its logs. When it starts, its replicas "
-                    + "drop the records that their leaders lack")
+                    + "set aside the records that their leaders lack")
         }
         let role = plan.voter.key.id == node.id ? "the only voter" : "an observer"
         let lines =
@@ -118,6 +123,23 @@ enum QuorumRecoveryCommand {
                 "copy": .string(outcome.copy), "setAside": .array(outcome.setAside.map { .string($0) }),
             ]), or: lines, parsed, terminal)
         return 0
+    }
+
+    private static func runningControllers(
+        _ plan: RecoveryPlan, _ configuration: BrokerConfiguration, _ terminal: Terminal
+    ) throws -> [QuorumStanding] {
+        let runtime = try ClientRuntime()
+        defer { runtime.stop() }
+        let answers = OneShot<[QuorumStanding]>()
+        do {
+            try plan.lineage.survey(
+                configuration, clusterID: plan.source.clusterID, on: runtime.network, loop: runtime.loop,
+                completion: answers.give)
+        } catch {
+            terminal.complain("warning: cannot ask whether the old voters run: \(error). The voter asks when it starts")
+            return []
+        }
+        return answers.wait()
     }
 
     private static func report(in path: String) throws -> NodeReport {

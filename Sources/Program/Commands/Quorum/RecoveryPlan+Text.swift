@@ -44,7 +44,8 @@ extension RecoveryPlan {
             "These partitions wait for a broker without a report. If its disks are lost and another replica runs, "
                 + "elect that uncleanly before it returns:", self.waiting.map(\.description))
         section(
-            "The metadata lacks these replicas. They become stray directories, and stay until you delete them:",
+            "The metadata lacks these replicas, or another recovery has written them. They become stray directories, and "
+                + "stay until you delete them:",
             self.unknownLogs.map {
                 "\($0.log.name) on node \($0.node): topic id \($0.log.topicID), up to offset \($0.log.end.offset)"
             })
@@ -67,12 +68,13 @@ extension RecoveryPlan {
         let absent = self.lostVoters.filter { id in !self.reports.contains { $0.id == id } }
         if !absent.isEmpty {
             warnings.append(
-                "Lost voters: \(AdminOutput.text(absent)). They must never start with their old metadata log, or they "
-                    + "can form a second quorum. Wipe them, and format them with --no-initial-controllers.")
+                "Lost voters: \(AdminOutput.text(absent)). The recovered quorum ends them if it reaches them; until "
+                    + "then they can form a second quorum. Before they start, apply this plan or empty their metadata "
+                    + "directories.")
         }
         if self.hasObjectStore {
             warnings.append(
-                "The objects of topics that the metadata lacks are deleted after apus.log.stray.delete.delay.ms. Find "
+                "The objects of topics that the metadata lacks stay in the store until you delete them. Find "
                     + "them with 'apus cloud status', and save them with 'apus cloud export'.")
         }
         return warnings + [

@@ -1,0 +1,84 @@
+package import ApusCore
+import BrokerReports
+package import ClusterMetadata
+package import KafkaPrimitives
+package import KafkaStoredMessages
+
+/// The recoveries that a quorum descends from. They tell quorums with one cluster id apart.
+///
+/// A plan writes it into its snapshot as a config of the broker -3, which Kafka and earlier releases keep without reading it,
+/// and which no request can change. The value begins with its version. Later releases may only append fields, because a
+/// broker that cannot read it would take its own logs for those of a rival.
+package struct QuorumLineage: Equatable, Sendable {
+    /// The ids of the plans, the oldest first; empty if the quorum was never recovered.
+    package var plans: [String]
+    /// Where the metadata log of the last plan begins.
+    package var startOffset: Offset
+    package var startEpoch: LeaderEpoch
+    /// Where the controllers of the earlier quorums listened, as `HOST:PORT`.
+    package var formerControllers: [String]
+
+    /// What a node or a log directory belongs to.
+    package enum Relation: Sendable {
+        case same
+        /// A quorum that this one has replaced. Its leader epochs are lower, and its last metadata may be lost.
+        case ancestor
+        /// Another recovery, which may have used the same offsets and leader epochs for other records.
+        case rival
+    }
+
+    /// That many of the longest addresses fit into a config.
+    package static let controllersMax = 48
+    private static let resource = ConfigResource.broker(-3)
+    private static let key = "apus.quorum.lineage"
+
+    package init(
+        plans: [String] = [], startOffset: Offset = 0, startEpoch: LeaderEpoch = 0, formerControllers: [String] = []
+    ) {
+        self.plans = plans
+        self.startOffset = startOffset
+        self.startEpoch = startEpoch
+        self.formerControllers = formerControllers
+    }
+
+    package init(_ image: MetadataImage) {
+        self = image.configurations[Self.resource]?[Self.key].flatMap(Self.init(hexadecimal:)) ?? Self()
+    }
+
+    /// Nil for all other records.
+    package init?(record: MetadataRecord) {
+        guard case .config(let config) = record, config.name == Self.key, config.resourceName == Self.resource.name,
+            config.resourceType == Self.resource.kind.rawValue, let value = config.value
+        else { return nil }
+        self.init(hexadecimal: value)
+    }
+
+    package var record: MetadataRecord {
+        var record = ConfigRecord()
+        record.resourceType = Self.resource.kind.rawValue
+        record.resourceName = Self.resource.name
+        record.name = Self.key
+        record.value = self.hexadecimal
+        return .config(record)
+    }
+
+    package var isRecovered: Bool { !self.plans.isEmpty }
+
+    /// - Parameter plan: the last plan of the other side; nil if it has none.
+    package func relation(of plan: String?) -> Relation {
+        guard plan != self.plans.last else { return .same }
+        return plan.map { self.plans.contains($0) } == false ? .rival : .ancestor
+    }
+}
+
+extension QuorumLineage: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            plans: try reader.part(), startOffset: try reader.part(), startEpoch: try reader.part(),
+            formerControllers: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.plans, self.startOffset, self.startEpoch, self.formerControllers)
+    }
+}

@@ -1,0 +1,151 @@
+"""`apus quorum recover` keeps the last copy of a record, and leaves one quorum, whatever the operator gets wrong."""
+
+import json
+import shutil
+import signal
+
+import pytest
+from cluster import wait_until
+from manual import Site
+
+pytestmark = pytest.mark.long
+CONFIGS = ("min.insync.replicas=1", "apus.log.stray.delete.delay.ms=0", "controlled.shutdown.enable=false")
+
+
+@pytest.fixture(params=["dynamic", "static"])
+def site(apus, tmp_path, request):
+    made = Site(apus, tmp_path, request.param)
+    try:
+        made.found(*CONFIGS)
+        made.run("apus topics create --topic orders --replica-assignment 0:1:2")
+        write(made, "orders", "early")
+        made.kind = "dynamic"
+        yield made
+    finally:
+        made.close()
+
+
+def write(site, topic, value, at=None):
+    server = "" if at is None else f" -b localhost:{site.port + at}"
+    site.run(f"apus produce --topic {topic}{server}", input=value + "\n")
+
+
+def plan(site, node, *configs):
+    """Inspects one node, and returns the command that applies its plan, without the file."""
+    site.prepare(node, *CONFIGS, *configs)
+    site.run(f"apus quorum inspect -c {site.file(node)} -o {node}.report")
+    name = json.loads(site.run(f"apus quorum recover {node}.report --json"))["plan"]
+    return f"apus quorum recover {node}.report --apply {name} -c"
+
+
+def recover(site, node, *configs):
+    command = plan(site, node, *configs)
+    site.run(f"{command} {site.file(node)}")
+    site.start(node)
+    wait_until(lambda: site.reason(node, "/health") is None, 20, "the recovered node serves")
+    return command
+
+
+def return_empty(site, node):
+    site.prepare(node, *CONFIGS)
+    shutil.rmtree(site.disk(node, 1) / "__cluster_metadata-0")
+    site.start(node)
+    wait_until(lambda: site.reason(node, "/health") is None, 20, f"node {node} serves")
+
+
+def send(site, number, *nodes):
+    for node in nodes:
+        site.processes[node].send_signal(number)
+
+
+def ended(site):
+    return [node for node, process in sorted(site.processes.items()) if process.poll() is not None]
+
+
+def has(site, node, pattern, value):
+    return any(value.encode() in path.read_bytes() for path in site.folder.glob(f"data-{node}*/{pattern}"))
+
+
+def test_late_nodes_set_aside_and_report_what_only_they_have(site):
+    # Cut off, the survivor stops cleanly while its metadata still has it in sync.
+    send(site, signal.SIGSTOP, 1, 2)
+    site.end(0, signal.SIGTERM)
+    send(site, signal.SIGCONT, 1, 2)
+    write(site, "orders", "only-there")
+    for node in (1, 2):
+        site.end(node)
+    command = recover(site, 0, "apus.inspection.enable=true")
+    for node in (1, 2):
+        site.prepare(node, *CONFIGS, "apus.inspection.enable=true")
+        site.run(f"{command} {site.file(node)}")
+        site.start(node)
+    wait_until(lambda: "has set aside offset" in site.attempt("apus leaders losses --topic orders").stdout, 20, "a report")
+    assert any(has(site, node, "orders-0/*.set-aside", "only-there") for node in (1, 2))
+
+
+def test_a_topic_that_the_recovered_metadata_lacks_stays(site):
+    site.end(0)
+    site.run("apus topics create --topic later --replica-assignment 1")
+    write(site, "later", "only-there")
+    site.end(1, signal.SIGTERM)
+    site.end(2)
+    recover(site, 0)
+    return_empty(site, 1)
+    assert "its topic was deleted" not in (site.folder / "1.log").read_text()
+    assert has(site, 1, "later-0.*-stray/*.log", "only-there")
+    assert not list(site.folder.glob("data-1*/later-0.*/apus-deletable"))
+
+
+def test_a_healthy_majority_does_not_stop_for_one_node(site):
+    site.end(0, signal.SIGTERM)
+    command = f"{plan(site, 0)} {site.file(0)}"
+    refused = site.attempt(command)
+    assert refused.returncode == 1 and "runs in the original quorum" in refused.stderr
+    send(site, signal.SIGSTOP, 1, 2)
+    site.run(command)
+    send(site, signal.SIGCONT, 1, 2)
+    site.launch(0, site.file(0))
+    wait_until(lambda: ended(site), 20, "a node ends")
+    site.end(0)
+    site.create("afterwards", replicas=2)
+    assert not ended(site) and "would begin a second quorum" in (site.folder / "0.log").read_text()
+
+
+def test_of_two_plans_one_serves(site):
+    for node in (0, 1, 2):
+        site.end(node)
+    for node in (0, 1):
+        site.run(f"{plan(site, node)} {site.file(node)}")
+    for node in (0, 1):
+        site.launch(node, site.file(node))
+    wait_until(lambda: ended(site), 20, "a node ends")
+    site.end(*ended(site))
+    write(site, "orders", "later")
+
+
+def test_the_records_of_a_rival_plan_are_kept_apart(site):
+    for node in (0, 1, 2):
+        site.end(node)
+    for node in (0, 1):
+        recover(site, node)
+        write(site, "orders", f"from-{node}", at=node)
+        send(site, signal.SIGSTOP, node)
+    send(site, signal.SIGCONT, 0, 1)
+    wait_until(lambda: ended(site), 20, "a node ends")
+    [loser] = ended(site)
+    return_empty(site, loser)
+    wait_until(lambda: has(site, loser, "orders-0/*.log", f"from-{1 - loser}"), 20, "the replica has the leader's record")
+    assert has(site, loser, "orders-0.*-stray/*.log", f"from-{loser}")
+
+
+def test_old_voters_end_although_the_leader_has_a_new_address(site):
+    send(site, signal.SIGSTOP, 1, 2)
+    site.end(0)
+    listeners = f"PLAINTEXT://localhost:{site.port},CONTROLLER://{site.controller(5)}"
+    recover(site, 0, f"listeners={listeners}", f"advertised.listeners={listeners}",
+            f"controller.quorum.bootstrap.servers={site.controller(5)}")
+    send(site, signal.SIGCONT, 1, 2)
+    wait_until(lambda: ended(site) == [1, 2], 20, "the old voters end")
+    write(site, "orders", "later", at=0)
+    again = site.attempt(f"apus server {site.file(1)}")
+    assert again.returncode == 1 and "quorum-replaced" in again.stdout + again.stderr
