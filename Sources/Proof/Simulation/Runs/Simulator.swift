@@ -13,11 +13,13 @@ package enum Simulator {
         seed: UInt64, events: UInt64 = SeedPlan.eventsDefault, options: Narrowing = Narrowing(),
         sink: ((String) -> Void)? = nil
     ) -> Outcome {
-        SimulationRun(options.applied(to: SeedPlan(seed: seed, events: events)), sink: sink).run()
+        if RecoveryRun.isChosen(seed) { return RecoveryRun(seed: seed, sink: sink).run() }
+        return SimulationRun(options.applied(to: SeedPlan(seed: seed, events: events)), sink: sink).run()
     }
 
     /// The names of the workloads of a seed.
     package static func workloads(seed: UInt64) -> Set<String> {
+        if RecoveryRun.isChosen(seed) { return [RecoveryRun.name] }
         let run = SimulationRun(SeedPlan(seed: seed))
         defer { run.close() }
         return run.workloadNames
