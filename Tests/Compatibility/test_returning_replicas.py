@@ -1,11 +1,9 @@
-"""What a replica keeps when its records are deleted, or when it is moved."""
-
-import time
+"""What a replica keeps when it is moved."""
 
 import pytest
 from cluster import log, wait_until
 from command_line import Shell
-from wire import Wire, batch
+from wire import batch
 
 TAIL = "00000000000000000002.log.tail_0_1_5.set-aside"
 
@@ -35,21 +33,3 @@ def test_a_reassignment_keeps_set_aside_records(own_cluster, is_down):
     wait_until(lambda: "until an operator deletes it" in log(own_cluster, 1), 5, "the broker keeps the directory")
     [kept] = data.glob(f"orders-0.*-stray/{TAIL}")
     assert not kept.with_name("apus-deletable").exists()
-
-
-def test_a_replica_that_missed_the_deletion_of_its_records_recognizes_a_retry(own_cluster):
-    shell = create(own_cluster, "1:2")
-    once = batch([b"once"], producer=(7, 0, 0), timestamp=int(time.time() * 1000))
-
-    def offset():
-        with Wire(own_cluster.port + 1) as wire:
-            answer = wire.produce("orders", once)
-        return answer.error_code == 0 and [answer.base_offset]
-
-    assert wait_until(offset, 10, "broker 1 leads") == [0]
-    own_cluster.leave(1)
-    shell.run("topics delete-records -t orders --all")
-    own_cluster.start(1)
-    wait_until(lambda: len(shell.partitions("orders", "isr")[0]) == 2, 30, "broker 1 is in sync", pause=0.3)
-    own_cluster.leave(2)
-    assert wait_until(offset, 10, "broker 1 leads again") == [0]

@@ -19,6 +19,8 @@ package struct ClientConfiguration: Sendable {
     package var login: ClientLogin?
     /// A connection is closed if a request gets no response within this time: `request.timeout.ms`.
     package var requestTimeout = Interval.seconds(30)
+    /// Replaces it for requests that go on to the controller, so that a slow change is not sent again.
+    package var forwardedTimeout: Interval?
     /// The interval of metadata requests while leaders are missing.
     package var refreshBackoff = Interval.milliseconds(20)
     /// The maximum age of metadata: `metadata.max.age.ms`.

@@ -41,6 +41,10 @@ extension ClusterClient {
         return api.maxVersion
     }
 
+    private func attemptTimeout(of key: APIKey) -> Interval {
+        (key.needsController ? self.configuration.forwardedTimeout : nil) ?? self.configuration.requestTimeout
+    }
+
     /// Sends a request from the loop.
     @_semantics("optimize.sil.specialize.generic.never")
     package func ask<Message: KafkaRequest>(
@@ -51,7 +55,7 @@ extension ClusterClient {
         switch target {
         case .anyBroker:
             self.anyBroker.ask(
-                message, newest: newest, deadline: deadline, attemptTimeout: self.configuration.requestTimeout,
+                message, newest: newest, deadline: deadline, attemptTimeout: self.attemptTimeout(of: Message.apiKey),
                 completion: completion)
         case .broker(let node):
             self.ask(message, newest: newest, broker: node, deadline: deadline, completion: completion)
@@ -77,7 +81,7 @@ extension ClusterClient {
             if self.metadata.brokers[node] == nil { self.requestRefresh() }
             return again()
         }
-        let timeout = min(self.configuration.requestTimeout, deadline - self.loop.now)
+        let timeout = min(self.attemptTimeout(of: Message.apiKey), deadline - self.loop.now)
         channel.send(message, newest: newest, timeout: timeout) { result in
             switch result {
             case .success(let response): completion(.success(response))

@@ -216,7 +216,9 @@ extension Controller {
         // A log that has skipped to its leader's start has no epoch. All earlier records are deleted, so a log that ends before
         // it would only use offsets again, unless an unclean election has done that already.
         for replica in answered where replica.log.epochs.isEmpty && replica.log.endOffset > best.log.endOffset {
-            if LossReportStore.lastElections(in: self.image)[change.id] == nil { best = replica }
+            if choice.lastLeader == nil, LossReportStore.lastElections(in: self.image)[change.id] == nil {
+                best = replica
+            }
         }
         return best.id
     }

@@ -75,17 +75,12 @@ extension PartitionReplica {
     /// Whether the log of a follower may diverge from the leader's although the leader has accepted its fetch.
     ///
     /// A leader forgets the epochs before its log start offset, and takes each of them to end there. Such a follower must
-    /// restart its log, or its producer state could have batches that the leader never had. A log whose records
-    /// are all committed keeps its producers, unless an unclean election has followed them.
+    /// restart its log, or its producer state could have batches that the leader never had. Its high watermark proves
+    /// nothing, because the election may have been unclean.
     ///
-    /// - Parameters:
-    ///   - latestEpoch: the latest epoch in the leader-epoch cache of the log.
-    ///   - election: the leader epoch of the partition's last unclean election; -1 if there was none.
-    package func mayDivergeUnnoticed(leaderStartOffset: Offset, latestEpoch: LeaderEpoch?, election: LeaderEpoch)
-        -> Bool
-    {
+    /// - Parameter latestEpoch: the latest epoch in the leader-epoch cache of the log.
+    package func mayDivergeUnnoticed(leaderStartOffset: Offset, latestEpoch: LeaderEpoch?) -> Bool {
         guard let latestEpoch, max(latestEpoch, self.replicatedEpoch) < self.leaderEpoch else { return false }
-        guard self.highWatermark < self.log.endOffset || latestEpoch < election else { return false }
         return self.log.endOffset == leaderStartOffset && self.log.startOffset < leaderStartOffset
     }
 }

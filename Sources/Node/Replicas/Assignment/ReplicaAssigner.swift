@@ -163,7 +163,7 @@ package final class ReplicaAssigner: Sendable {
             state.replicas.contains(self.localID)
         else {
             // In a large cluster most partitions are on other brokers, so this must not search all replicas.
-            if let partition = self.services.replicas[id] { self.remove(partition, keepsCache: true) }
+            if let partition = self.services.replicas[id] { self.remove(partition, topicRemains: true) }
             return
         }
         if state.leader == self.localID, let old = self.services.replicas[id], old.leaderEpoch < state.leaderEpoch,
@@ -171,7 +171,7 @@ package final class ReplicaAssigner: Sendable {
         {
             // A new owner starts with a new log, in a log directory that works. The old one may be needed if the store is not
             // as it was left.
-            self.remove(old, keepsCache: true)
+            self.remove(old, topicRemains: true)
         }
         if self.store.isFailed(id), ReplicaStanding(of: self.localID, in: state) == .arriving,
             round.isDirectoryOffline(of: self.localID, in: state), let failed = self.services.replicas[id]
@@ -289,7 +289,7 @@ package final class ReplicaAssigner: Sendable {
         round.leaders.append((partition, state.leader, state.leaderEpoch))
     }
 
-    private func remove(_ partition: Partition, keepsCache: Bool = false) {
+    private func remove(_ partition: Partition, topicRemains: Bool = false) {
         self.mover.removing(partition)
         self.fetchers.stopFetching(partition.id)
         self.services.replicas.remove(partition)
@@ -297,7 +297,7 @@ package final class ReplicaAssigner: Sendable {
         partition.stop(refusal: .notLeaderOrFollower)
         self.services.recordDeletions.wake(partition.id)
         do {
-            let log = try self.store.retire(partition, keepsCache: keepsCache, random: &self.random)
+            let log = try self.store.retire(partition, topicRemains: topicRemains, random: &self.random)
             if let log { self.retired.append(log) }
         } catch {
             self.services.log.error(

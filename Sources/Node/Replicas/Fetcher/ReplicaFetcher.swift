@@ -272,9 +272,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         if case .bytes(let slice) = data.records { records = slice }
         let fetched = FetchedRecords(
             leaderEpoch: leaderEpoch, fetchOffset: offset, records: records, highWatermark: data.highWatermark,
-            logStartOffset: data.logStartOffset,
-            // Only a log that ends at the leader's start needs it, and the look-up takes a lock.
-            election: offset == data.logStartOffset ? self.services.uncleanElections[partition.id] : .unknown)
+            logStartOffset: data.logStartOffset)
         let progress = partition.append(fetched, time: time)
         guard let base = progress.restartOffset else { return self.appended(fetched, to: partition, progress) }
         self.log.info(

@@ -20,10 +20,10 @@ extension LogStore {
     /// After a power loss, the directory may have its old name again, until `synchronize` or `delete` is called. If the
     /// topic does not exist any more, it then becomes a stray directory.
     ///
-    /// - Parameter keepsCache: true if the topic remains. The log of a cloud partition that was served then becomes a
+    /// - Parameter topicRemains: if true, the log of a cloud partition that was served becomes a
     ///   `ClosedCache`, and a directory with records that were set aside becomes a stray one.
     package func retire(
-        _ partition: Partition, keepsCache: Bool = false, random: inout some RandomNumberGenerator
+        _ partition: Partition, topicRemains: Bool = false, random: inout some RandomNumberGenerator
     ) throws(LogError) -> RetiredLog? {
         guard let index = self.removePlace(of: partition.id) else { return nil }
         self.retiredPlaces.withLock { $0[partition.id] = index }
@@ -31,11 +31,11 @@ extension LogStore {
         let (directory, id) = (self.directories[index].directory, KafkaUUID.random(using: &random))
         self.outdate(partition.topicPartition, in: index)
         let folder: PartitionFolder
-        if keepsCache, let (closed, mark) = try partition.closeCache(in: directory, id: id) {
+        if topicRemains, let (closed, mark) = try partition.closeCache(in: directory, id: id) {
             self.addClosedCache(closed, of: partition.id, in: index, mark: mark)
             folder = closed
         } else {
-            folder = try partition.retire(in: directory, id: id, keepsSetAside: keepsCache)
+            folder = try partition.retire(in: directory, id: id, keepsSetAside: topicRemains)
             if folder.state == .stray {
                 self.log.warn(
                     "keeping the directory of a removed replica until an operator deletes it; it has set-aside records",

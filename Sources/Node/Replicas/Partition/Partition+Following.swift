@@ -35,8 +35,6 @@ struct FetchedRecords: Sendable {
     var records: ByteSlice
     var highWatermark: Offset
     var logStartOffset: Offset
-    /// See `LostTail.isKept`.
-    var election: LeaderEpoch
 }
 
 extension Partition {
@@ -151,9 +149,7 @@ extension Partition.State {
     /// batch if the log is empty and starts within that.
     fileprivate func restartOffset(before data: FetchedRecords) throws(LogError) -> Offset? {
         let start = data.logStartOffset
-        if self.replica.mayDivergeUnnoticed(
-            leaderStartOffset: start, latestEpoch: self.log.epochs.latest, election: data.election)
-        {
+        if self.replica.mayDivergeUnnoticed(leaderStartOffset: start, latestEpoch: self.log.epochs.latest) {
             return start
         }
         return data.records.isEmpty ? nil : try self.log.baseOfBatchAroundStart(data.records)

@@ -37,8 +37,10 @@ struct ClientSession: Sendable {
         var configuration = ClientConfiguration(bootstrapServers: try connection.bootstrapServers())
         configuration.clientID = options.clientID ?? properties["client.id"] ?? "apus"
         if let timeout = try parsed.interval("--timeout") {
-            // A shorter attempt would send a slow request again. A broker that knows the timeout has a second to report it.
-            configuration.requestTimeout = min(timeout, .milliseconds(Int64(Int32.max))) + .seconds(1)
+            // A broker that knows the timeout of a request has a second to report it.
+            let limit = min(timeout, .milliseconds(Int64(Int32.max))) + .seconds(1)
+            configuration.requestTimeout = min(configuration.requestTimeout, limit)
+            configuration.forwardedTimeout = limit
         }
         // The demos kill the nodes of their own clusters.
         if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }

@@ -55,7 +55,8 @@ package final class RecoveryCheck: Check {
         }
         // A log that has skipped all records has no epoch, and may lead if the best one ends before it.
         let (epoch, end) = rank(report.leader)
-        if epoch < 0, let best = election.live.map(rank).max(by: { $0 < $1 }), best.1 < end { return }
+        let isFirst = memory.forks[election.partition]?.first?.epoch == election.leaderEpoch
+        if epoch < 0, isFirst, let best = election.live.map(rank).max(by: { $0 < $1 }), best.1 < end { return }
         if let better = election.live.first(where: { rank($0) > rank(report.leader) }) {
             throw Violation(.reportedRecovery, "\(name) chose \(report.leader), although \(better) has a better log")
         }

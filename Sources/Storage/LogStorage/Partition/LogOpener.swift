@@ -89,8 +89,11 @@ struct LogOpener {
         try self.recordGaps(endOffset: endOffset)
         let log = try self.assemble(startOffset: startOffset, endOffset: endOffset)
         self.reportRemoved(snapshots: Set(snapshots).subtracting(log.producers.snapshots).sorted())
-        if hasSpare, !isSpareValid { try log.removeSpareSnapshot() }
-        if !isSpareValid { try log.writeSpareSnapshot() }
+        if !isSpareValid {
+            if hasSpare { try log.removeSpareSnapshot() }
+            try log.replaceLostSnapshot()
+            try log.writeSpareSnapshot()
+        }
         if listed == nil { try self.remove([ListedTransactionIndex.fileName], cause: "it is damaged") }
         log.listedTransactionIndexes = listed ?? []
         log.lowered = lowered

@@ -46,7 +46,10 @@ package final class MetadataLog {
         }
         let (snapshots, deleted) = try Self.snapshots(in: folder, fileSystem)
         if let newest = snapshots.last { try Self.checkSnapshot("\(folder)/\(newest.fileName)", fileSystem) }
-        var origin = PartitionLog.Origin(folder: folder, configuration: configuration, seed: seed, report: report)
+        // Its start is not in a checkpoint, but is set below from the snapshots.
+        var origin = PartitionLog.Origin(
+            folder: folder, configuration: configuration, seed: seed,
+            report: { if $0.kind != .showsDeletedRecords { report($0) } })
         origin.mayHaveGaps = false
         let log = try PartitionLog.open(origin, cache: directory.cache, now: now)
         if let newest = snapshots.last, newest.offset > log.logEndOffset {

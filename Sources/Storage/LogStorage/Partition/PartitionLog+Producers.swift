@@ -1,5 +1,6 @@
 package import ApusCore
 import FileSystem
+import KafkaPrimitives
 package import KafkaRecords
 
 extension PartitionLog {
@@ -106,18 +107,35 @@ extension PartitionLog {
         }
     }
 
+    /// Replaces a lost first snapshot of a tiered log by what the log still knows. That survives a power loss when this returns.
+    func replaceLostSnapshot() throws(LogError) {
+        let first = self.segments[0].baseOffset
+        guard self.hasRemoteRecords, self.configuration.storage != .cloud,
+            try ProducerStates.read(first, context: self.replayContext(now: .none)) == nil
+        else { return }
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.replaceContents(
+                of: ProducerStates.path(first, folder: self.folder),
+                with: ProducerSnapshotFile.encode(self.rewoundProducers(to: first)).array)
+        }
+        if self.producers.snapshots.first != first { self.producers.noteSnapshot(at: first) }
+    }
+
     /// Writes the `SpareSnapshot` if the log needs one. It survives kill -9 when this returns, and a power loss after the
     /// next flush.
     func writeSpareSnapshot() throws(LogError) {
         let first = self.segments[0].baseOffset
         guard self.hasRemoteRecords, self.configuration.storage != .cloud,
-            self.producers.table.firstUndecidedOffset ?? first < first
+            self.producers.table.firstUnstableOffset ?? first < first
                 || !self.abortedTransactions(from: first, to: first).isEmpty
         else { return }
+        // Only the snapshot has a transaction whose commit marker a truncation can still remove.
+        let table =
+            try self.producers.load(first, context: self.replayContext(now: .none)) ?? self.rewoundProducers(to: first)
         self.isFolderChanged = true
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.replaceContents(
-                of: SpareSnapshot.path(in: self.folder), with: SpareSnapshot.encode(self.rewoundProducers(to: first)),
+                of: SpareSnapshot.path(in: self.folder), with: SpareSnapshot.encode(table),
                 durable: false)
         }
     }

@@ -146,9 +146,8 @@ import Testing
         var fixture = ReplicaFixture(logEnd: 5, highWatermark: 5)
         _ = fixture.assign(leader: 2, isr: [2])
         func mayDiverge(start: Offset, epoch: LeaderEpoch?) -> Bool {
-            fixture.replica.mayDivergeUnnoticed(leaderStartOffset: start, latestEpoch: epoch, election: 1)
+            fixture.replica.mayDivergeUnnoticed(leaderStartOffset: start, latestEpoch: epoch)
         }
-        #expect(!fixture.replica.mayDivergeUnnoticed(leaderStartOffset: 5, latestEpoch: 0, election: 0))
         #expect(mayDiverge(start: 5, epoch: 0))
         #expect(!mayDiverge(start: 4, epoch: 0) && !mayDiverge(start: 5, epoch: 1) && !mayDiverge(start: 5, epoch: nil))
         var effects = ReplicaEffects()
