@@ -57,13 +57,16 @@ private final class S3Backend: ObjectStoreBackend {
     private static let singleDeleteCountMax = 8
     /// Delete markers make pages empty. So many in a row end a listing whose server never stops paging.
     private static let emptyPageCountMax = 10_000
+    /// A server without DeleteObjects is asked for it again after so many deletes at the latest.
+    private static let batchPauseMax = 1000
 
     private static let endlessListing = S3Failure.damaged("a listing that cannot be continued")
 
     private let client: S3Client
     private let prefix: String
-    /// Some servers lack DeleteObjects.
-    private let deletesSingly = Atomic(false)
+    /// Some servers lack DeleteObjects, and others refuse it only for a while. So each refusal in a row doubles the number of
+    /// deletes that do not try it.
+    private let batching = Mutex((pause: 0, skipsLeft: 0))
 
     init(_ client: S3Client) {
         self.client = client
@@ -194,7 +197,7 @@ private final class S3Backend: ObjectStoreBackend {
 
     private func delete(_ keys: ArraySlice<String>, for call: S3Client.Call, done: @escaping Done) {
         guard !keys.isEmpty else { return done(.success(ObjectResponse())) }
-        guard keys.count > 1, !self.deletesSingly.load(ordering: .relaxed) else {
+        guard keys.count > 1, self.triesBatch() else {
             return self.deleteSingly(keys, for: call, done: done)
         }
         let objects = keys.prefix(Self.keyCountMax).map { "<Object><Key>\(self.prefix)\($0)</Key></Object>" }.joined()
@@ -208,15 +211,28 @@ private final class S3Backend: ObjectStoreBackend {
         } completion: { result in
             switch result {
             case .failure(let failure) where [.unsupported, .missing].contains(failure.kind):
-                self.deletesSingly.store(true, ordering: .relaxed)
-                self.delete(keys, for: call, done: done)
+                self.batching.withLock { batching in
+                    batching.skipsLeft = batching.pause
+                    batching.pause = min(2 * batching.pause + 1, Self.batchPauseMax)
+                }
+                self.deleteSingly(keys, for: call, done: done)
             case .failure(let failure): done(.failure(failure))
-            case .success: self.delete(keys.dropFirst(Self.keyCountMax), for: call, done: done)
+            case .success:
+                self.batching.withLock { $0 = (0, 0) }
+                self.delete(keys.dropFirst(Self.keyCountMax), for: call, done: done)
             }
         }
     }
 
+    private func triesBatch() -> Bool {
+        self.batching.withLock { batching in
+            defer { batching.skipsLeft = max(batching.skipsLeft - 1, 0) }
+            return batching.skipsLeft == 0
+        }
+    }
+
     private func deleteSingly(_ keys: ArraySlice<String>, for call: S3Client.Call, done: @escaping Done) {
+        guard !keys.isEmpty else { return done(.success(ObjectResponse())) }
         let group = keys.prefix(Self.singleDeleteCountMax)
         let outcomes = Mutex<[S3Failure?]>([])
         for key in group {
@@ -233,7 +249,7 @@ private final class S3Backend: ObjectStoreBackend {
                 if let failure = all.compactMap({ $0 }).first(where: { $0.kind != .missing }) {
                     return done(.failure(failure))
                 }
-                self.delete(keys.dropFirst(group.count), for: call, done: done)
+                self.deleteSingly(keys.dropFirst(group.count), for: call, done: done)
             }
         }
     }

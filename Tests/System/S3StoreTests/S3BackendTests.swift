@@ -55,6 +55,7 @@ struct S3BackendTests {
             (.error(503, "SlowDown"), "retriable: 503 SlowDown", 4),
             (.error(400, "RequestTimeout"), "retriable: 400 RequestTimeout", 4),
             (.error(500, "confidential text"), "retriable: responded with 500", 4),
+            (.error(499, "ClientDisconnected"), "retriable: 499 ClientDisconnected", 4),
             (.status(307), "retriable: 307", 4),
             (.status(429), "retriable: 429", 4),
             (.failure(TransferError("reset")), "retriable: http://127.0.0.1:1: reset", 4),

@@ -24,7 +24,10 @@ struct S3Failure: Error {
     private static let temporaryCodes: Set = [
         "SlowDown", "InternalError", "RequestTimeout", "BadDigest", "IncompleteBody", "XAmzContentSHA256Mismatch",
         "OperationAborted", "ConditionalRequestConflict", "ServiceUnavailable", "ClientDisconnect",
+        "ClientDisconnected", "RequestCanceled",
     ]
+    /// Besides 5xx. MinIO and nginx send 499 for a request that was cut off, and Amazon's load balancers 460.
+    private static let temporaryStatuses: Set = [307, 408, 409, 421, 423, 425, 460, 499]
     private static let credentialCodes: Set = [
         "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "InvalidAccessKeyId", "InvalidClientTokenId",
         "SignatureDoesNotMatch", "SecurityTokenExpired", "InvalidSecurityToken", "InvalidTokenId", "InvalidSecurity",
@@ -73,7 +76,7 @@ struct S3Failure: Error {
             self.init(.refused, "\(text); the store is full, so add space or raise its quota")
         } else if status == 501 || status == 405 || code == "NotImplemented" {
             self.init(.unsupported, text)
-        } else if status >= 500 || status < 300 || [307, 408].contains(status)
+        } else if status >= 500 || status < 300 || Self.temporaryStatuses.contains(status)
             || Self.temporaryCodes.contains(code)
         {
             self.init(.temporary, text)
