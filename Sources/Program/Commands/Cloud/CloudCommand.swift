@@ -50,7 +50,8 @@ enum CloudCommand {
         "export", "Write partitions from the store as Kafka's partition directories.",
         discussion: """
             A cloud topic is exported whole, a tiered topic as far as it is uploaded. Of topics with one name, the newest \
-            is exported, unless --topic has an id. Damaged and missing objects are left out and named, and the exit code is 1.
+            is exported, unless --topic has an id; the others are named with their ids. Damaged and missing objects are left \
+            out and named, and the exit code is 1.
             """,
         options: storeOptions + [
             OptionDeclaration(
@@ -94,7 +95,9 @@ enum CloudCommand {
     private static func runExport(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let session = try self.session(parsed)
         let inventory = try StoreInventory(session)
-        let newest = Dictionary(try self.topics(of: inventory, parsed).map { ($0.newest.topic, $0) }) { $1 }
+        let matching = try self.topics(of: inventory, parsed)
+        let newest = Dictionary(matching.map { ($0.newest.topic, $0) }) { $1 }
+        let skipped = matching.filter { newest[$0.newest.topic]?.id != $0.id }
         let topics = newest.sorted { $0.key < $1.key }.map(\.value)
         let export = try PartitionExport(
             to: parsed.required("--output"), files: PosixFileSystem(), session: session, now: WallClock.now())
@@ -111,14 +114,22 @@ enum CloudCommand {
                 [
                     "path": .string($0.path), "startOffset": AdminOutput.json($0.offsets.lowerBound),
                     "endOffset": AdminOutput.json($0.offsets.upperBound), "bytes": .integer($0.byteCount),
+                    "topicId": AdminOutput.json(text: newest[$0.partition.topic].map { "\($0.id)" }),
                 ])
         }
         let lines = exported.map {
             "Exported \($0.path): start offset \($0.offsets.lowerBound), end offset \($0.offsets.upperBound), \(AdminOutput.size($0.byteCount))."
         }
+        let others = skipped.map { JSONValue.object(["topic": .string($0.newest.topic), "id": .string("\($0.id)")]) }
         AdminOutput.show(
-            .object(["partitions": .array(partitions), "damage": StoreReport.json(damage)]),
+            .object(["partitions": .array(partitions), "damage": StoreReport.json(damage), "skipped": .array(others)]),
             or: lines.isEmpty ? ["The store has no partitions."] : lines, parsed, terminal)
+        for topic in skipped {
+            guard let taken = newest[topic.newest.topic] else { continue }
+            terminal.complain(
+                "warning: the store has several topics named \(taken.newest.topic). The newest was exported, with the id "
+                    + "\(taken.id). For an earlier one, use --topic \(topic.id) and another directory")
+        }
         for damage in damage { terminal.complain("not exported: \(damage)") }
         return damage.isEmpty ? 0 : 1
     }
