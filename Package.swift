@@ -562,7 +562,7 @@ let targets: [Target] =
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
-                    "Mirroring", "CTaskHook",
+                    "Mirroring", "CTaskHook", "Tiering",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["ApusCore", "Configuration", "CSystem"]),
