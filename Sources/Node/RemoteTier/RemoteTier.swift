@@ -34,6 +34,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     package let store: ObjectStore
     package let services: ReplicaServices
     let fence: StoreFence
+    package let trials: ContractTrials
     package let problems: TierProblems
     /// Cancelled when the broker stops.
     package let lifetime = CancellationScope()
@@ -57,9 +58,12 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.services = services
         self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
         self.problems = TierProblems(log: services.log)
+        self.trials = ContractTrials(
+            objects: self.objects, loop: loop, problems: self.problems, seeds: services.seeds,
+            localID: services.configuration.nodeID)
         self.fence = StoreFence(
             objects: self.objects, controller: services.controller, problems: self.problems, log: services.log,
-            clusterID: clusterID, seeds: services.seeds, scope: self.lifetime)
+            clusterID: clusterID, trials: self.trials, seeds: services.seeds, scope: self.lifetime)
         self.configuration = TieringConfiguration(services.configuration.layers)
         self.uploads = UploadAdmission(loop: loop)
         self.cleaner = RemoteCleaner(layers: services.configuration.layers)
@@ -83,6 +87,9 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     /// `remote.log.manager.task.interval.ms`
     package var taskInterval: Interval { max(self.configuration.taskInterval, .milliseconds(10)) }
 
+    /// The time between two trials of the store's contract, and between two stamps.
+    package var checkInterval: Interval { min(max(self.taskInterval, .seconds(1)), .seconds(10)) }
+
     /// Whether this broker deletes what belongs to no leader. It does no harm if several think so.
     package var isCollector: Bool {
         self.image.brokers.values.filter { $0.isActive && $0.hasObjectStore }.map(\.id).min()
@@ -90,6 +97,12 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     }
 
     // MARK: - The fence
+
+    /// Completes when the store has shown the identity of the cluster.
+    package func verifyIdentity(completion: @escaping @Sendable () -> Void) {
+        self.loop.assertInEventLoop()
+        self.fence.verify(completion)
+    }
 
     /// Checks the identity of the store and announces the applied metadata. A new leader reads nothing before.
     package func announce(for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
@@ -148,6 +161,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.stop()
         (self.replicas, self.leaders, self.refreshes) = ([:], [:], [:])
         self.fence.abandon()
+        self.trials.abandon()
         self.uploads.abandon()
         self.retriever.abandon()
     }
@@ -168,7 +182,9 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         }
         for id in changed.sorted() { self.update(id) }
         self.observer?.applied(publication)
-        if isFirst { self.tickLater() }
+        guard isFirst else { return }
+        self.tickLater()
+        self.tryContractLater()
     }
 
     private func layers(_ image: MetadataImage) -> ConfigLayers {
@@ -232,6 +248,13 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
 
     private func tickLater() {
         self.objects.after(self.taskInterval, for: self.lifetime) { self.tick() }
+    }
+
+    private func tryContractLater() {
+        self.objects.after(self.checkInterval, for: self.lifetime) {
+            self.trials.tick()
+            self.tryContractLater()
+        }
     }
 
     private func tick() {

@@ -11,12 +11,14 @@ import StoredObjects
 import Telemetry
 import Tiering
 
-/// Drives the `Fence` of a broker, and lets no announcement or look pass in a store that is not the cluster's.
+/// Drives the `Fence` of a broker, and lets no announcement or look pass in a store that is not the cluster's,
+/// or that breaks its contract.
 final class StoreFence: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses it.
     private let objects: RetryingStore
     private let controller: ControllerChannel
     private let problems: TierProblems
+    private let trials: ContractTrials
     private let log: Logger
     private let clusterID: String
     private let scope: CancellationScope
@@ -40,11 +42,12 @@ final class StoreFence: @unchecked Sendable {
 
     init(
         objects: RetryingStore, controller: ControllerChannel, problems: TierProblems, log: Logger, clusterID: String,
-        seeds: SeedSource, scope: CancellationScope
+        trials: ContractTrials, seeds: SeedSource, scope: CancellationScope
     ) {
         self.objects = objects
         self.controller = controller
         self.problems = problems
+        self.trials = trials
         self.log = log
         self.clusterID = clusterID
         self.seeds = seeds
@@ -59,11 +62,12 @@ final class StoreFence: @unchecked Sendable {
             (self.recorded, self.isVerified) = (identity, false)
             self.verify {}
         }
+        self.trials.applied(image, store: self.accepted)
         self.perform(self.fence.metadataApplied(image.lastOffset))
     }
 
     func announce(for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
-        self.perform(self.fence.announce(self.waiter(scope, completion)))
+        self.trials.whenKept { self.perform(self.fence.announce(self.waiter(scope, completion))) }
     }
 
     func look(for scope: CancellationScope, completion: @escaping @Sendable () -> Void) {
@@ -115,6 +119,7 @@ final class StoreFence: @unchecked Sendable {
     private func list(_ listing: Fence.Listing) {
         let after = listing.first.flatMap { $0 > 0 ? ObjectKeys.notice($0 - 1) : nil }
         self.objects.list(prefix: ObjectKeys.notices, after: after, lane: .writeAhead, for: self.scope) { entries in
+            guard !self.trials.isBroken else { return self.trials.whenKept { self.list(listing) } }
             var newest: Offset?
             for case .notice(let offset) in entries.compactMap({ ObjectKeys.parse($0.key) }) { newest = offset }
             if let effects = self.fence.noticesListed(listing, newest: newest) { return self.perform(effects) }
@@ -194,6 +199,7 @@ final class StoreFence: @unchecked Sendable {
         (self.accepted, self.isVerified) = (self.recorded, true)
         self.problems.report(nil, of: .identity)
         for completion in self.verifying.take() ?? [] { completion() }
+        self.trials.applied(self.image, store: self.accepted)
     }
 
     /// The next check sees the result in the metadata, or proposes again.

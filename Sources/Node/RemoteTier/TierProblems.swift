@@ -7,6 +7,8 @@ package final class TierProblems: Sendable {
     /// What a problem is about. Each subject has at most one.
     package enum Subject: Hashable, Comparable {
         case identity
+        case contract
+        case olderStore
         case notices
         case partition(TopicIDPartition)
         case takeover(TopicIDPartition)

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Configuration
 import LogStorage
 import RemoteTier
 import Replicas
@@ -41,11 +42,16 @@ struct CacheCollector: Sendable {
         self.inquiry.settle(id, by: manifest)
         let identity = self.tier.storeID
         let isUnclean = manifest.map { self.tier.allowsUncleanElection(of: $0.topic) } ?? false
+        // Only a takeover on this broker has read the records that a crash has left beyond a claim.
+        let isOwner = self.tier.image.partition(id)?.leader == self.tier.services.configuration.nodeID
+        let hasSeenOlderStore = self.inquiry.hasSeenOlderStore
         let seed = self.tier.services.seeds.next()
         self.tier.offLoop(for: self.tier.lifetime) {
             var random = SeededRandom(seed: seed)
             var problem: String?
-            for cache in self.store.closedCaches(of: id) where self.store.hasDirectory(of: cache) {
+            var isLacking = false
+            // A log whose mark a power loss has emptied comes last. It may have what another log shows as missing.
+            for cache in self.store.closedCaches(of: id).reversed() where self.store.hasDirectory(of: cache) {
                 let disposition: ClosedCache.Disposition
                 switch manifest {
                 case nil:
@@ -54,11 +60,13 @@ struct CacheCollector: Sendable {
                     disposition = .keep
                 case let manifest? where manifest.id.epoch > cache.mark.epoch:
                     let missing = cache.claim.missing(from: manifest.epochs, endOffset: manifest.endOffset)
+                    isLacking = isLacking || missing != nil
                     if let missing, !isUnclean {
                         problem = Self.problem(of: cache, missing: missing)
                         continue
                     }
-                    disposition = missing != nil ? .keep : cache.claim.isFinal ? .delete : .expire
+                    let mayHaveMore = isLacking || hasSeenOlderStore && (!isOwner || cache.mark.epoch < 0)
+                    disposition = missing == nil && cache.claim.isFinal ? .delete : mayHaveMore ? .keep : .expire
                 case _?:
                     continue
                 }

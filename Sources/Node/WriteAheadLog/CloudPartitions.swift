@@ -72,7 +72,10 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
         self.start(takeovers)
         guard !self.hasMetadata else { return }
         self.hasMetadata = true
-        self.inquiry.start(with: self.store) { self.start(self.waiting.take() ?? []) }
+        self.inquiry.start(with: self.store) { [weak self] in
+            guard let self else { return }
+            self.start(self.waiting.take() ?? [])
+        }
         self.collectLater()
         CacheCollector(tier: self.tier, store: self.store, inquiry: self.inquiry).start()
     }

@@ -14,7 +14,7 @@ import Tiering
 
 /// Drives `FormerOwners`: exchanges reports with the other brokers after the start, and has the controller give partitions back.
 package final class FormerOwnerInquiry: @unchecked Sendable {
-    // Unchecked: only the loop of the tier accesses the variable.
+    // Unchecked: only the loop of the tier accesses the variables.
 
     package enum Answer: Sendable {
         case report(ByteSlice)
@@ -30,6 +30,12 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
     private let call: Call
     /// Nil before the first metadata.
     private(set) var owners: FormerOwners?
+    /// Whether the store was an older copy at some time since the start.
+    private(set) var hasSeenOlderStore = false
+    /// Nil once this broker is informed.
+    private var informed: (@Sendable () -> Void)?
+    /// The cloud partitions at the start. Later ones are in no older store.
+    private var partitions: [TopicIDPartition] = []
 
     private static let retryPause = Interval.milliseconds(100)
     private static let controllerTimeout = Interval.seconds(10)
@@ -54,37 +60,91 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         let own = store.partitionsWithClosedCaches.flatMap(store.closedCaches).map { cache in
             (cache.id, FormerOwners.Claim(broker: configuration.nodeID, log: cache.claim, store: cache.mark.store))
         }
-        var hasCloudTopics = false
-        image.topics.forEach { _, topic in hasCloudTopics = hasCloudTopics || image.isCloudTopic(topic.name) }
-        let brokers = image.brokers.values.filter { hasCloudTopics && $0.hasObjectStore }.map(\.id)
-        let owners = FormerOwners(localID: configuration.nodeID, own: own, brokers: Set(brokers))
+        image.topics.forEach { id, topic in
+            guard image.isCloudTopic(topic.name) else { return }
+            self.partitions += (0..<topic.partitions.count).map {
+                TopicIDPartition(topicID: id, partition: PartitionIndex(Int32($0)))
+            }
+        }
+        let owners = FormerOwners(
+            localID: configuration.nodeID, own: own, brokers: self.partitions.isEmpty ? [] : self.brokers)
         self.owners = owners
-        guard !owners.isInformed else { return completion() }
-        for broker in owners.awaited.sorted() { self.ask(broker, completion: completion) }
+        self.informed = completion
+        StampWriter(tier: self.tier, store: store, inquiry: self).start()
+        for broker in owners.awaited.sorted() { self.ask(broker) }
         self.tier.objects.after(configuration.liveness.sessionTimeout, for: self.tier.lifetime) {
-            guard let owners = self.owners, !owners.isInformed else { return }
-            self.tier.services.log.warn(
-                "taking cloud partitions over without the brokers that have not started; only their logs could show that "
-                    + "the object store is an older copy",
-                ["brokers": LogValue(owners.awaited.sorted().map(\.description).joined(separator: ","))])
             self.owners?.waitEnded()
-            completion()
+            self.follow()
         }
     }
 
-    private func ask(_ broker: NodeID, completion: @escaping @Sendable () -> Void) {
+    var hasCloudTopics: Bool {
+        let image = self.tier.image
+        var isFound = false
+        image.topics.forEach { _, topic in isFound = isFound || image.isCloudTopic(topic.name) }
+        return isFound
+    }
+
+    private var brokers: Set<NodeID> { Set(self.tier.image.brokers.values.filter(\.hasObjectStore).map(\.id)) }
+
+    /// - Parameter isOlder: whether the store lacks the stamp of this broker's disks.
+    func storeExamined(isOlder: Bool) {
+        let guarded = Set(self.partitions.map(\.topicID)).filter { id in
+            self.tier.image.topic(id: id).map { !self.tier.allowsUncleanElection(of: $0.name) } ?? false
+        }
+        self.owners?.storeExamined(
+            isOlder: isOlder, guarded: self.partitions.filter { guarded.contains($0.topicID) }, brokers: self.brokers)
+        self.follow()
+    }
+
+    private func ask(_ broker: NodeID) {
+        guard self.informed != nil else { return }
         self.call(broker) { answer in
             self.tier.loop.execute {
-                guard self.owners?.isInformed == false, !self.tier.lifetime.isCancelled else { return }
-                guard let report = Self.report(in: answer) else {
-                    return self.tier.objects.after(Self.retryPause, for: self.tier.lifetime) {
-                        self.ask(broker, completion: completion)
-                    }
+                guard self.informed != nil, !self.tier.lifetime.isCancelled else { return }
+                let report = Self.report(in: answer)
+                if let report { self.owners?.received(report, from: broker) }
+                self.follow(isToldByPeer: report?.isInformed == true)
+                // A broker that has answered may change its mind about the store.
+                let isAwaited = self.owners?.awaited.contains(broker) == true
+                self.tier.objects.after(isAwaited ? Self.retryPause : self.tier.checkInterval, for: self.tier.lifetime)
+                {
+                    self.ask(broker)
                 }
-                self.owners?.received(report, from: broker)
-                if self.owners?.isInformed == true { completion() }
             }
         }
+    }
+
+    /// Reports what the machine knows now, and lets the takeovers begin if it is informed.
+    private func follow(isToldByPeer: Bool = false) {
+        guard let owners = self.owners else { return }
+        if owners.isStoreOlder, !self.hasSeenOlderStore {
+            self.hasSeenOlderStore = true
+            self.tier.services.log.warn(
+                "the object store is an older copy; newer records of cloud topics are only on the disks of their owners",
+                ["store": LogValue(self.tier.objects.name)])
+        }
+        let absent = owners.awaited.sorted().map(\.description).joined(separator: ",")
+        self.tier.problems.report(owners.doubted.min().map { self.problem(of: $0, absent: absent) }, of: .olderStore)
+        guard owners.isInformed, let informed = self.informed.take() else { return }
+        if !absent.isEmpty, !isToldByPeer {
+            self.tier.services.log.warn(
+                "taking cloud partitions over without the brokers that have not started; only their logs could show that "
+                    + "the object store lacks its latest objects", ["brokers": LogValue(absent)])
+        }
+        self.partitions = []
+        informed()
+    }
+
+    private func problem(of id: TopicIDPartition, absent: String) -> String {
+        let name = "\(self.tier.image.topic(id: id.topicID)?.name ?? "\(id.topicID)")-\(id.partition)"
+        let remedy =
+            absent.isEmpty
+            ? "No broker has a log that shows where \(name) ended. Copy the newer objects back, or set "
+                + "unclean.leader.election.enable=true on the topic to go on with what the store has"
+            : "Only the logs of all brokers show what it lacks. Start the brokers that have not answered (\(absent)), "
+                + "unregister those that are lost, or copy the newer objects back"
+        return "the store \(self.tier.objects.name) is an older copy, so no cloud partition is taken over. \(remedy)"
     }
 
     private static func report(in answer: Answer) -> FormerOwners.Report? {

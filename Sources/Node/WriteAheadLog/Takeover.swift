@@ -240,7 +240,8 @@ final class TakeoverGroup: @unchecked Sendable {
                 "going on without acknowledged records, because of unclean.leader.election.enable",
                 ["partition": LogValue(takeover.partition.topicPartition), "cause": LogValue(loss)])
             self.tier.offLoop(for: self.scope) {
-                for (cache, _) in lacking { self.store.settle(cache, .keep, id: .zero) }
+                // A log whose mark proves nothing may have the records too.
+                for cache in self.store.closedCaches(of: id) { self.store.settle(cache, .keep, id: .zero) }
             } then: {
                 self.finish(takeover, problem: nil)
             }
@@ -253,10 +254,15 @@ final class TakeoverGroup: @unchecked Sendable {
             claim.broker != self.tier.services.configuration.nodeID,
             StoreMatch(log: claim.store, cluster: self.tier.storeID) == .same
         else { return nil }
-        return claim.log.missing(from: log.epochs, endOffset: log.endOffset).map {
-            "the object store lacks the acknowledged records \($0.lowerBound) to \($0.upperBound - 1), which broker "
-                + "\(claim.broker) has served. If its disk still has them, start it and move the partition to it"
+        let remedy = "If its disk still has them, start it and move the partition to it"
+        if let missing = claim.log.missing(from: log.epochs, endOffset: log.endOffset) {
+            return
+                "the object store lacks the acknowledged records \(missing.lowerBound) to \(missing.upperBound - 1), "
+                + "which broker \(claim.broker) has served. \(remedy)"
         }
+        guard !claim.log.isFinal, self.inquiry.owners?.isStoreOlder == true else { return nil }
+        return "the object store is an older copy, and may lack records from offset \(log.endOffset) on, which broker "
+            + "\(claim.broker) has served before a crash. \(remedy)"
     }
 
     private func finish(_ takeover: Takeover, problem: String?) {

@@ -30,10 +30,42 @@ struct FormerOwnersTests {
             epochs: [])
     }
 
+    private func examined(brokers: Set<NodeID>, isOlder: Bool = false) -> FormerOwners {
+        var owners = FormerOwners(localID: 1, own: [], brokers: brokers)
+        owners.storeExamined(isOlder: isOlder, guarded: [self.id], brokers: brokers)
+        return owners
+    }
+
+    @Test("With an older store, the wait ends only with all brokers and a claim, or when the records are given up")
+    func olderStore() {
+        var owners = self.examined(brokers: [1, 2], isOlder: true)
+        owners.waitEnded()
+        #expect(!owners.isInformed && !owners.mayStamp)
+        var answered = owners
+        answered.received(self.report(self.claim(of: 2, epoch: 4)), from: 2)
+        #expect(answered.isInformed && !answered.mayStamp)
+        answered.settle(self.id, by: self.manifest(epoch: 5))
+        #expect(answered.mayStamp)
+        owners.storeExamined(isOlder: true, guarded: [self.id], brokers: [1])
+        #expect(owners.doubted == [self.id])
+        owners.storeExamined(isOlder: true, guarded: [], brokers: [1])
+        #expect(owners.isInformed)
+    }
+
+    @Test("A broker without a stamp believes that of another")
+    func witness() {
+        var owners = self.examined(brokers: [1, 2, 3])
+        owners.received(self.examined(brokers: [1, 2, 3], isOlder: true).report, from: 2)
+        owners.waitEnded()
+        #expect(!owners.isInformed)
+        owners.received(self.report(nil), from: 2)
+        #expect(owners.isInformed)
+    }
+
     @Test("A broker is informed by all others, or by one that is informed")
     func informed() {
-        #expect(FormerOwners(localID: 1, own: [], brokers: [1]).isInformed)
-        var owners = FormerOwners(localID: 1, own: [], brokers: [1, 2, 3])
+        #expect(self.examined(brokers: [1]).isInformed)
+        var owners = self.examined(brokers: [1, 2, 3])
         var other = owners
         owners.received(self.report(nil), from: 2)
         #expect(!owners.isInformed && owners.awaited == [3])
@@ -85,7 +117,9 @@ struct FormerOwnersTests {
         let report = self.report(self.claim(of: 2, epoch: 7), isInformed: true)
         let payload = report.payload
         #expect(try FormerOwners.Report(payload: payload) == report)
-        for count in 0..<payload.count {
+        // Release 0.3.0 does not send the last byte.
+        #expect(try FormerOwners.Report(payload: payload[0..<payload.count - 1]) == report)
+        for count in 0..<payload.count - 1 {
             #expect(throws: DecodeError.self) { try FormerOwners.Report(payload: payload[0..<count]) }
         }
     }

@@ -5,7 +5,8 @@ package import StoredObjects
 /// Which brokers have served the cloud partitions last, as their closed logs showed when they started.
 ///
 /// While no broker runs, the store may be replaced by an older copy, and only those logs can tell. So a process takes no
-/// partition over until it is *informed*: by all other brokers, by one that is informed, or by the end of its wait.
+/// partition over until it is *informed*: by all other brokers, by one that is informed, or by the end of its wait. If a
+/// `StoreStamp` shows that the store is older, the wait does not end, and each partition needs a claim.
 package struct FormerOwners: Sendable {
     /// The latest closed log of a partition.
     package struct Claim: Equatable, Sendable {
@@ -21,10 +22,18 @@ package struct FormerOwners: Sendable {
         }
     }
 
+    /// What the `StoreStamp` of a broker shows. The raw values are sent.
+    package enum StoreAge: Int8, Sendable {
+        case current = 0
+        case older = 1
+        case unexamined = 2
+    }
+
     /// What one broker tells another.
     package struct Report: Equatable, Sendable {
         package var isInformed = false
         package var claims: [TopicIDPartition: Claim] = [:]
+        package var storeAge = StoreAge.current
 
         package init() {}
     }
@@ -34,6 +43,11 @@ package struct FormerOwners: Sendable {
     /// The brokers that have not answered.
     package private(set) var awaited: Set<NodeID>
     private var returnCounts: [TopicIDPartition: Int] = [:]
+    /// The other brokers whose stamps the store lacks.
+    private var witnesses: Set<NodeID> = []
+    /// The cloud partitions whose topics allow no unclean election.
+    private var guarded: [TopicIDPartition] = []
+    private var hasWaited = false
 
     /// The controller may move a partition again before its former owner has uploaded it.
     package static let returnsMax = 8
@@ -44,19 +58,52 @@ package struct FormerOwners: Sendable {
     package init(localID: NodeID, own: [(id: TopicIDPartition, claim: Claim)], brokers: Set<NodeID>) {
         self.localID = localID
         self.awaited = brokers.subtracting([localID])
-        self.report.isInformed = self.awaited.isEmpty
+        self.report.storeAge = .unexamined
         for (id, claim) in own { self.add(claim, of: id) }
     }
 
     package var isInformed: Bool { self.report.isInformed }
 
-    package mutating func received(_ report: Report, from broker: NodeID) {
-        for (id, claim) in report.claims { self.add(claim, of: id) }
-        self.awaited.remove(broker)
-        if report.isInformed || self.awaited.isEmpty { self.report.isInformed = true }
+    /// Whether a stamp shows that the store is an older copy.
+    package var isStoreOlder: Bool { self.report.storeAge == .older || !self.witnesses.isEmpty }
+
+    /// A new stamp would hide an older store from the next start, so it waits until the store has the claimed records again.
+    package var mayStamp: Bool { self.report.storeAge == .current || self.isInformed && self.report.claims.isEmpty }
+
+    /// The partitions of which an older store may lack records that no known log shows.
+    package var doubted: [TopicIDPartition] {
+        guard self.isStoreOlder, !self.isInformed else { return [] }
+        return self.guarded.filter { !self.awaited.isEmpty || self.report.claims[$0] == nil }
     }
 
-    package mutating func waitEnded() { self.report.isInformed = true }
+    package mutating func received(_ report: Report, from broker: NodeID) {
+        for (id, claim) in report.claims { self.add(claim, of: id) }
+        if report.storeAge != .unexamined { self.awaited.remove(broker) }
+        if report.storeAge == .older { self.witnesses.insert(broker) }
+        if report.storeAge == .current { self.witnesses.remove(broker) }
+        if report.isInformed { self.report.isInformed = true }
+        self.conclude()
+    }
+
+    /// - Parameters:
+    ///   - isOlder: whether the store lacks the stamp of this broker.
+    ///   - guarded: the cloud partitions whose topics allow no unclean election.
+    ///   - brokers: those that are still registered.
+    package mutating func storeExamined(isOlder: Bool, guarded: [TopicIDPartition], brokers: Set<NodeID>) {
+        // The newer objects were copied back, or uploaded again.
+        if !isOlder, self.report.storeAge == .older || self.isInformed && self.report.claims.isEmpty {
+            self.witnesses = []
+        }
+        self.report.storeAge = isOlder ? .older : .current
+        self.guarded = guarded
+        self.awaited.formIntersection(brokers)
+        self.conclude()
+    }
+
+    package mutating func waitEnded() {
+        self.hasWaited = true
+        self.conclude()
+    }
 
     /// The claim on a partition that no later owner has answered with a manifest.
     package func claim(of id: TopicIDPartition, after manifest: Manifest?) -> Claim? {
@@ -86,6 +133,11 @@ package struct FormerOwners: Sendable {
         self.returnCounts[id] = nil
     }
 
+    private mutating func conclude() {
+        guard self.report.storeAge != .unexamined, self.doubted.isEmpty else { return }
+        if self.hasWaited || self.awaited.isEmpty { self.report.isInformed = true }
+    }
+
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {
         let known = self.report.claims[id].map { ($0.log.epoch, $0.log.endOffset) } ?? (.unknown, Offset(.max))
         if (claim.log.epoch, claim.log.endOffset) > known { self.report.claims[id] = claim }
@@ -93,7 +145,7 @@ package struct FormerOwners: Sendable {
 }
 
 /// Layout of version 0: version 1, informed 1, count 4, and for each claim topic id 16, partition 4, broker 4, leader epoch 4,
-/// end offset 8, final 1, store 16.
+/// end offset 8, final 1, store 16. The age of the store 1 follows, which release 0.3.0 neither sends nor reads.
 extension FormerOwners.Report {
     private static let version: Int8 = 0
 
@@ -110,6 +162,8 @@ extension FormerOwners.Report {
                 isFinal: try reader.readBoolean())
             self.claims[id] = FormerOwners.Claim(broker: broker, log: log, store: try reader.readUUID())
         }
+        guard reader.remaining > 0 else { return }
+        self.storeAge = FormerOwners.StoreAge(rawValue: try reader.readInt8()) ?? .unexamined
     }
 
     package var payload: ByteSlice {
@@ -126,6 +180,7 @@ extension FormerOwners.Report {
             writer.writeBoolean(claim.log.isFinal)
             writer.writeUUID(claim.store)
         }
+        writer.writeInt8(self.storeAge.rawValue)
         return writer.finish()
     }
 }

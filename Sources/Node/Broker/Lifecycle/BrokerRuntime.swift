@@ -79,6 +79,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             fetchers: self.fetchers, observers: observers, seed: seed)
         self.housekeeping = Housekeeping(loop: platform.storage, services: services.replication, store: store)
         if let tier = services.tier, let cloud = configuration.cloud {
+            tier.trials.connect(to: calls, tier: tier)
             self.cloudPartitions = CloudPartitions(
                 tier: tier, configuration: cloud, store: store, incarnationID: incarnationID,
                 inquiry: .connected(to: calls, tier: tier))

@@ -1,0 +1,193 @@
+package import ApusCore
+import ClusterMetadata
+import EventLoop
+package import KafkaPrimitives
+import ObjectStore
+import Replicas
+import StoredObjects
+import Synchronization
+import Tiering
+
+/// Drives the `StoreContract` of a broker, and takes part in the trials of its peers. A restart forgets all results.
+package final class ContractTrials: @unchecked Sendable {
+    // Unchecked: only the loop of the `RemoteTier` accesses the mutable state, after `call` was set.
+
+    /// Takes nil if there is no answer. Any thread may call it.
+    package typealias Reply = @Sendable (ByteSlice?) -> Void
+
+    /// Calls `answer` of another broker.
+    package var call: @Sendable (NodeID, ByteSlice, _ timeout: Interval, @escaping Reply) -> Void = { $3(nil) }
+    private let objects: RetryingStore
+    private let loop: EventLoop
+    private let problems: TierProblems
+    private let seeds: SeedSource
+    private let localID: NodeID
+    private let scope = CancellationScope()
+    private var contract: StoreContract
+    private var state = StoreContract.State.checking
+    /// The identity of the store; nil until the broker has accepted it.
+    private var store: KafkaUUID?
+    private var waiting: [@Sendable () -> Void] = []
+    /// Those of the running trials.
+    private var tokens: Set<KafkaUUID> = []
+    private var sweep = CancellationScope()
+
+    /// How long a step of a peer may take. A peer that hangs must not hold a failover back for long.
+    private static let timeout = Interval.seconds(10)
+    private static let awaitedTimeout = Interval.seconds(2)
+
+    init(objects: RetryingStore, loop: EventLoop, problems: TierProblems, seeds: SeedSource, localID: NodeID) {
+        self.objects = objects
+        self.loop = loop
+        self.problems = problems
+        self.seeds = seeds
+        self.localID = localID
+        self.contract = StoreContract(localID: localID)
+    }
+
+    var isBroken: Bool { if case .broken = self.state { true } else { false } }
+
+    /// Runs `work` now or as soon as the contract counts as kept.
+    func whenKept(_ work: @escaping @Sendable () -> Void) {
+        if self.state == .kept { work() } else { self.waiting.append(work) }
+    }
+
+    /// - Parameter store: the identity that the broker has accepted.
+    func applied(_ image: MetadataImage, store: KafkaUUID?) {
+        self.store = store
+        guard store != nil else { return }
+        let brokers = image.brokers.values.filter(\.hasObjectStore)
+        self.perform(
+            self.contract.brokersChanged(
+                registered: Dictionary(uniqueKeysWithValues: brokers.map { ($0.id, $0.epoch) }),
+                fenced: Set(brokers.filter(\.isFenced).map(\.id))))
+    }
+
+    func tick() { self.perform(self.contract.timerFired()) }
+
+    func abandon() {
+        self.waiting = []
+        self.call = { $3(nil) }
+    }
+
+    /// Performs a step for a peer. From any thread.
+    package func answer(_ payload: ByteSlice, reply: @escaping Reply) {
+        guard case .success(let step) = Result(catching: { try TrialStep(payload: payload) }) else { return reply(nil) }
+        self.loop.execute {
+            let scope = CancellationScope()
+            let finish: Reply = { payload in
+                scope.cancel()
+                reply(payload)
+            }
+            self.objects.after(Self.timeout, for: scope) { finish(nil) }
+            self.perform(step, for: scope) { finish($0?.payload) }
+        }
+    }
+
+    // MARK: - Trials
+
+    private func perform(_ trials: [StoreContract.Trial]) {
+        for trial in trials { self.run(trial) }
+        self.state = self.contract.state
+        if case .broken(let breach) = self.state {
+            return self.problems.report(
+                "the store \(self.objects.name) is not consistent: \(breach). A failover could lose records, so this "
+                    + "broker confirms no write to it. Give all brokers the same store, without a gateway, cache or "
+                    + "replica that serves stale listings or reads", of: .contract)
+        }
+        self.problems.report(nil, of: .contract)
+        guard self.state == .kept else { return }
+        let waiting = self.waiting
+        self.waiting = []
+        for work in waiting { work() }
+    }
+
+    private func run(_ trial: StoreContract.Trial) {
+        var random = SeededRandom(seed: self.seeds.next())
+        let token = KafkaUUID.random(using: &random)
+        self.tokens.insert(token)
+        let brokers = Set([self.localID, trial.peer]).sorted()
+        let outcomes = Mutex<[StoreContract.Outcome]>([])
+        for (writer, reader) in zip(brokers, brokers.reversed()) {
+            self.send(token, from: writer, to: reader, in: trial) { outcome in
+                let all = outcomes.withLock { outcomes -> [StoreContract.Outcome] in
+                    outcomes.append(outcome)
+                    return outcomes
+                }
+                guard all.count == brokers.count else { return }
+                let flawed = all.filter { $0 != .passed }
+                self.contract.trialEnded(
+                    with: trial.peer, flawed.first { $0 != .unanswered } ?? flawed.first ?? .passed)
+                self.tokens.remove(token)
+                self.perform([])
+                if all.contains(where: { $0 != .unanswered }) { self.deleteObjects() }
+            }
+        }
+    }
+
+    /// The reader also looks before the put, so that a cache has the answer that must not be repeated.
+    private func send(
+        _ token: KafkaUUID, from writer: NodeID, to reader: NodeID, in trial: StoreContract.Trial,
+        completion: @escaping @Sendable (StoreContract.Outcome) -> Void
+    ) {
+        let read = TrialStep(store: self.store ?? .zero, initiator: self.localID, writer: writer, token: token)
+        self.ask(reader, for: read, in: trial) { finding in
+            guard finding != nil else { return completion(.unanswered) }
+            var put = read
+            put.isPut = true
+            self.ask(writer, for: put, in: trial) { finding in
+                guard finding != nil else { return completion(.unanswered) }
+                self.ask(reader, for: read, in: trial) { finding in
+                    guard let finding else { return completion(.unanswered) }
+                    completion(ContractBreach(finding, writer: writer, reader: reader).map { .failed($0) } ?? .passed)
+                }
+            }
+        }
+    }
+
+    private func ask(
+        _ broker: NodeID, for step: TrialStep, in trial: StoreContract.Trial,
+        completion: @escaping @Sendable (TrialStep.Finding?) -> Void
+    ) {
+        guard broker != self.localID else { return self.perform(step, for: self.scope, completion: completion) }
+        self.call(broker, step.payload, trial.isAwaited ? Self.awaitedTimeout : Self.timeout) { payload in
+            self.loop.execute {
+                guard self.objects.isWanted(self.scope) else { return }
+                switch Result(catching: { try payload.map { try TrialStep.Finding(payload: $0) } }) {
+                case .success(let finding): completion(finding)
+                case .failure: completion(nil)
+                }
+            }
+        }
+    }
+
+    /// Completes with nil in a store that is not the initiator's. The check of the identity reports that.
+    private func perform(
+        _ step: TrialStep, for scope: CancellationScope, completion: @escaping @Sendable (TrialStep.Finding?) -> Void
+    ) {
+        let identity = ObjectKeys.identity(step.store)
+        if step.isPut {
+            return self.objects.get(identity, lane: .writeAhead, for: scope) { bytes in
+                guard bytes != nil else { return completion(nil) }
+                self.objects.put(step.key, [step.content], lane: .writeAhead, for: scope) { completion(.whole) }
+            }
+        }
+        self.objects.list(prefix: step.folder, lane: .writeAhead, for: scope) { entries in
+            self.objects.get([step.key, identity], lane: .writeAhead, for: scope) { objects in
+                guard objects[1] != nil else { return completion(nil) }
+                completion(step.finding(listedSize: entries.first { $0.key == step.key }?.size, bytes: objects[0]))
+            }
+        }
+    }
+
+    /// The listing also finds what late puts and earlier processes have left.
+    private func deleteObjects() {
+        let scope = CancellationScope()
+        self.sweep.cancel()
+        self.sweep = scope
+        self.objects.list(prefix: TrialStep.folder(of: self.localID), for: scope) { entries in
+            let ended = entries.map(\.key).filter { TrialStep.token(of: $0).map(self.tokens.contains) == false }
+            self.objects.delete(ended, for: scope) {}
+        }
+    }
+}
