@@ -46,6 +46,11 @@ package final class SimulatedObjectStore: Sendable {
         }
     }
 
+    /// What a store promises about an object whose put has completed.
+    package enum Promise: CaseIterable, Hashable, Sendable {
+        case listed, readable, unaltered
+    }
+
     /// A request that has changed the store.
     package enum Change: Equatable, Sendable {
         case put(key: String, client: Int)
@@ -62,6 +67,9 @@ package final class SimulatedObjectStore: Sendable {
         var objects: [String: ByteSlice] = [:]
         /// The keys of `objects` in ascending order.
         var keys: [String] = []
+        var breach: (promise: Promise, prefix: String)?
+        /// The objects that the breach affects, with the clients that have put them.
+        var writers: [String: Set<Int>] = [:]
         var unreachable: Set<Int> = []
         var interceptors: [Interceptor] = []
         var observers: [@Sendable (Change) -> Void] = []
@@ -74,6 +82,14 @@ package final class SimulatedObjectStore: Sendable {
         func entries(prefix: String, after: String) -> [ObjectEntry] {
             self.keys[self.position(of: max(prefix, after))...].prefix { $0.utf8.starts(with: prefix.utf8) }
                 .filter { $0 != after }.map { ObjectEntry(key: $0, size: self.objects[$0]?.count ?? 0) }
+        }
+
+        func breaks(_ promise: Promise, of key: String, for client: Int) -> Bool {
+            self.breach?.promise == promise && self.writers[key]?.contains(client) == false
+        }
+
+        func listing(prefix: String, after: String, for client: Int) -> [ObjectEntry] {
+            self.entries(prefix: prefix, after: after).filter { !self.breaks(.listed, of: $0.key, for: client) }
         }
 
         /// - Returns: the bytes that the key had.
@@ -125,6 +141,15 @@ package final class SimulatedObjectStore: Sendable {
     package func setReachable(_ isReachable: Bool, client: Int) {
         self.state.withLock { state in
             if isReachable { state.unreachable.remove(client) } else { state.unreachable.insert(client) }
+        }
+    }
+
+    /// Keeps a promise about new objects below `prefix` only to their writers, as if each client had a gateway with a cache.
+    /// Nil ends that.
+    package func breakPromise(_ promise: Promise?, prefix: String = "") {
+        self.state.withLock { state in
+            state.breach = promise.map { ($0, prefix) }
+            state.writers = state.writers.filter { promise != nil && $0.key.hasPrefix(prefix) }
         }
     }
 
@@ -189,7 +214,7 @@ package final class SimulatedObjectStore: Sendable {
         else { return self.schedule(delay) { completion(outcome) } }
         let page = Array(response.entries.prefix(response.entries.count / 2))
         self.schedule(delay) {
-            let rest = self.state.withLock { $0.entries(prefix: prefix, after: page[page.count - 1].key) }
+            let rest = self.state.withLock { $0.listing(prefix: prefix, after: page[page.count - 1].key, for: client) }
             completion(.success(ObjectResponse(entries: Array((page + rest).prefix(countMin)))))
         }
     }
@@ -199,18 +224,29 @@ package final class SimulatedObjectStore: Sendable {
         case .put(let key, let parts):
             // A copy, because the parts may keep much larger buffers alive.
             let bytes = ByteSlice(parts.reduce(into: []) { all, part in part.withUnsafeBytes { all += $0 } })
-            let old = self.state.withLock { $0.set(key, to: bytes) }
+            let old = self.state.withLock { state in
+                if let breach = state.breach, key.hasPrefix(breach.prefix), state.objects[key] == nil {
+                    state.writers[key] = []
+                }
+                state.writers[key]?.insert(client)
+                return state.set(key, to: bytes)
+            }
             if old != bytes {
                 self.notify(old == nil ? .put(key: key, client: client) : .overwritten(key: key, client: client))
             }
         case .get(let key, let range):
-            guard let bytes = self.object(key) else { return .failure(.missing(key)) }
+            guard var bytes = self.object(key), !self.state.withLock({ $0.breaks(.readable, of: key, for: client) })
+            else { return .failure(.missing(key)) }
+            if self.state.withLock({ $0.breaks(.unaltered, of: key, for: client) }) {
+                bytes = bytes[0..<bytes.count / 2]
+            }
             return .success(ObjectResponse(bytes: range.map { bytes[$0.clamped(to: 0..<bytes.count)] } ?? bytes))
         case .list(let prefix, let after, let countMin):
-            let entries = self.state.withLock { $0.entries(prefix: prefix, after: after ?? "") }
+            let entries = self.state.withLock { $0.listing(prefix: prefix, after: after ?? "", for: client) }
             return .success(ObjectResponse(entries: Array(entries.prefix(countMin))))
         case .folders(let prefix):
-            let folders = self.keys(prefix: prefix).compactMap { key in
+            let entries = self.state.withLock { $0.listing(prefix: prefix, after: "", for: client) }
+            let folders = entries.map(\.key).compactMap { key in
                 key.dropFirst(prefix.count).firstIndex(of: "/").map { String(key[...$0]) }
             }
             return .success(ObjectResponse(entries: Set(folders).sorted().map { ObjectEntry(key: $0, size: 0) }))

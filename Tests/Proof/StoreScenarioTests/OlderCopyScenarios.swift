@@ -111,11 +111,12 @@ struct OlderCopyScenarios {
     }
 
     /// Broker 1 has served 40 records, of which the store has 10. Broker 2 has started first, and was elected.
-    private func electedWithOlderStore(isClean: Bool, _ s: Scenario) throws -> TopicPartition {
+    private func electedWithOlderStore(isClean: Bool, age: Interval = .zero, _ s: Scenario) throws -> TopicPartition {
         let events = try s.topic("events", on: [1], self.cached)
         try s.write(10, to: events)
         try s.inflict(.olderStore)
         try s.write(30, to: events)
+        try s.pass(age)
         try s.inflict(.kill(2), isClean ? .shutDown(1) : .kill(1))
         try s.wait(until: "both have stopped") { !s.node(1).isRunning && !s.node(2).isRunning }
         try s.undo(.olderStore)
@@ -153,6 +154,19 @@ struct OlderCopyScenarios {
             try s.wait(until: "broker 1 serves") { s.node(1).node?.replicas.isEmpty == true }
             try s.pass(.seconds(1))
             try s.move(events, to: 1)
+            #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == 40)
+        }
+    }
+
+    @Test("A broker whose stamp the store lacks waits for the former owner, also after a restart")
+    func formerOwnerIsLate() throws {
+        try Scenario.run(self.pair) { s in
+            let events = try self.electedWithOlderStore(isClean: false, age: .seconds(2), s)
+            try self.waitForProblem(on: 2, ending: "or copy the newer objects back", s)
+            try s.restart(2)
+            try s.pass(.seconds(10))
+            #expect(try s.result(of: s.beginWrite(to: events, at: 2)) != .noError)
+            try s.heal()
             #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == 40)
         }
     }

@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import SimulatedStorage
+import Tiering
 
 /// The object store of a cluster with its current faults, which may overlap.
 final class StoreConditions {
@@ -37,6 +38,19 @@ final class StoreConditions {
             self.objects.faults = .none
             self.countOutage(0)
         }
+    }
+
+    func failTrials(_ promise: SimulatedObjectStore.Promise) -> () -> Void {
+        self.objects.breakPromise(promise, prefix: TrialStep.prefix)
+        return { self.objects.breakPromise(nil) }
+    }
+
+    /// Whether the disk of a broker has had a later stamp than `copy`.
+    func hasStamped(_ broker: NodeID, since copy: [String: ByteSlice]) -> Bool {
+        let folder = StoreStamp.folder(of: broker)
+        let copied = copy.keys.filter { $0.hasPrefix(folder) }.compactMap(StoreStamp.number).max() ?? 0
+        // The disk has a stamp before the one below it is deleted.
+        return self.objects.keys(prefix: folder).compactMap(StoreStamp.number).min() ?? 0 > max(copied, 1)
     }
 
     func copy() -> [String: ByteSlice] {

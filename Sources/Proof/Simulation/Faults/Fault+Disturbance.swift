@@ -25,7 +25,7 @@ extension Fault {
             return (.failingDisk, [id])
         case .jumpClock(let id, _): return (.wrongClock, [id])
         case .cutFromStore(let id): return (.store, [id])
-        case .storeDown, .unreliableStore, .olderStore: return (.store, all)
+        case .storeDown, .unreliableStore, .inconsistentStore, .olderStore: return (.store, all)
         case .sequence: return nil
         }
     }

@@ -1,4 +1,5 @@
 package import ApusCore
+package import SimulatedStorage
 
 /// A fault. Faults with a duration are undone when it has elapsed: processes restart, and links work again.
 package enum Fault: Hashable, Sendable {
@@ -80,6 +81,8 @@ package enum Fault: Hashable, Sendable {
     case cutFromStore(NodeID)
     /// The object store has delays, errors, lost responses and late effects, at rates that come from the seed.
     case unreliableStore(seed: UInt64)
+    /// The object store breaks a promise about the objects with which brokers try it, so that they stop and resume.
+    case inconsistentStore(SimulatedObjectStore.Promise)
     /// A copy of a broker's log directories. At the end, the broker is killed and starts from the copy.
     case olderDisk(NodeID)
     /// A copy of the object store. At the end, all brokers are killed and start with the copy.

@@ -1,8 +1,10 @@
 import ApusCore
+import KafkaPrimitives
 import NodeAssembly
 import Replicas
 import SimulatedStorage
 import StoredObjects
+import Tiering
 
 /// An operator takes a copy at the start of a fault, and starts from it at its end.
 extension FaultInjector {
@@ -24,17 +26,42 @@ extension FaultInjector {
     func startLaterFromCopyOfStore() -> (() -> Void)? {
         guard let store = self.cluster.store else { return nil }
         let copy = store.copy()
-        return { [weak self] in
-            guard let self else { return }
-            let brokers = self.cluster.nodes.filter(\.shape.isBroker)
-            guard brokers.count == 1 || !self.mendsStore || self.servesAll(in: store) else { return }
-            for node in brokers { node.kill() }
-            let release = self.holdDown(brokers)
-            self.cluster.world.schedule(after: Self.requestTimeMax, .fault, label: "the store is an older copy") {
-                store.revert(to: copy)
-                release()
+        return { [weak self] in self?.start(from: copy, of: store) }
+    }
+
+    private func start(from copy: [String: ByteSlice], of store: StoreConditions) {
+        let brokers = self.cluster.nodes.filter(\.shape.isBroker)
+        guard !self.mendsStore || self.disksShow(whatIsMissingIn: copy, of: store) else {
+            guard !self.isHealed else { return }
+            self.cluster.world.schedule(after: Self.requestTimeMax, .fault, label: "the older store waits") {
+                [weak self] in self?.start(from: copy, of: store)
             }
+            return
         }
+        // The store is a lost copy now, so the disks are the last one.
+        if self.mendsStore { self.cluster.faultModel.damagedMax = 0 }
+        for node in brokers { node.kill() }
+        let release = self.holdDown(brokers)
+        self.cluster.world.schedule(after: Self.requestTimeMax, .fault, label: "the store is an older copy") {
+            store.revert(to: copy)
+            release()
+        }
+    }
+
+    /// No product can notice a loss of which no running broker has a trace.
+    private func disksShow(whatIsMissingIn copy: [String: ByteSlice], of store: StoreConditions) -> Bool {
+        let brokers = self.cluster.shape.brokers
+        let hasLostDisks = self.counts[Fault.olderDisk(.none).name] != nil
+        guard !hasLostDisks || self.cluster.faultModel.damaged.isEmpty && self.servesAll(in: store) else {
+            return false
+        }
+        let hasStamps = !store.objects.keys(prefix: StoreStamp.prefix).isEmpty
+        let hasCloudRecords = !store.objects.keys(prefix: ObjectKeys.writeAheadLogs).isEmpty
+        if brokers.count == 1 || !hasStamps && !hasCloudRecords { return true }
+        if brokers.allSatisfy({ store.hasStamped($0.id, since: copy) }) { return true }
+        // A copy that is newer than the stamps shows only if all brokers start within their wait.
+        return self.isHealed && self.cluster.shape.properties["broker.session.timeout.ms"] == nil
+            && self.servesAll(in: store)
     }
 
     /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had.
@@ -47,10 +74,11 @@ extension FaultInjector {
         }
     }
 
-    /// The operator copies the newer objects back only if the health of a broker names a partition.
+    /// The operator copies the newer objects back only if the health of a broker names a partition, or no log of one.
     func followHealth() {
         guard self.mendsStore, let store = self.cluster.store, store.lacksObjects,
-            self.cluster.running.contains(where: { $0.node?.storeProblem?.hasPrefix("partition ") == true })
+            self.cluster.running.flatMap({ $0.node?.storeProblems ?? [] })
+                .contains(where: { $0.hasPrefix("partition ") || $0.contains("No broker has a log") })
         else { return }
         self.cluster.world.note(.fault, "the newer objects are copied back into the store")
         store.copyBack()

@@ -116,6 +116,7 @@ package final class FaultInjector {
         case .storeDown: self.cluster.store?.takeDown()
         case .cutFromStore(let id): self.cluster.store?.cut(id)
         case .unreliableStore(let seed): self.cluster.store?.makeUnreliable(seed: seed)
+        case .inconsistentStore(let promise): self.cluster.store?.failTrials(promise)
         case .olderDisk(let id): self.startLater(fromCopyOf: self.cluster.node(id))
         case .olderStore: self.startLaterFromCopyOfStore()
         case .tamper(let id, let state):

@@ -10,8 +10,6 @@ extension SeedPlan {
         var kinds = [[TopicKind.tiered], [.cloud], [.local, .tiered, .cloud]][Int.random(in: 0..<3, using: &random)]
         if self.storageOperator == .switches, kinds == [.cloud] { kinds = [.tiered] }
         if self.isTogether { kinds = [.local, .tiered, .cloud] }
-        // Tiered topics could need an election by the operator.
-        if self.storageOperator == .olderSharedStore { kinds = [.cloud] }
         // A collector that was down during the deletion of a topic keeps its objects for this time.
         self.shape = self.shape.withObjectStore.with("apus.log.stray.delete.delay.ms", "3000")
         for (key, values) in Self.storeSettings {

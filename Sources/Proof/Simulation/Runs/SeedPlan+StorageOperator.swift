@@ -1,4 +1,5 @@
 import ApusCore
+import SimulatedStorage
 
 /// What an operator does to the tiered and cloud topics of a simulation. The raw values select seeds, like the names of
 /// workloads.
@@ -7,17 +8,20 @@ package enum StorageOperator: String, Sendable {
     case switches
     /// Starts brokers from older copies of their log directories.
     case olderDisks = "older-disks"
-    /// Starts the only broker with an older copy of the store, among other faults.
+    /// Starts the only broker with an older copy of the store, among other faults, switches and older disks.
     case olderStore = "older-store"
-    /// Starts several brokers with an older copy of the store, after all other faults. A former owner of a cloud partition that
-    /// stays away cannot show what is missing.
+    /// The same with any number of brokers.
     case olderSharedStore = "older-shared-store"
+    /// Uses a store that fails the brokers' trials for a while.
+    case inconsistentStore = "inconsistent-store"
 
-    /// One seed of five has such an operator.
+    /// Six seeds of 25 have such an operator.
     static func draw(_ tree: RandomTree) -> StorageOperator? {
         var random = tree.generator
-        let kinds: [StorageOperator] = [.switches, .switches, .olderDisks, .olderStore, .olderSharedStore]
-        let index = Int.random(in: 0..<5 * kinds.count, using: &random)
+        let kinds: [StorageOperator] = [
+            .switches, .switches, .olderDisks, .olderStore, .olderSharedStore, .inconsistentStore,
+        ]
+        let index = Int.random(in: 0..<25, using: &random)
         return index < kinds.count ? kinds[index] : nil
     }
 }
@@ -50,12 +54,13 @@ extension SeedPlan {
             self.drawSwitches(&random)
         case .olderDisks:
             added = steps(count: 4) { .olderDisk($0) }
+        case .inconsistentStore:
+            let promise = SimulatedObjectStore.Promise.allCases.randomElement(using: &random) ?? .listed
+            added = steps(count: 2) { _ in .inconsistentStore(promise) }
         case .olderStore, .olderSharedStore:
-            added = steps(count: 1) { _ in .olderStore }.map { step in
-                kind == .olderStore
-                    ? step : FaultStep(time: step.time, fault: step.fault, lasting: self.durationMax + self.durationMax)
-            }
-            if kind == .olderSharedStore { self.shape.properties["broker.session.timeout.ms"] = nil }
+            let diskCount = Int.random(in: 0..<3, using: &random) == 0 ? 2 : 0
+            added = steps(count: 1) { _ in .olderStore } + steps(count: diskCount) { .olderDisk($0) }
+            if Int.random(in: 0..<3, using: &random) == 0 { self.drawSwitches(&random) }
             // It would give up what the older store lacks.
             for index in self.topics.indices { self.topics[index].settings["unclean.leader.election.enable"] = nil }
             // The logs must survive to stand in for the store, and no late request may change the copy.
