@@ -12,7 +12,7 @@ PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-mirror demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
-.PHONY: program soak setup-build setup-verify install uninstall deb image test-packaging verify
+.PHONY: program soak setup-build setup-verify setup-stores install uninstall deb image test-packaging verify
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -26,6 +26,12 @@ setup-build:
 
 setup-verify: setup-build
 	scripts/setup.sh --packaging
+
+# The S3 servers of `make verify PARTS=stores`.
+setup-stores: .local/stores/bin/minio
+.local/stores/bin/minio:
+	@command -v micromamba >/dev/null || { echo "setup-stores: install micromamba, which gets the servers from conda-forge" >&2; exit 1; }
+	micromamba create --yes --prefix "$(CURDIR)/.local/stores" --override-channels --channel conda-forge minio-server seaweedfs rclone
 
 ## make build    build everything for development
 build:

@@ -25,7 +25,7 @@ SEEDS = 1000
 # The Swift tests with Apache Kafka would skip themselves.
 NEEDS_KAFKA = 'test -d "${KAFKA_HOME:?see scripts/kafka/README.md}"'
 # Variables with these prefixes would narrow a step, which would then count as passed.
-NARROWING = ("APUS_MUTANT", "FUZZ_", "PYTEST_")
+NARROWING = ("APUS_MUTANT", "APUS_TEST_STORE", "FUZZ_", "PYTEST_")
 
 
 @dataclass
@@ -64,6 +64,20 @@ def chaos(scenarios: list[str], options: str) -> Part:
     return Part({name: f"{PROGRAM} chaos run chaos/{name}.yaml {options} --report .local/chaos" for name in scenarios})
 
 
+def stores(scenarios: list[str], clients: str) -> Part:
+    """The tests of the object store and its scenarios, on real servers."""
+    tests = "test_s3.py or test_cold_reads.py or test_cloud_recovery.py or test_store_contract.py"
+    # The faults of the other scenarios act on a directory.
+    scenarios = [name for name in scenarios if name not in ("slow-store", "store-down")]
+    steps = {}
+    for server in ("minio", "seaweedfs"):
+        steps[f"{server}-tests"] = f"APUS_TEST_STORE={server} {clients} -k '{tests}'"
+        run = f".local/venv/bin/python Tests/Compatibility/s3_servers.py {server} {PROGRAM} chaos run --store s3://bucket/apus"
+        steps |= {f"{server}-{kind}-{name}": f"{run} chaos/{name}.yaml --storage {kind} --report .local/chaos-{server}"
+                  for kind in ("cloud", "tiered") for name in scenarios}
+    return Part(steps, needs=("setup", "setup-stores", "release"))
+
+
 def parts(sources: str) -> dict[str, Part]:
     """All parts, in the order in which they run."""
     scenarios = sorted(path.stem for path in ROOT.glob("chaos/*.yaml"))
@@ -91,6 +105,7 @@ def parts(sources: str) -> dict[str, Part]:
         "chaos-secured": chaos(scenarios, "--secured"),
         "chaos-tiered": chaos(with_store, "--storage tiered"),
         "chaos-cloud": chaos(with_store, "--storage cloud"),
+        "stores": stores(with_store, clients),
         "requests": Part({
             f"nodes-{nodes}": f"FUZZ_SECONDS=120 FUZZ_NODES={nodes} FUZZ_SEED={first} scripts/fuzz.sh" for nodes in (1, 3)}),
         "soak": Part({"hour": "MAKEFLAGS= SOAK_MINUTES=60 make soak"}),

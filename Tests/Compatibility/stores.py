@@ -1,4 +1,4 @@
-"""Object stores on loopback, and a node that uses one."""
+"""A mock of object stores on loopback, and a node that uses one."""
 
 import http.client
 import http.server
@@ -8,7 +8,6 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import urllib.error
 import urllib.request
@@ -33,25 +32,6 @@ def call(url, method="GET", body=None):
             return response.status, response.read()
     except urllib.error.HTTPError as error:
         return error.code, error.read()
-
-
-class Moto:
-    """An S3 server with the bucket `bucket`."""
-
-    def __init__(self):
-        self.port = free_port()
-        self.url = f"http://127.0.0.1:{self.port}"
-        self.process = subprocess.Popen([sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(self.port)],
-                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=sealed(self.url))
-        wait_until(lambda: is_listening(self.port), 20, "moto listens")
-        assert call(f"{self.url}/bucket", "PUT", b"")[0] == 200
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
 
 
 class Gate(http.server.ThreadingHTTPServer):

@@ -8,7 +8,8 @@ from cluster import PATIENCE, wait_until
 from cold_topics import CLOUD, TIERED, cold_topic, new_node, new_topic, numbered, read, write
 from confluent_kafka import KafkaException, Producer
 from records import produce
-from stores import Moto, StoreNode
+from s3_servers import AnyServer
+from stores import StoreNode
 from topics import send
 from wire import batch
 
@@ -17,7 +18,7 @@ NOT_ENOUGH_REPLICAS = 19
 
 def test_records_in_s3_survive_a_kill_and_the_loss_of_the_cache(apus, tmp_path):
     values = numbered(60)
-    with Moto() as moto, new_node(apus, tmp_path, moto.url) as node:
+    with AnyServer() as server, new_node(apus, tmp_path, server.url) as node:
         topic = new_topic(node.start(), CLOUD)
         for start in 0, 30:
             write(node, topic, values[start:start + 30], start=start)
@@ -227,3 +228,19 @@ def test_a_node_with_an_older_disk_takes_no_records_that_a_restart_would_drop(ap
             node.stop()
             node.start()
         assert read(node, topic) == values
+
+
+def test_an_export_says_which_of_two_topics_with_one_name_it_took(apus, tmp_path):
+    with new_node(apus, tmp_path, None).start() as node:
+        write(node, new_topic(node, CLOUD, "orders"), numbered(100))
+        node.stop()
+        [deleted] = node.cloud("status")["topics"]
+        copy = shutil.copytree(node.store, tmp_path / "copy")
+        node.start().run("topics", "delete", "-b", node.address, "--topic", "orders")
+        assert read(node, new_topic(node, CLOUD, "orders")) == []
+    shutil.copytree(copy, node.store, dirs_exist_ok=True)
+    result = node.run("cloud", "export", "-c", node.config, "--topic", "orders", "-o", tmp_path / "text")
+    assert f"--topic {deleted['id']}" in result.stderr
+    assert node.cloud("export", "-o", tmp_path / "all")["skipped"] == [{"topic": "orders", "id": deleted["id"]}]
+    [exported] = node.cloud("export", "--topic", deleted["id"], "-o", tmp_path / "deleted")["partitions"]
+    assert (exported["topicId"], exported["endOffset"]) == (deleted["id"], 100)

@@ -25,12 +25,13 @@ from cold_topics import (
 )
 from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, OffsetSpec
-from stores import Gate, Moto, StoreNode, s3_error
+from s3_servers import AnyServer
+from stores import Gate, StoreNode, s3_error
 
 
 @pytest.fixture(scope="module")
 def gate():
-    with Moto() as moto, Gate(moto.port) as gate:
+    with AnyServer() as server, Gate(server.port) as gate:
         yield gate
 
 

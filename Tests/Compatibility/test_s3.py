@@ -19,7 +19,8 @@ import crafted_objects
 import pytest
 from cluster import PATIENCE, wait_until
 from cold_topics import CLOUD, TIERED, cold_topic, new_topic, numbered, read, write
-from stores import KEY, Gate, Moto, StoreNode, call, s3_error, sealed
+from s3_servers import AnyServer, Moto
+from stores import KEY, Gate, StoreNode, call, s3_error, sealed
 
 EMPTY = 200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>", {}
 NO_IDENTITY = "has no identity"
@@ -148,8 +149,9 @@ def test_a_listing_follows_opaque_tokens_through_empty_pages(apus, mock):
     assert (json.loads(output)["objects"], json.loads(output)["bytes"]) == (2, 14)
 
 
-def test_a_request_that_r2_calls_disconnected_is_repeated(apus, mock):
-    errors = iter([s3_error(400, "ClientDisconnect")])
+@pytest.mark.parametrize("error", [(400, "ClientDisconnect"), (499, "ClientDisconnected"), (499, "")], ids=str)
+def test_a_request_that_the_server_calls_disconnected_is_repeated(apus, mock, error):
+    errors = iter([s3_error(*error)])
     mock.rule = lambda request: next(errors, EMPTY)
     assert NO_IDENTITY in status(apus, mock, **KEY)
 
@@ -212,15 +214,15 @@ def test_a_slow_response_counts_although_a_second_try_is_rejected_and_one_that_t
 
 @pytest.fixture(scope="module")
 def shared(apus, tmp_path_factory):
-    with Moto() as moto, Gate(moto.port) as gate, StoreNode(apus, tmp_path_factory.mktemp("s3"), gate.url).format().start() as node:
-        yield node, gate, moto
+    with AnyServer() as server, Gate(server.port) as gate, StoreNode(apus, tmp_path_factory.mktemp("s3"), gate.url).format().start() as node:
+        yield node, gate, server
 
 
 @pytest.fixture
 def bucket(shared):
     """A node, the gate to its store, and a function that returns the keys there."""
-    node, gate, moto = shared
-    yield node, gate, lambda: re.findall(r"<Key>apus/(.*?)</Key>", call(f"{moto.url}/bucket")[1].decode())
+    node, gate, server = shared
+    yield node, gate, server.listing
     gate.rule = lambda request: None
 
 
@@ -346,6 +348,17 @@ def test_a_deletion_goes_on_after_a_clean_restart(bucket):
     wait_until(lambda: not any(folder in key for key in keys()), 20, "the objects of the topic are deleted")
 
 
+@pytest.mark.parametrize("error", [(499, "ClientDisconnected"), (404, "")], ids=str)
+def test_one_error_does_not_switch_batch_deletes_off(bucket, error):
+    node, gate, keys = bucket
+    errors = iter([s3_error(*error)])
+    gate.seen.clear()
+    gate.rule = lambda request: next(errors, None) if request.command == "POST" else None
+    for _ in range(2):
+        delete_and_collect(node, keys, *stored_topic(node, keys))
+    assert sum(method == "POST" for method, _, _ in gate.seen) > 1
+
+
 def test_a_manifest_above_256_mib_is_read(apus, tmp_path):
     beginning, size = crafted_objects.manifest(producer_bytes=257 << 20)
     for key, content in [(crafted_objects.IDENTITY_KEY, crafted_objects.IDENTITY), (crafted_objects.MANIFEST_KEY, beginning)]:
@@ -425,14 +438,14 @@ def test_a_server_that_checks_signatures_accepts_every_operation(apus, tmp_path,
 
 @pytest.mark.long
 def test_a_range_that_comes_with_the_status_200_is_read(apus, tmp_path):
-    with Moto() as moto, Gate(moto.port) as gate, StoreNode(apus, tmp_path, gate.url).format().start() as node:
+    with AnyServer() as server, Gate(server.port) as gate, StoreNode(apus, tmp_path, gate.url).format().start() as node:
         gate.rule = lambda request: (200, *request.forward()[1:]) if "Range" in request.headers else None
         assert read(node, cold_topic(node, numbered(100))) == numbered(100)
 
 
 @pytest.mark.long
 def test_retention_frees_a_store_that_is_too_full_for_the_next_segment(apus, tmp_path):
-    with Moto() as moto, Gate(moto.port) as gate, StoreNode(apus, tmp_path, gate.url).format().start() as node:
+    with AnyServer() as server, Gate(server.port) as gate, StoreNode(apus, tmp_path, gate.url).format().start() as node:
         topic, values = new_topic(node, {**TIERED, "file.delete.delay.ms": "0"}), numbered(200)
         write(node, topic, values[:100])
         node.await_cold(topic, 100)
@@ -440,7 +453,7 @@ def test_retention_frees_a_store_that_is_too_full_for_the_next_segment(apus, tmp
         write(node, topic, values[100:], start=100)
         wait_until(node.problem, 20, "/health fails")
         node.run("configs", "set", "-b", node.address, "--topic", topic, "retention.bytes=1")
-        wait_until(lambda: b"/segments/" not in call(f"{moto.url}/bucket")[1], 20, "the expired segments are deleted")
+        wait_until(lambda: not any("/segments/" in key for key in server.listing()), 20, "the expired segments are deleted")
         node.run("configs", "set", "-b", node.address, "--topic", topic, "retention.bytes=-1")
         gate.rule = lambda request: None
         node.await_cold(topic, 200)
@@ -449,7 +462,7 @@ def test_retention_frees_a_store_that_is_too_full_for_the_next_segment(apus, tmp
 
 @pytest.mark.long
 def test_the_bucket_of_another_cluster_is_refused_and_not_written(apus, tmp_path):
-    with Moto() as moto, Gate(moto.port) as gate:
+    with AnyServer() as server, Gate(server.port) as gate:
         with StoreNode(apus, tmp_path / "first", gate.url).format().start() as first:
             write(first, new_topic(first, CLOUD), [b"mine"])
         gate.seen.clear()

@@ -47,6 +47,10 @@ struct ChaosCommand {
                 "--storage", value: "KIND", completion: .choices(ClusterPlan.Storage.allCases.map(\.rawValue)),
                 "Make the topics that name no kind tiered or cloud topics, with a directory as their store."),
             OptionDeclaration(
+                "--store", value: "STORE",
+                "Use this empty s3://bucket/prefix as the store; the AWS variables give endpoint, region and credentials."
+            ),
+            OptionDeclaration(
                 "--client", value: "COMMAND", repeated: true,
                 "Also run this program with the servers in $BOOTSTRAP, and report its longest pause. It prints a line for "
                     + "each record, beginning with the partition."),
@@ -81,6 +85,24 @@ struct ChaosCommand {
 
     // MARK: Running
 
+    private func use(_ store: String, in scenario: inout Scenario) throws {
+        guard store.hasPrefix("s3://") else { throw self.parsed.invalid("--store", "s3://bucket/prefix") }
+        guard scenario.cluster.hasStore else {
+            throw CommandFailure("--store needs tiered or cloud topics; add --storage")
+        }
+        guard !self.parsed.has("--repeat") else {
+            throw CommandFailure("each run needs an empty store, so --store does not work with --repeat")
+        }
+        for fault in scenario.faults {
+            switch fault.kind {
+            case .slowStore, .storeDown:
+                throw CommandFailure("the faults slow-store and store-down need a directory; leave --store out")
+            default: break
+            }
+        }
+        scenario.cluster.settings.append(ClusterPlan.Setting(name: "apus.cloud.store", value: store))
+    }
+
     private func run() throws -> Int32 {
         let installation = try Installation()
         let path = try ScenarioFiles(installation: installation).path(of: self.parsed.operands[0])
@@ -97,6 +119,7 @@ struct ChaosCommand {
             scenario.cluster.storage = storage
             scenario.name += "-\(word)"
         }
+        if let store = self.parsed.value("--store") { try self.use(store, in: &scenario) }
         let program = try self.program(installation)
         let count = try self.parsed.integer("--repeat", least: 1)
         let interruption = try Interruption()
