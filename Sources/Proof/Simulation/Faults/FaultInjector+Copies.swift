@@ -41,6 +41,9 @@ extension FaultInjector {
         // The store is a lost copy now, so the disks are the last one.
         if self.mendsStore { self.cluster.faultModel.damagedMax = 0 }
         for node in brokers { node.kill() }
+        for node in brokers where self.isHealed && self.mendsStore {
+            node.overrides["broker.session.timeout.ms"] = "9000"
+        }
         let release = self.holdDown(brokers)
         self.cluster.world.schedule(after: Self.requestTimeMax, .fault, label: "the store is an older copy") {
             store.revert(to: copy)
@@ -60,8 +63,7 @@ extension FaultInjector {
         if brokers.count == 1 || !hasStamps && !hasCloudRecords { return true }
         if brokers.allSatisfy({ store.hasStamped($0.id, since: copy) }) { return true }
         // A copy that is newer than the stamps shows only if all brokers start within their wait.
-        return self.isHealed && self.cluster.shape.properties["broker.session.timeout.ms"] == nil
-            && self.servesAll(in: store)
+        return self.isHealed && self.servesAll(in: store)
     }
 
     /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had.

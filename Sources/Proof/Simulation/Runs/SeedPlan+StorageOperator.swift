@@ -61,6 +61,11 @@ extension SeedPlan {
             let diskCount = Int.random(in: 0..<3, using: &random) == 0 ? 2 : 0
             added = steps(count: 1) { _ in .olderStore } + steps(count: diskCount) { .olderDisk($0) }
             if Int.random(in: 0..<3, using: &random) == 0 { self.drawSwitches(&random) }
+            // Brokers need seconds to stamp the store, and must live that long.
+            if kind == .olderSharedStore {
+                self.writerPause = max(self.writerPause, .milliseconds(60))
+                self.plan.steps.removeAll { $0.time > .seconds(1) && $0.time < .seconds(3) }
+            }
             // It would give up what the older store lacks.
             for index in self.topics.indices { self.topics[index].settings["unclean.leader.election.enable"] = nil }
             // The logs must survive to stand in for the store, and no late request may change the copy.
