@@ -57,7 +57,9 @@ class S3Server:
         try:
             if not self.client.list_buckets()["Buckets"]:
                 self.client.create_bucket(Bucket="bucket")
-            self.client.put_object(Bucket="bucket", Key="ready", Body=b"ready")
+            # SeaweedFS holds one of its first puts back for many seconds.
+            for number in range(5):
+                self.client.put_object(Bucket="bucket", Key=f"ready/{number}/object", Body=b"ready")
         except botocore.exceptions.ClientError:
             return False
         return True

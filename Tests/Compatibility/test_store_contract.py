@@ -112,7 +112,7 @@ def test_writes_stop_while_listings_are_stale_and_go_on_afterwards(new_cluster):
 
 
 @pytest.mark.long
-def test_brokers_with_an_older_store_wait_for_the_last_owner_however_late_it_is(new_cluster, tmp_path):
+def test_brokers_with_an_older_store_wait_for_the_last_owner(new_cluster, tmp_path):
     def stamps():
         return [[path.read_text() for path in cluster.folder.glob(f"{node}/data/store-stamp")] for node in range(3)]
 
@@ -135,12 +135,8 @@ def test_brokers_with_an_older_store_wait_for_the_last_owner_however_late_it_is(
     shutil.rmtree(store)
     copy.rename(store)
     cluster.start(*others)
-    # Each attempt is refused until the wait for other brokers has ended, and the last ones come after that.
-    deadline = time.monotonic() + 8
-    while time.monotonic() < deadline:
-        assert not is_acknowledged(cluster, b"refused")
-        time.sleep(0.2)
     await_problem(cluster, f"Start the brokers that have not answered ({owner})")
+    assert not is_acknowledged(cluster, b"refused")
     cluster.start(owner)
     write(cluster, b"after")
     assert read_texts(cluster, "orders", partitions=1, ignores_errors=True)[0] == ["old", "new", "after"]

@@ -100,6 +100,8 @@ struct ChaosCommand {
             default: break
             }
         }
+        // The limits are for a directory. With a server, they would measure the server.
+        scenario.expectations.removeAll { $0.figure.isTime }
         scenario.cluster.settings.append(ClusterPlan.Setting(name: "apus.cloud.store", value: store))
     }
 
