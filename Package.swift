@@ -223,6 +223,7 @@ let targets: [Target] =
             target(
                 "Groups",
                 [
+                    "MirrorMetadata",
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "ClusterMetadata",
                 ]),
@@ -240,11 +241,15 @@ let targets: [Target] =
             target("PageCaching", ["ApusCore"]),
             target(
                 "SchemaRegistry",
-                ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "LossReports", "SchemaLanguage", "StateMachine"]),
+                [
+                    "MirrorMetadata", "ApusCore", "ClusterMetadata", "KafkaPrimitives", "LossReports", "SchemaLanguage",
+                    "StateMachine",
+                ]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness", "LossReports"]),
             target(
                 "Mirroring",
                 [
+                    "SchemaFormats", "SchemaRegistry",
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
                     "KafkaRecords", "MirrorMetadata", "Replication", "Authorization",
                 ]),
@@ -327,6 +332,7 @@ let targets: [Target] =
             target(
                 "Coordinators",
                 [
+                    "BrokerReports", "LossReports",
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
                     "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
@@ -490,12 +496,14 @@ let targets: [Target] =
             target(
                 "RegistryClient",
                 [
+                    "SchemaFormats",
                     "ApusCore", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "SchemaCatalog",
                     "SchemaLanguage", "SchemaRegistry", "Serving",
                 ]),
             target(
                 "MirrorService",
                 [
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
                     "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
                     "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
                     "KafkaPrimitives",
