@@ -284,32 +284,6 @@ def test_a_deletion_that_the_source_has_forgotten_stops_a_full_comparison_until_
         assert mirror.json("promote", "--verify", "all")["step"] == "promoted"
 
 
-def test_a_tombstone_that_passed_the_copy_by_stops_a_full_comparison_until_the_topic_is_copied_anew(apus, tmp_path, target):
-    with (apus_node(apus, tmp_path, lambda port: ["log.cleaner.backoff.ms=100"]) as node,
-          Mirror(Broker(apus, node.start().port, node), target) as mirror):
-        source = mirror.source
-        topic = mirror.topic(cleanup_policy="compact", delete_retention_ms=1, segment_ms=1, min_cleanable_dirty_ratio=0)
-        source.write(topic, [{"key": "gone", "value": "old"}])
-        mirror.create()
-        mirror.await_ends(topic)
-        mirror.run("pause")
-        source.write(topic, [{"key": "gone", "value": None}])
-
-        def is_removed():
-            source.write(topic, [{"key": "kept", "value": "new"}])
-            return set(source.values(topic)) == {b"new"}
-
-        wait_until(is_removed, 10, "the source has removed the tombstone", pause=0.2)
-        mirror.run("resume")
-
-        [difference] = mirror.json("promote", "--verify", "all", code=1)["differences"]
-
-        assert difference["reason"].startswith("the key at offset 0 ") and "delete the topic here" in difference["reason"]
-        target.shell.run(f"topics delete -t {topic}")
-        assert mirror.json("promote", "--verify", "all")["step"] == "promoted"
-        assert set(target.values(topic)) == {b"new"}
-
-
 def test_a_full_comparison_waits_for_a_source_that_throttles_it(apus, tmp_path, target):
     with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
         topic = mirror.topic(partitions=4)

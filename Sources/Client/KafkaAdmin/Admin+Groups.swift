@@ -198,6 +198,12 @@ extension Admin {
         var request = OffsetCommitRequest(group: group, offsets, metadata: metadata)
         request.memberId = member?.id ?? ""
         request.generationIdOrMemberEpoch = member?.generation ?? -1
+        try await self.commit(request)
+    }
+
+    /// Sends a commit to the coordinator of its group, and throws the first error of its partitions.
+    package func commit(_ request: OffsetCommitRequest) async throws(ClientError) {
+        let group = request.groupId
         func firstError(_ response: OffsetCommitResponse) -> ErrorCode {
             response.topics.lazy.flatMap(\.partitions).map(\.errorCode).first { $0 != .noError } ?? .noError
         }

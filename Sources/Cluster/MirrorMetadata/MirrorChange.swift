@@ -62,8 +62,12 @@ package enum MirrorMove: Equatable, Sendable {
 package struct MovedTopic: Equatable, Sendable {
     package var id: TopicID
     package var move: MirrorMove
+    /// Of a failure. The causes follow all topics in the payload, because 0.3.0 neither sends nor reads them.
+    package var cause: MirrorCause?
 
-    package init(_ id: TopicID, _ move: MirrorMove) { (self.id, self.move) = (id, move) }
+    package init(_ id: TopicID, _ move: MirrorMove, cause: MirrorCause? = nil) {
+        (self.id, self.move, self.cause) = (id, move, cause)
+    }
 }
 
 package struct MirrorRefusal: Error, Equatable, Sendable, CustomStringConvertible {
@@ -82,7 +86,12 @@ extension MirrorChange: ReportPart {
         case 1: self = .replace(try reader.part(), by: try reader.part())
         case 2: self = .delete(link: try reader.part())
         case 3: self = .follow(try reader.part(), link: try reader.part())
-        case 4: self = .move(try reader.part(), link: try reader.part())
+        case 4:
+            var topics = try [MovedTopic](from: &reader)
+            let link = try Int64(from: &reader)
+            let causes = reader.remaining > 0 ? try [String](from: &reader) : []
+            for (index, cause) in zip(topics.indices, causes) { topics[index].cause = MirrorCause(rawValue: cause) }
+            self = .move(topics, link: link)
         case 5: self = .grant(try reader.part(), link: try reader.part())
         default: throw reader.failure(.unsupportedVersion)
         }
@@ -94,7 +103,7 @@ extension MirrorChange: ReportPart {
         case .replace(let old, let new): writer.put(1, old, new)
         case .delete(let link): writer.put(2, link)
         case .follow(let topics, let link): writer.put(3, topics, link)
-        case .move(let topics, let link): writer.put(4, topics, link)
+        case .move(let topics, let link): writer.put(4, topics, link, topics.map { $0.cause?.rawValue ?? "" })
         case .grant(let entries, let link): writer.put(5, entries, link)
         }
     }

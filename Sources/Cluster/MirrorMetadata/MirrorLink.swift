@@ -105,6 +105,14 @@ extension ProducerID {
     package static var firstMirrored: ProducerID { ProducerID(1 << 62) }
 }
 
+extension LeaderEpoch {
+    /// Marks an offset that a mirror commits for a group. Such a commit moves no offset back. The mark is stored as long as
+    /// the group has no commit of its own, and consumers get `unknown` in its place.
+    package static var copied: LeaderEpoch { LeaderEpoch(-16720) }
+    /// Like `copied`, but moves the offset back if the group has no commit of its own.
+    package static var rewound: LeaderEpoch { LeaderEpoch(-16721) }
+}
+
 extension MirrorLink: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(name: try reader.part(), id: try reader.part(), file: try reader.part())
@@ -130,7 +138,12 @@ extension MirrorLink: ReportPart {
 /// The feature that a broker with `apus.mirror.credentials.dir` registers. It is never finalized.
 package enum MirrorFeature {
     package static let name = "apus.mirror"
-    package static let range = FeatureRange(min: 0, max: 1)
+    package static let range = FeatureRange(min: 0, max: 2)
+
+    /// Whether all group coordinators know `LeaderEpoch.copied` and `rewound`. Those of 0.3.0 would pass them to consumers.
+    package static func marksCommits(in image: MetadataImage) -> Bool {
+        image.brokerIDs.allSatisfy { image.brokers[$0]?.features[Self.name]?.contains(2) == true }
+    }
 
     /// The brokers that would not copy their partitions. Those of Kafka and of 0.2.0 would also accept writes.
     package static func lacking(in image: MetadataImage) -> [NodeID] {

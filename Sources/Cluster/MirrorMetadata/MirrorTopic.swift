@@ -24,6 +24,7 @@ package struct MirrorTopic: Hashable, Sendable {
     package var changedAt: Timestamp
     /// Why it has failed.
     package var reason: String?
+    package var cause: MirrorCause?
     /// Whether the source tells its configs, which Kafka 0.10 does not.
     package var followsConfigs: Bool
     /// No tombstone that matters to our copy is older than this. It is kept only for compacted topics.
@@ -67,14 +68,11 @@ package struct MirrorTopic: Hashable, Sendable {
     /// Whether its records, partitions, configs and group offsets follow the source, unless the link is paused.
     package var isFollowing: Bool { self.state == .mirroring || self.state == .promoting }
 
-    /// `delete.retention.ms` counts as at least this, or no copy could outlive a change of the leader.
-    package static let tombstoneMillisecondsMin: Int64 = 30_000
-
     /// The value of `safeSince` after a change of `delete.retention.ms`. A higher one brings no tombstone back, so the copy
     /// gets no more time than it had.
     package static func safeSince(_ time: Timestamp, keeping old: Int64?, then new: Int64?) -> Timestamp {
         guard let old, let new else { return time }
-        let gain = max(new, Self.tombstoneMillisecondsMin) - max(old, Self.tombstoneMillisecondsMin)
+        let gain = max(new, 0) - max(old, 0)
         return gain > 0 ? Timestamp(time.rawValue - min(gain, max(time.rawValue, 0))) : time
     }
 
@@ -82,9 +80,9 @@ package struct MirrorTopic: Hashable, Sendable {
     package func mayBeCopy(of id: TopicID) -> Bool { id == .zero || self.sourceID == .zero || id == self.sourceID }
 
     /// The topic after `move`; nil if its state does not allow that.
-    package func moved(by move: MirrorMove, at time: Timestamp) -> MirrorTopic? {
+    package func moved(by move: MirrorMove, cause: MirrorCause? = nil, at time: Timestamp) -> MirrorTopic? {
         var next = self
-        next.changedAt = time
+        (next.changedAt, next.cause) = (time, cause)
         switch (move, self.state) {
         case (.fail(let reason), .mirroring), (.fail(let reason), .promoting):
             (next.state, next.reason) = (.failed, reason)
@@ -136,11 +134,13 @@ extension MirrorTopic: ReportPart {
         self.reason = try String?(from: &reader)
         self.safeSince = try reader.part()
         self.promotedEnds = try Int64?(from: &reader)
+        // 0.3.0 ends here.
+        if reader.remaining > 0 { self.cause = MirrorCause(rawValue: try reader.part()) }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(self.link, self.sourceID, self.followsConfigs, self.changedAt)
-        writer.put(self.state, self.reason, self.safeSince, self.promotedEnds)
+        writer.put(self.state, self.reason, self.safeSince, self.promotedEnds, self.cause?.rawValue ?? "")
     }
 }
 

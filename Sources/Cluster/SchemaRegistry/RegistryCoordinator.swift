@@ -1,12 +1,16 @@
 package import ApusCore
 package import ClusterMetadata
-import LossReports
+package import LossReports
+import MirrorMetadata
 package import StateMachine
 
 /// The registry on the leader of `__apus_schemas`.
 ///
 /// A response waits until its records and all earlier ones are committed, and each is flushed before that. So an id that a
 /// client has seen survives a power loss of all brokers. If records may be lost all the same, new ids leap over theirs.
+///
+/// The records of a mirror have ids that its source hands out unseen. So from the creation of a mirror on, new ids stay more than a
+/// million above all imported ones. They begin at this registry's lane within a million, because the source leaps by whole millions.
 package struct RegistryCoordinator: CoordinatorMachine {
     /// The response to a call is ready.
     package struct Effect: CoordinatorEffect, Equatable {
@@ -24,10 +28,19 @@ package struct RegistryCoordinator: CoordinatorMachine {
     private var isRestored = false
     /// Of the last record. Each leader writes one.
     private var lastEpoch: LeaderEpoch = 0
+    private var storedMark: RegistryMark?
+    /// The stored mark, if the log ended before it at the activation.
+    private var missedMark: RegistryMark?
+    private var isLossReported = false
+    /// Nil unless the cluster has had a mirror since this machine was loaded.
+    private var lane: Int64?
+    private var retryAt = Instant(nanoseconds: 0)
 
     /// Ten times the versions that a registry can hold.
     private static let leap: Int64 = 1_000_000
     private static let leapsMax: Int64 = 200
+    /// Far from the ids of a registry without mirrors.
+    private static let lanes: Range<Int64> = 200_000..<900_000
     private static let startOf2026 = Timestamp(1_767_225_600_000)
 
     package init() {}
@@ -38,18 +51,70 @@ package struct RegistryCoordinator: CoordinatorMachine {
         let id = TopicIDPartition(topicID: topic.id, partition: 0)
         self.lossEpoch = max(self.lossEpoch, LossReportStore.lastElections(in: image)[id] ?? .unknown)
         self.isRestored = image.firstRestoredProducerID != nil
+        self.storedMark = RegistryMark(in: image)
+        guard self.lane != nil || !image.configuration(of: MirrorLink.resource).isEmpty else { return }
+        // An unclean election changes the lane, because the lost records may have used it in any million.
+        var random = SeededRandom(seed: topic.id.uuid.low ^ UInt64(truncatingIfNeeded: self.lossEpoch.rawValue))
+        self.lane = Self.lanes.lowerBound + Int64(random.next() % UInt64(Self.lanes.count))
     }
 
     package mutating func activated(_ context: MachineContext) -> CommandResult<RegistryRecord, [Effect]> {
+        if self.storedMark?.isBeyond(self.registry.mark) == true { self.missedMark = self.storedMark }
         let leap = self.leap(context)
         return CommandResult(records: leap.isEmpty ? self.registry.confirmation : leap, response: [])
+    }
+
+    /// Returns once the mark that shows that the log has lost changes.
+    package mutating func takeLoss() -> RegistryMark? {
+        exchange(&self.isLossReported, with: true) ? nil : self.missedMark
+    }
+
+    /// The mark for the metadata once `records` are committed; nil unless they use up ids.
+    package func mark(after records: [RegistryRecord], _ context: MachineContext) -> RegistryMark? {
+        guard records.contains(where: { if case .nextID = $0 { true } else { false } }) else { return nil }
+        var mark = self.registry.applying(records).mark
+        // Compaction may remove the others, but keeps a record of the next id from here on.
+        mark.endOffset = context.appendOffset + 1
+        return mark
+    }
+
+    /// The records that must come before a new id.
+    private func leap(_ context: MachineContext) -> [RegistryRecord] {
+        let leap = self.leapOverLoss(context)
+        let registry = self.registry.applying(leap)
+        return self.isInLane(registry) ? leap : self.leapToLane(registry)
+    }
+
+    private func isInLane(_ registry: Registry) -> Bool {
+        self.lane.map { Int64(registry.floorID) % Self.leap == $0 || registry.floorID == .max } ?? true
+    }
+
+    private func leapToLane(_ registry: Registry) -> [RegistryRecord] {
+        guard let lane = self.lane, let floor = registry.floor else { return [] }
+        let million = Int64(registry.mark.highestID) / Self.leap + 2
+        return [.floor(Int32(clamping: million * Self.leap + lane), epoch: floor.epoch)]
+    }
+
+    /// The leap after a change that imports ids near ours, or beyond them.
+    private func leap(after records: [RegistryRecord], _ before: Registry) -> [RegistryRecord] {
+        let comesNear =
+            self.lane != nil
+            && records.contains { record in
+                switch record {
+                case .schema(let key, _?, _):
+                    key.id != before.nextID(in: key.context) && Int64(key.id) > Int64(before.floorID) - Self.leap
+                case .nextID(let context, let id): id > before.nextID(in: context).addingClamped(1)
+                case .schema, .version, .settings, .floor: false
+                }
+            }
+        return comesNear ? self.leapToLane(before.applying(records)) : []
     }
 
     /// The record that moves new ids beyond those that the log may have lost; none if it has lost nothing since the last one.
     ///
     /// What is lost may include earlier leaps from the same state. So there is one leap for each leader epoch that the log does not
     /// know. After a restore the epochs begin anew, and only the time tells two restores apart.
-    private func leap(_ context: MachineContext) -> [RegistryRecord] {
+    private func leapOverLoss(_ context: MachineContext) -> [RegistryRecord] {
         // A log without a leap of its own does not know its first epoch either.
         let known = self.registry.floor?.epoch ?? .unknown == .unknown ? LeaderEpoch.unknown : self.lastEpoch
         let missed = Int64(context.leaderEpoch.rawValue) - Int64(known.rawValue)
@@ -57,13 +122,14 @@ package struct RegistryCoordinator: CoordinatorMachine {
         // It grows by 100 a minute.
         let clock = min(max(0, context.time - Self.startOf2026) / 600, 1_000_000_000)
         let epoch = max(context.leaderEpoch, self.lossEpoch)
+        let lostID = Int64(self.missedMark?.highestID ?? 0)
         guard let floor = self.registry.floor else {
-            let isNew = context.leaderEpoch <= 0 && !self.isRestored
-            return [.floor(isNew ? 1 : Int32(clamping: clock + leaps), epoch: epoch)]
+            let isNew = context.leaderEpoch <= 0 && !self.isRestored && lostID == 0
+            return [.floor(isNew ? 1 : Int32(clamping: max(clock, lostID) + leaps), epoch: epoch)]
         }
         let isBackup = floor.epoch == .unknown
-        guard isBackup || floor.epoch < self.lossEpoch else { return [] }
-        let highest = Int64(self.registry.nextIDs.values.reduce(floor.id, max))
+        guard isBackup || floor.epoch < self.lossEpoch || floor.id <= lostID else { return [] }
+        let highest = max(Int64(self.registry.mark.highestID), lostID)
         return [.floor(Int32(clamping: highest + leaps + (isBackup ? clock % Self.leap : 0)), epoch: epoch)]
     }
 
@@ -74,14 +140,15 @@ package struct RegistryCoordinator: CoordinatorMachine {
         // The records of the activation may have been refused.
         let leap = self.leap(context)
         do {
-            var registry = self.registry
-            for record in leap { registry.apply(record, at: registry.endOffset) }
+            let registry = self.registry.applying(leap)
             let change = try decide(registry)
             // Reads go on while the log takes no records.
             guard !change.records.isEmpty else {
                 return .answer(.success(leap.isEmpty ? change.value : try decide(self.registry).value))
             }
-            return CommandResult(records: leap + change.records, response: .success(change.value))
+            return CommandResult(
+                records: leap + change.records + self.leap(after: change.records, registry),
+                response: .success(change.value))
         } catch {
             return .answer(.failure(error))
         }
@@ -92,12 +159,25 @@ package struct RegistryCoordinator: CoordinatorMachine {
         self.lastEpoch = epoch
     }
 
-    package var nextDeadline: Instant { .distantFuture }
+    /// The leap for a mirror does not wait for a change, because the mirror may be deleted before one.
+    package var nextDeadline: Instant { self.isInLane(self.registry) ? .distantFuture : self.retryAt }
 
-    package mutating func tick(_ context: MachineContext) -> CommandResult<RegistryRecord, [Effect]> { .immediate([]) }
+    package mutating func tick(_ context: MachineContext) -> CommandResult<RegistryRecord, [Effect]> {
+        self.retryAt = context.now + .seconds(1)
+        return CommandResult(records: self.leap(context), response: [])
+    }
 }
 
 extension Registry {
+    fileprivate var mark: RegistryMark {
+        RegistryMark(
+            floorID: self.floorID, endOffset: self.endOffset, highestID: self.nextIDs.values.reduce(self.floorID, max))
+    }
+
+    fileprivate func applying(_ records: [RegistryRecord]) -> Registry {
+        records.reduce(into: self) { $0.apply($1, at: $0.endOffset) }
+    }
+
     /// A record that changes nothing. Its commit proves that no other broker has become the leader.
     package var confirmation: [RegistryRecord] { self.floor.map { [.floor($0.id, epoch: $0.epoch)] } ?? [] }
 }

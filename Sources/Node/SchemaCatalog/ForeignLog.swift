@@ -103,7 +103,10 @@ package struct ForeignLog: Sendable {
     }
 
     /// The versions in ascending order of their ids, but each after those that it refers to.
-    package var documents: [VersionDocument] {
+    package var documents: [VersionDocument] { self.documents { _ in true } }
+
+    /// Some of `documents`, with those that they refer to.
+    package func documents(where isWanted: (VersionDocument) -> Bool) -> [VersionDocument] {
         var seen: Set<VersionKey> = []
         var documents: [VersionDocument] = []
         func add(_ key: VersionKey, depth: Int) {
@@ -114,7 +117,9 @@ package struct ForeignLog: Sendable {
             }
             documents.append(document)
         }
-        for document in self.versions.values.sorted(by: { ($0.version.id, $0.key) < ($1.version.id, $1.key) }) {
+        for document in self.versions.values.filter(isWanted).sorted(by: {
+            ($0.version.id, $0.key) < ($1.version.id, $1.key)
+        }) {
             add(document.key, depth: 0)
         }
         return documents

@@ -45,7 +45,7 @@ package final class MirrorRoutes: Sendable {
     package var all: [Route] {
         [
             self.list, self.create, self.show, self.alter, self.delete, self.pause, self.resume, self.synchronize,
-            self.promote, self.failOver,
+            self.promote, self.failOver, self.upstream,
         ]
     }
 
@@ -105,6 +105,20 @@ package final class MirrorRoutes: Sendable {
                     topics: { call.allows(.describe, on: .topic, $0) },
                     groups: { call.allows(.describe, on: .group, $0) })
                 return status
+            }
+        }
+    }
+
+    private var upstream: Route {
+        Route(
+            .get, "/apus/v1/mirrored-topics", id: "listMirroredTopics", tag: Self.tag,
+            "List the topics that are mirrors, with their lag."
+        ) { r in
+            r.discussion = "A mirror of this cluster asks for them. It needs only Describe on the topics."
+            return r.returns(MirrorShapes.upstream.data("MirroredTopics")) { call in
+                let links = MirrorLink.all(in: call.node.image).filter { $0.state != .ended }
+                let statuses = await links.concurrentMap { await self.mirrors.status(of: $0) }
+                return statuses.flatMap(UpstreamTopic.all).filter { call.allows(.describe, on: .topic, $0.name) }
             }
         }
     }
@@ -275,12 +289,15 @@ package final class MirrorRoutes: Sendable {
             return r.returns(MirrorShapes.failover) { call in
                 let link = try find(call)
                 try Self.requireMatch(call[patterns], of: link, call)
+                let before = await self.mirrors.status(of: link)
+                let omissions = await self.cutovers.omissions(
+                    atFailoverOf: Cutovers.topics(call[patterns], in: before), in: before)
                 let topics = Cutovers.topics(call[patterns], in: await self.mirrors.status(of: link))
-                guard !call[isDryRun] else { return (topics, false) }
+                guard !call[isDryRun] else { return (topics, omissions, false) }
                 try await call.audit("mirror:\(link.name)") {
                     try await self.cutovers.failOver(topics, of: link, patterns: call[patterns])
                 }
-                return (topics, true)
+                return (topics, omissions, true)
             }
         }
     }

@@ -9,6 +9,8 @@ enum MirrorShapes {
     /// Keeps a response small. Its count tells how many there are.
     private static let differencesMax = 1000
 
+    private static let cause = Output<MirrorCause>.cases().orNull
+
     private static let link = Output<MirrorLink>.object("MirrorSettings") { o in
         o.field("name", .string) { $0.name }
         o.field("source", .string, "The client file in apus.mirror.credentials.dir.") { $0.file }
@@ -48,6 +50,7 @@ enum MirrorShapes {
             topic.partitions.count { $0?.openTransaction != nil }
         }
         o.field("problem", .string.orNull) { $0.problem }
+        o.field("cause", Self.cause, "Of a failure, if it has a remedy of its own.") { $0.mirror.cause }
     }
 
     private static let omission = Output<Omission>.object("MirrorOmission") { o in
@@ -102,6 +105,7 @@ enum MirrorShapes {
             o.field("topic", .string.orNull) { $0.topic }
             o.field("partition", .partition.orNull) { $0.partition }
             o.field("reason", .string) { $0.reason }
+            o.field("cause", Self.cause, "Null unless it has a remedy of its own.") { $0.cause }
         }
         o.field("step", .cases(), "Repeat the request while it is waiting or verifying.") { $0.step }
         o.field("topics", .string.list) { $0.topics }
@@ -112,8 +116,20 @@ enum MirrorShapes {
         o.include(Self.round) { $0.round }
     }
 
-    static let failover = Output<(topics: [MirrorStatus.Topic], isDone: Bool)>.object("MirrorFailover") { o in
+    static let failover = Output<(topics: [MirrorStatus.Topic], omissions: [Omission], isDone: Bool)>.object(
+        "MirrorFailover"
+    ) { o in
         o.field("failed_over", .bool, "False in a dry run.") { $0.isDone }
         o.field("topics", Self.topic.list, "As they were just before, with what may be missing.") { $0.topics }
+        o.field("omissions", Self.omission.list, "What else is not as at the source.") { $0.omissions }
+    }
+
+    static let upstream = Output<UpstreamTopic>.object("MirroredTopic") { o in
+        o.field("topic", .string) { $0.name }
+        o.field("state", .cases()) { $0.condition }
+        o.field("lag_records", .int64.orNull, "Null while the source or a leader is silent.") { $0.lag }
+        o.field("incomplete", .bool, "Whether it may lack more, as when its source is a mirror that is behind.") {
+            $0.isIncomplete
+        }
     }
 }

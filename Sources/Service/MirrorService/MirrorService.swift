@@ -10,6 +10,7 @@ import KafkaPrimitives
 import MirrorMetadata
 import Mirroring
 package import Replicas
+package import SchemaRegistry
 package import ServiceContext
 package import Serving
 import Synchronization
@@ -54,7 +55,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         self.replicas = replication.replicas
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: "apus-mirror"),
-            files: files, storageWork: replication.storageWork, log: log
+            files: files, mirrors: mirrors, storageWork: replication.storageWork, log: log
         ) { verdicts, link, completion in
             Task {
                 do {
@@ -225,12 +226,12 @@ private struct MirrorFindings: FindingSource {
 extension Mirrors {
     package init(
         configuration: BrokerConfiguration, metadata: PublishedMetadata, calls: NodeCalls, clients: ServiceClients,
-        platform: NodePlatform
+        platform: NodePlatform, registry: @escaping @Sendable () async -> Registry
     ) {
         self.init(
             localID: configuration.nodeID, metadata: metadata, calls: calls, clients: clients,
             files: configuration.mirrorDirectory.map {
                 SourceFiles(directory: $0, fileSystem: platform.fileSystem, pool: platform.pool)
-            })
+            }, registry: registry)
     }
 }

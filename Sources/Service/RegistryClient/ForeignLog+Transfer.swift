@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaClient
 package import SchemaCatalog
+package import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
 
@@ -26,16 +27,30 @@ extension RegistryCall {
         return log
     }
 
-    /// Imports another registry, and returns how much of it is new or has changed.
-    package func take(_ log: ForeignLog, isDryRun: Bool) async throws -> (versions: Int64, configs: Int64) {
+    /// A schema under one of its subjects, after all versions that it refers to.
+    package func versions(for name: SchemaFrame.Name) async throws -> [VersionDocument] {
+        let segment =
+            switch name {
+            case .id(let id): "\(id)"
+            case .guid(let guid): guid.hyphenated
+            }
+        return (try await self.json("GET", "/apus/v1/schemas/bundles/\(segment)")["data"]?.elements ?? [])
+            .compactMap(VersionDocument.init)
+    }
+
+    /// Imports another registry. Returns how much of it is new or has changed, and the ids that may have had another schema.
+    package func take(_ log: ForeignLog, isDryRun: Bool) async throws -> (
+        versions: Int64, configs: Int64, reusedIDs: [Int32]
+    ) {
         let requests = log.importRequests
-        var changes = (versions: Int64(0), configs: Int64(0))
+        var changes = (versions: Int64(0), configs: Int64(0), reusedIDs: [Int32]())
         // The preview always comes first, so that a difference in the last part stops the first.
         for request in requests {
             let answer = try await self.json(
                 "POST", "/apus/v1/schemas/import", .object(request + [.init("dry_run", .boolean(true))]))
             changes.versions += answer["versions"]?.integer ?? 0
             changes.configs += answer["configs"]?.integer ?? 0
+            changes.reusedIDs += (answer["reused_ids"]?.elements ?? []).compactMap(\.int32)
         }
         for request in requests where !isDryRun {
             _ = try await self.json("POST", "/apus/v1/schemas/import", .object(request))

@@ -111,9 +111,12 @@ struct TransferRoutes: Sendable {
             }
             return document
         }
-        let output = Output<(versions: Int, configs: Int)>.object("SchemaImportResult") { o in
+        let output = Output<(versions: Int, configs: Int, reused: [Int32])>.object("SchemaImportResult") { o in
             o.field("versions", .int, "Those that are new, or whose deletion has changed.") { $0.versions }
             o.field("configs", .int, "Those that have changed.") { $0.configs }
+            o.field(
+                "reused_ids", .int32.list, "Ids that may have had another schema here, which was deleted permanently."
+            ) { $0.reused }
         }
         return Route(
             .post, "/apus/v1/schemas/import", id: "importSchemas", tag: Self.tag,
@@ -142,8 +145,13 @@ struct TransferRoutes: Sendable {
                 let decide = { @Sendable [foreign] (registry: Registry) throws(RegistryError) in
                     try registry.take(imported, configs: foreign.configs, highestIDs: foreign.highestIDs)
                 }
-                return call[isDryRun]
+                let reused = imported.map { SchemaKey($0.version.id, in: $0.key.subject.context) }.filter {
+                    registry[$0] == nil && $0.id <= registry.highestID(in: $0.context)
+                }
+                let counts =
+                    call[isDryRun]
                     ? try decide(registry).value : try await self.access.change(Subject(name: ""), call, decide)
+                return (counts.versions, counts.configs, Set(reused.map(\.id)).sorted())
             }
         }
     }

@@ -90,7 +90,7 @@ package struct ServiceAssembly {
             (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
             + ThroughputRoutes(leases: leases).all
             + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
-            + SchemaRoutes(schemas).all + (try self.addMirrors(inspector))
+            + SchemaRoutes(schemas).all + (try self.addMirrors(inspector, schemas))
         if takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
@@ -140,11 +140,17 @@ package struct ServiceAssembly {
                 control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics))
     }
 
-    private mutating func addMirrors(_ inspector: InspectorService?) throws(StartError) -> [Route] {
+    private mutating func addMirrors(_ inspector: InspectorService?, _ schemas: RegistryAccess) throws(StartError)
+        -> [Route]
+    {
         let host = self.host
         let mirrors = Mirrors(
             configuration: host.configuration, metadata: host.metadata, calls: host.calls, clients: try self.clients(),
-            platform: host.platform)
+            platform: host.platform
+        ) {
+            await schemas.catchUp()
+            return schemas.copy
+        }
         let service = try MirrorService(mirrors, replication: host.broker.replication, metrics: host.metrics) {
             () throws(StartError) in
             self.add(

@@ -11,13 +11,22 @@ struct FollowingTests {
     private let link = MirrorLink(name: "old", id: 7, file: "old")
 
     @Test(
-        "a group's offset goes only forwards, and never beyond our log",
+        "a group's offset is copied or set back, and never beyond our log",
         arguments: [(5, -1, 5), (12, 3, 10), (5, 7, nil), (5, 5, nil), (-1, -1, nil)] as [(Offset, Offset, Offset?)])
     func groups(source: Offset, ours: Offset, committed: Offset?) {
         let copy = GroupCopy(
             source: [self.partition: GroupPosition(source)], ours: [self.partition: GroupPosition(ours)],
             ends: [self.partition: 10])
         #expect(copy.commits[self.partition]?.offset == committed)
+        #expect(copy.rewinds[self.partition]?.offset == (source < ours ? source : nil))
+    }
+
+    @Test(
+        "a source that is a mirror stops a promotion unless it is known to have all records",
+        arguments: [(0, false, false), (0, true, true), (1, false, true), (nil, false, true)] as [(Int64?, Bool, Bool)])
+    func chain(lag: Int64?, isIncomplete: Bool, stops: Bool) {
+        let topic = UpstreamTopic(name: "orders", condition: .mirroring, lag: lag, isIncomplete: isIncomplete)
+        #expect((topic.omission(isLast: true)?.isFault == true) == stops)
     }
 
     @Test(

@@ -160,6 +160,46 @@ struct PartitionCopyTests {
         #expect(copier.log.count == (seconds > 60 ? 1 : 2))
     }
 
+    @Test(
+        "a short delete.retention.ms counts as it is, and no time is short enough after another leader",
+        arguments: [(1, false, false), (2, false, true), (1, true, true)] as [(Int64, Bool, Bool)])
+    func shortRetention(seconds: Int64, hasNewLeader: Bool, fails: Bool) throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = 2000
+        copier.answer(try batch(0, "a"), end: 1)
+        copier.seconds = seconds
+        if hasNewLeader { copier.copy.sourceLeaderChanged() }
+        copier.answer(try batch(4, "b"), end: 5)
+        #expect(copier.copy.cause == (fails ? .missedTombstones : nil))
+    }
+
+    @Test(
+        "a lower delete.retention.ms that comes late counts for recent holes",
+        arguments: [10_000, 900_000] as [Timestamp])
+    func loweredRetention(time: Timestamp) throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "a"), end: 1)
+        copier.seconds = 5
+        copier.answer(try batch(4, "b"), end: 5)
+        copier.copy.keepsTombstones(for: 100, insteadOf: nil, time: time)
+        #expect(copier.copy.cause == (time == 10_000 ? .missedTombstones : nil))
+    }
+
+    @Test("records wait for each new schema, and an id that the source lacks is asked for again later")
+    func schemas() throws {
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        for id: UInt8 in [0, 1, 2, 1] { builder.append(timestamp: 1, key: nil, value: ByteSlice([0, 0, 0, 0, id])) }
+        let (scratch, now) = (CompressionScratch(), Instant(nanoseconds: 0))
+        let bytes = try #require(try builder.finish(scratch: scratch))
+        var watch = SchemaWatch()
+        let needs = watch.needs(of: bytes, in: "t", scratch: scratch)
+        try #require(needs.count == 2)
+        for need in needs { watch.settle(need, isCopied: need == needs[0], now: now) }
+        #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [])
+        watch.tick(now: now + .seconds(60))
+        #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [needs[1]])
+    }
+
     @Test("a higher delete.retention.ms brings no tombstone back")
     func raisedRetention() throws {
         var copier = Copier()
@@ -167,7 +207,7 @@ struct PartitionCopyTests {
         copier.answer(try batch(0, "a"), end: 1)
         copier.seconds += 61
         copier.rules.tombstoneMilliseconds = 86_400_000
-        copier.copy.keepsTombstones(for: 86_400_000, insteadOf: 60_000)
+        copier.copy.keepsTombstones(for: 86_400_000, insteadOf: 60_000, time: 0)
         copier.answer(try batch(4, "b"), end: 5)
         #expect(copier.failure.contains("tombstones"))
     }

@@ -62,6 +62,26 @@ struct RegistryCoordinatorTests {
         #expect(try self.newID(after: &log, epoch: 3, self.image(uncleanlyElectedIn: 2)) == 1_000_004)
     }
 
+    @Test("Ids leap once for a mirror, and again over imported ones that come near")
+    func mirror() throws {
+        var (image, link, log) = (try self.image(), ConfigRecord(), Log())
+        (link.resourceType, link.resourceName, link.name, link.value) = (4, "-2", "apus.mirror.link.old", "")
+        try image.apply(.config(link), at: 1, epoch: 0)
+        let first = try #require(try self.newID(after: &log, epoch: 0, image))
+        #expect(try first > 2_000_000 && self.newID(after: &log, epoch: 1, image) == first + 1)
+        var machine = RegistryCoordinator()
+        for (record, _) in log { machine.apply(record, at: machine.registry.endOffset, epoch: 1) }
+        machine.metadataChanged(image)
+        let context = MachineContext(now: Instant(nanoseconds: 0), time: 0, appendOffset: 0, leaderEpoch: 1)
+        let result = machine.run(context) { registry throws(RegistryError) in
+            try registry.take([
+                (VersionKey(Subject("b"), 1), SubjectVersion(1, id: 5_000_001), RegistryHarness.schema(99))
+            ])
+        }
+        log += result.records.map { ($0, 1) }
+        #expect(try self.newID(after: &log, epoch: 2, image) == first + 5_000_000)
+    }
+
     @Test("A leader that has missed the leap of another one leaps further")
     func twoLosses() throws {
         var first: Log = []

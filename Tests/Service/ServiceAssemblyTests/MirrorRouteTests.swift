@@ -70,6 +70,20 @@ struct MirrorRouteTests {
         }
     }
 
+    @Test(
+        "a group is set back with the source unless it has committed here, and a failover names it then",
+        arguments: [false, true])
+    func rewind(hasCommitted: Bool) throws {
+        try self.run { api in
+            if hasCommitted { try api.withKafka { try await Admin($0).commitOffsets([Self.orders: 2], of: "g") } }
+            try api.withSource { try await $0.commitOffsets([Self.orders: 1], of: "g") }
+            try api.play(
+                "POST mirrors/old/failover {} -> 200 " + (hasCommitted ? "omissions.name=[g]" : "omissions=[]"))
+            let offsets = try api.withKafka { try await Admin($0).committedOffsets(of: "g") }
+            #expect(offsets == [Self.orders: hasCommitted ? 2 : 1])
+        }
+    }
+
     @Test("a promotion whose command is interrupted promotes nothing")
     func interruption() throws {
         try self.run { api in

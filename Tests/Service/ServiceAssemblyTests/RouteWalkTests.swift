@@ -177,7 +177,6 @@ struct RouteWalkTests {
         try api.play(
             #"""
             GET overview -> 200 cluster_id>cluster
-            POST mirrors {"name":"old","source":"source.properties"} -> 200
             acme: POST v3/topics/acme.t/records {} -> 200 error_code=200
             POST group/offsets?id=acme.g {"offsets":[{"topic":"acme.t","partition":0,"offset":0}]} -> 204
             POST group/offsets?id=acme.live {"offsets":[{"topic":"acme.v3","partition":0,"offset":0}]} -> 204
@@ -191,6 +190,7 @@ struct RouteWalkTests {
             acme: POST alerts/silences {"rule":"acme","duration_seconds":600} -> 201 id>silence
             until acme: POST /subjects/acme.t-value/versions {"schema":"\"string\""} -> 200 id=1
             acme: POST /subjects/acme.t-value/versions {"schema":"\"bytes\""} -> 200 id=2
+            POST mirrors {"name":"old","source":"source.properties"} -> 200
             acme: PUT /config/acme.t-value {"compatibility":"FULL"} -> 200
             acme: PUT /mode/acme.t-value {"mode":"READWRITE"} -> 200
             acme: POST /consumers/acme.r {"name":"i","consumer.request.timeout.ms":0} -> 200

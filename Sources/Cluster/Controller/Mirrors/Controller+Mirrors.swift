@@ -181,7 +181,7 @@ extension Controller {
         guard let name = draft.image.topic(id: moved.id)?.name, let mirror = MirrorTopic(of: name, in: draft.image),
             mirror.link == link.name
         else { throw ControllerError(.unknownTopicID, "the topic was deleted here") }
-        guard let next = mirror.moved(by: moved.move, at: time) else {
+        guard let next = mirror.moved(by: moved.move, cause: moved.cause, at: time) else {
             let cause = mirror.reason.map { "has failed: \($0)" } ?? "is \(mirror.state)"
             throw ControllerError(.policyViolation, "the topic \(cause)")
         }

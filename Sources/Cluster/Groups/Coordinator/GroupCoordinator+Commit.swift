@@ -2,6 +2,7 @@ package import ApusCore
 import ClusterMetadata
 package import KafkaProtocol
 import KafkaStoredMessages
+import MirrorMetadata
 import StateMachine
 
 extension GroupCoordinator {
@@ -37,11 +38,33 @@ extension GroupCoordinator {
                 }
                 response.topics.append(answer)
             }
-            turn.records = records
+            let mark = request.topics.first?.partitions.first?.committedLeaderEpoch
+            turn.records =
+                mark == .copied || mark == .rewound
+                ? self.admit(copied: records, of: GroupID(request.groupId)) : records
         } catch {
             response.topics = request.topics.map { $0.refused(error.code) }
         }
         return response
+    }
+
+    /// Those of a mirror's commits that take effect; see `LeaderEpoch.copied`.
+    private func admit(copied records: [GroupRecord], of id: GroupID) -> [GroupRecord] {
+        let offsets = self.groups[id]?.offsets ?? GroupOffsets()
+        var hasOwnCommit = false
+        offsets.visit { _, offset in
+            if offset.leaderEpoch != .copied, !self.isOfDeletedTopic(offset, nil) { hasOwnCommit = true }
+        }
+        return records.compactMap { record in
+            guard case .offset(let key, var value?, _) = record else { return record }
+            let current = self.topics.number(of: key.topic).flatMap {
+                offsets[GroupOffsets.Partition(topic: $0, index: key.partition)]
+            }
+            let goesBack = current.map { value.offset < $0.offset && !self.isOfDeletedTopic($0, nil) } ?? false
+            guard !goesBack || value.leaderEpoch == .rewound && !hasOwnCommit else { return nil }
+            value.leaderEpoch = hasOwnCommit ? .unknown : .copied
+            return .offset(key, value, nil)
+        }
     }
 
     private static func record(

@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaProtocol
+import MirrorMetadata
 
 extension GroupCoordinator {
     /// The result of OffsetFetch, versions 0-10, for one group. A group that does not exist has no offsets, which is
@@ -78,7 +79,7 @@ extension GroupCoordinator {
         var result = OffsetFetchResponse.OffsetFetchResponsePartitions()
         result.partitionIndex = partition
         result.committedOffset = committed?.offset ?? .unknown
-        result.committedLeaderEpoch = committed?.leaderEpoch ?? -1
+        result.committedLeaderEpoch = committed.flatMap { $0.leaderEpoch == .copied ? nil : $0.leaderEpoch } ?? -1
         result.metadata = committed?.metadata ?? ""
         return result
     }

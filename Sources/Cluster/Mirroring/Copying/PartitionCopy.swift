@@ -1,8 +1,7 @@
 package import ApusCore
-import Inspection
 package import KafkaPrimitives
 package import KafkaRecords
-import MirrorMetadata
+package import MirrorMetadata
 
 /// What a broker of the source answers to a fetch of one partition.
 package struct SourceAnswer: Sendable {
@@ -49,6 +48,8 @@ package struct PartitionCopy: Sendable {
     }
 
     package private(set) var phase = Phase.preparing
+    /// Of a failure.
+    package private(set) var cause: MirrorCause?
     /// The end of our log.
     package private(set) var endOffset: Offset = 0
     /// The offset of the next fetch. It is beyond `endOffset` if the source has deleted the records between them.
@@ -69,8 +70,12 @@ package struct PartitionCopy: Sendable {
     private var emptySince: Instant?
     /// Whether a high watermark has shown, since the last restart, that the source has our end.
     private var isVerified = false
+    /// When the copy has last taken holes, and the most that it was behind with recent ones.
+    private var holes: (at: Timestamp, behind: Int64)?
 
     private static let gapPatience = Interval.seconds(10)
+    /// A config of the source may take this long to come here.
+    private static let configDelayMilliseconds: Int64 = 120_000
 
     /// - Parameter safeSince: see `MirrorTopic.safeSince`.
     package init(safeSince: Timestamp, time: Timestamp) { self.currency = Currency(safeSince: safeSince, time: time) }
@@ -97,9 +102,26 @@ package struct PartitionCopy: Sendable {
         self.restart()
     }
 
-    /// `delete.retention.ms` has changed.
-    package mutating func keepsTombstones(for new: Int64?, insteadOf old: Int64?) {
+    /// `delete.retention.ms` has changed. The source has had the new value for a while, so it also counts for recent holes.
+    package mutating func keepsTombstones(for new: Int64?, insteadOf old: Int64?, time: Timestamp) {
         self.currency.safeSince = MirrorTopic.safeSince(self.currency.safeSince, keeping: old, then: new)
+        if let new, new < old ?? .max, let behind = self.behindAtRecentHoles(time), behind >= new {
+            self.failForTombstones()
+        }
+    }
+
+    /// Another broker answers than before, or the first one. Its predecessor may have been cut off, and told an old end.
+    package mutating func sourceLeaderChanged() { self.currency.doubt() }
+
+    private func behindAtRecentHoles(_ time: Timestamp) -> Int64? {
+        self.holes.flatMap { time - $0.at <= Self.configDelayMilliseconds ? $0.behind : nil }
+    }
+
+    private mutating func failForTombstones() {
+        self.cause = .missedTombstones
+        self.fail(
+            "the source has compacted records before they were copied, and may have removed tombstones among them after "
+                + "delete.retention.ms; raise that config there, and delete the topic here")
     }
 
     package mutating func fail(_ reason: String) { self.phase = .failed(reason: reason) }
@@ -229,13 +251,11 @@ package struct PartitionCopy: Sendable {
     ) -> Action {
         do {
             guard let batches = try take(&self), !batches.bytes.isEmpty else { return .none }
-            guard let kept = rules.tombstoneMilliseconds, batches.hasHoles, self.endOffset > 0,
-                self.position == self.endOffset,
-                time - self.currency.safeSince > max(kept, MirrorTopic.tombstoneMillisecondsMin)
-            else { return .append(batches) }
-            self.fail(
-                "the copy has been behind since \(Wording.time(self.currency.safeSince)), longer than delete.retention.ms, "
-                    + "so the source may have removed tombstones; raise that config there, and delete the topic here")
+            guard batches.hasHoles, self.endOffset > 0, self.position == self.endOffset else { return .append(batches) }
+            let behind = self.currency.longestLag(at: time)
+            self.holes = (time, max(behind, self.behindAtRecentHoles(time) ?? 0))
+            guard let kept = rules.tombstoneMilliseconds, behind >= kept else { return .append(batches) }
+            self.failForTombstones()
         } catch {
             if error.code == .corruptBatch { return .reread(reason: "at the source, \(error.message)") }
             self.fail("the source's records cannot be copied: \(error.message)")
@@ -253,11 +273,23 @@ package struct Currency: Equatable, Sendable {
     /// An end of the source that our log has not reached yet, and its time.
     private var awaitedEnd: Offset?
     private var awaitedAt = Timestamp.none
+    /// Whether `safeSince` rests on the word of a former leader, on either side.
+    private var isDoubted = false
+
+    /// A leader that is cut off is noticed within this time, and clocks differ by less.
+    static let trustedMilliseconds: Int64 = 30_000
 
     init(safeSince: Timestamp, time: Timestamp) { (self.safeSince, self.currentAt) = (safeSince, time) }
 
     /// No tombstone matters to an empty log.
-    mutating func began(at time: Timestamp) { self.safeSince = max(self.safeSince, time) }
+    mutating func began(at time: Timestamp) { (self.safeSince, self.isDoubted) = (max(self.safeSince, time), false) }
+
+    mutating func doubt() { (self.isDoubted, self.awaitedEnd) = (true, nil) }
+
+    /// The milliseconds for which the source may have had a record that the copy lacks.
+    func longestLag(at time: Timestamp) -> Int64 {
+        max(time - self.safeSince, self.isDoubted ? Self.trustedMilliseconds : 0)
+    }
 
     mutating func note(sourceEnd: Offset, committed: Offset, at time: Timestamp) {
         if committed >= sourceEnd {
@@ -271,6 +303,6 @@ package struct Currency: Equatable, Sendable {
     private mutating func reached(_ time: Timestamp) {
         self.currentAt = max(self.currentAt, time)
         self.safeSince = max(self.safeSince, time)
-        self.awaitedEnd = nil
+        (self.awaitedEnd, self.isDoubted) = (nil, false)
     }
 }

@@ -1,13 +1,15 @@
 package import ApusCore
+package import MirrorMetadata
 
 /// Why a topic is not promoted.
 package struct Difference: Equatable, Sendable {
     package var topic: String?
     package var partition: PartitionIndex?
     package var reason: String
+    package var cause: MirrorCause?
 
-    package init(_ topic: String?, _ partition: PartitionIndex? = nil, _ reason: String) {
-        (self.topic, self.partition, self.reason) = (topic, partition, reason)
+    package init(_ topic: String?, _ partition: PartitionIndex? = nil, _ reason: String, cause: MirrorCause? = nil) {
+        (self.topic, self.partition, self.reason, self.cause) = (topic, partition, reason, cause)
     }
 }
 

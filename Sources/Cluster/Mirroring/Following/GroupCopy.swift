@@ -8,14 +8,16 @@ package struct GroupPosition: Equatable, Sendable {
     package init(_ offset: Offset, metadata: String = "") { (self.offset, self.metadata) = (offset, metadata) }
 }
 
-/// Decides which offsets of a group are committed here: only forwards, and never beyond what our log has.
+/// Decides which offsets of a group are committed here. None is beyond what our log has.
 package struct GroupCopy: Equatable, Sendable {
+    /// Those that move no offset back.
     package private(set) var commits: [TopicPartition: GroupPosition] = [:]
     /// Whether a commit changes an offset, and not only its metadata.
     package private(set) var advances = false
-    /// The first partition in which the source's offset is beyond our log, and the first in which ours is ahead.
+    /// The first partition in which the source's offset is beyond our log.
     package private(set) var clamped: TopicPartition?
-    package private(set) var ahead: TopicPartition?
+    /// The source's positions where ours are further.
+    package private(set) var rewinds: [TopicPartition: GroupPosition] = [:]
 
     /// - Parameter ends: our high watermarks. Other partitions are left alone.
     package init(
@@ -27,7 +29,7 @@ package struct GroupCopy: Equatable, Sendable {
             // The metadata describes the source's offset, not the end of our log.
             let wanted = position.offset <= end ? position : GroupPosition(end)
             if position.offset > max(end, current) { self.clamped = self.clamped ?? partition }
-            if current > position.offset { self.ahead = self.ahead ?? partition }
+            if current > position.offset { self.rewinds[partition] = position }
             if wanted.offset > current { self.advances = true }
             if wanted.offset > current || position.offset == current && ours[partition] != position {
                 self.commits[partition] = position.offset == current ? position : wanted

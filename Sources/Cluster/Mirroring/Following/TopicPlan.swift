@@ -68,7 +68,7 @@ package struct TopicPlan: Equatable, Sendable {
     }
 
     /// Brokers and cloud providers keep writing to their own topics, and mark only some of them as internal.
-    static func isInternal(_ topic: String) -> Bool { topic.hasPrefix("__") }
+    package static func isInternal(_ topic: String) -> Bool { topic.hasPrefix("__") }
 
     package static let createdAgain = "the source has deleted the topic and created it again"
 }
@@ -143,7 +143,7 @@ extension FollowedTopic {
         let stored = image.configuration(of: .topic(ours.name))
         self.init(source, configs: configs?.isApplied(in: stored) == false ? configs : nil)
         // A new leader must know for how long tombstones may have passed the copy by.
-        let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, MirrorTopic.tombstoneMillisecondsMin)
+        let kept = max(stored["delete.retention.ms"].flatMap { Int64($0) } ?? 0, Currency.trustedMilliseconds)
         if stored["cleanup.policy"]?.contains("compact") == true,
             let since = ours.partitions.map({ $0?.safeSince ?? .none }).min(), since - ours.mirror.safeSince > kept / 4
         {

@@ -71,6 +71,15 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
                 reply(.failure(.refused($0)))
             }
         }
+        self.serve(.registryMark, on: calls) { (service, mark: RegistryMark, reply) in
+            service.run(apiVersion: 0) { controller, context in
+                controller.note(mark, context: context)
+            } reply: {
+                reply(.success($0.payload))
+            } refuse: {
+                reply(.failure(.refused($0)))
+            }
+        }
         self.serve(.livenessReport, on: calls) { (service, report: LivenessReport, reply) in
             reply(service.receive(report).map { .success($0.payload) } ?? .failure(.refused(.notController)))
         }

@@ -1,9 +1,11 @@
 package import ApusCore
+import BrokerReports
 package import ClusterMetadata
 import Configuration
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
+import LossReports
 package import SchemaRegistry
 package import Serving
 import StateMachine
@@ -21,6 +23,7 @@ package final class RegistryService: NodeComponent {
     package let shards: CoordinatorShards<RegistryCoordinator>
     private let follower: RegistryFollower
     private let services: CoordinatorServices
+    private let calls: NodeCalls
     private let creation: AutoTopicCreation
     private let isStopped = Atomic(false)
 
@@ -32,6 +35,7 @@ package final class RegistryService: NodeComponent {
     ) {
         self.isEnabled = services.configuration.settings.boolean("apus.schema.registry.enable")
         self.services = services
+        self.calls = calls
         self.creation = creation
         self.follower = RegistryFollower(services, calls: calls, access: access)
         self.shards = CoordinatorShards(topic: InternalTopic.schemas, services: services) { _ in
@@ -93,20 +97,35 @@ package final class RegistryService: NodeComponent {
     ) {
         let decision = Decision<Value>()
         self.shards.run(0) { machine, call, context in
+            if let loss = machine.takeLoss() {
+                self.services.log.error(
+                    "the schema registry has lost changes, so new ids leap; restart the producers of the newest schemas",
+                    ["ids_below": LogValue("\(loss.highestID)")])
+            }
             let result = machine.run(context, decide)
-            decision.outcome.withLock { $0 = (result.response, !result.records.isEmpty) }
+            let mark = machine.mark(after: result.records, context)
+            decision.outcome.withLock { $0 = (result.response, !result.records.isEmpty, mark) }
             return result.replacing(response: [RegistryCoordinator.Effect(call)])
         } reply: { reply in
             switch (reply, decision.outcome.withLock { $0 }) {
-            case (.answer, let outcome?): completion(outcome.result)
-            case (.refused(let code), (_, true)?): completion(.failure(Self.failure(ofWrite: code)))
+            case (.answer, let outcome?):
+                if let mark = outcome.mark { self.store(mark) }
+                completion(outcome.result)
+            case (.refused(let code), (_, true, _)?): completion(.failure(Self.failure(ofWrite: code)))
             case (_, _): completion(.failure(.noLeader))
             }
         }
     }
 
+    /// A change does not wait for the controller. If the call fails, the next mark covers this one.
+    private func store(_ mark: RegistryMark) {
+        let controller = self.services.metadata.current.controller
+        guard controller != .none else { return }
+        self.calls.call(.registryMark, mark.payload, to: controller, asController: true, timeout: .seconds(5)) { _ in }
+    }
+
     private final class Decision<Value: Sendable>: Sendable {
-        let outcome = Mutex<(result: Result<Value, RegistryError>, writes: Bool)?>(nil)
+        let outcome = Mutex<(result: Result<Value, RegistryError>, writes: Bool, mark: RegistryMark?)?>(nil)
     }
 
     private static func failure(ofWrite code: ErrorCode) -> RegistryError {

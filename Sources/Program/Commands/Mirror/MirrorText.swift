@@ -149,12 +149,16 @@ enum MirrorText {
             if row.text("state") == "failed" {
                 parts = ["an unknown number, because it has failed: \(row.shown("problem"))"]
             }
+            if let skipped = self.count("skipped_records", of: row), skipped > 0 {
+                parts.append("\(Wording.count(skipped, "offset")) that the source deleted before they were copied")
+            }
             if let open = self.count("open_transactions", of: row), open > 0 {
                 parts.append("the open transactions of \(Wording.count(open, "partition")), which are aborted")
             }
             return "\(row.shown("topic")): " + parts.joined(separator: "; ")
         }
         return self.text(
-            ["\(verb) \(Wording.count(topics.count, "topic"))."] + self.listed("What may be missing:", lines))
+            ["\(verb) \(Wording.count(topics.count, "topic"))."] + self.listed("What may be missing:", lines)
+                + self.omissions(json))
     }
 }

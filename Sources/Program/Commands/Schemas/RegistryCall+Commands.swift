@@ -25,13 +25,7 @@ extension RegistryCall {
     /// A registry with one schema and all that it refers to.
     func bundle(_ name: SchemaFrame.Name, _ catalog: SchemaCatalog) async throws -> (key: SchemaKey, registry: Registry)
     {
-        let segment =
-            switch name {
-            case .id(let id): "\(id)"
-            case .guid(let guid): guid.hyphenated
-            }
-        let documents = (try await self.json("GET", "/apus/v1/schemas/bundles/\(segment)")["data"]?.elements ?? [])
-            .compactMap(VersionDocument.init)
+        let documents = try await self.versions(for: name)
         guard let last = documents.last else {
             throw Refusal(status: 404, description: "the schema with \(name) was not found")
         }

@@ -52,6 +52,11 @@ enum SchemaTransfer {
             return (log, try await call.take(log, isDryRun: !parsed.has("--execute")))
         }
         for omission in log.omissions.sorted().prefix(20) { terminal.complain(omission) }
+        if let first = changes.reusedIDs.min() {
+            terminal.complain(
+                "\(AdminOutput.counted(Set(changes.reusedIDs).count, "id")) from \(first) on may have had other schemas here, which were "
+                    + "deleted permanently. Records that still have such an id are decoded with the imported schema.")
+        }
         let counts =
             "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
         SchemasCommand.finish(

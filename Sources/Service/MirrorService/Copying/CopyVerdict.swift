@@ -2,6 +2,7 @@ import ApusCore
 import KafkaClient
 import KafkaPrimitives
 import MirrorMetadata
+import Mirroring
 import Replicas
 
 /// A leader of the source does not continue one of our logs.
@@ -9,6 +10,7 @@ struct CopyVerdict: Equatable, Sendable {
     let id: TopicIDPartition
     let name: TopicPartition
     let reason: String
+    let cause: MirrorCause?
     let leader: NodeID
     let leaderEpoch: LeaderEpoch
 
@@ -16,6 +18,7 @@ struct CopyVerdict: Equatable, Sendable {
     init?(_ copy: CopiedPartition) {
         guard let reason = copy.failure, copy.mirror.isFollowing, let route = copy.answeringRoute else { return nil }
         (self.id, self.name, self.reason) = (copy.partition.id, copy.name, reason)
+        self.cause = copy.machine.cause
         (self.leader, self.leaderEpoch) = (route.leader, route.leaderEpoch)
     }
 }
@@ -33,7 +36,7 @@ extension Mirrors {
                 refuted.append(verdict)
             } else if moves.last?.id != verdict.id.topicID {
                 let reason = "partition \(verdict.id.partition): \(verdict.reason)"
-                moves.append(MovedTopic(verdict.id.topicID, .fail(reason: reason)))
+                moves.append(MovedTopic(verdict.id.topicID, .fail(reason: reason), cause: verdict.cause))
             }
         }
         _ = try await self.move(moves, of: link)

@@ -76,7 +76,7 @@ extension LinkCopier {
         case .failed: break
         case .verifying, .probing, .copying:
             guard copy.window.isOpen(endOffset: log.bounds.endOffset, committed: log.highWatermark, now: self.loop.now),
-                !copy.isDiskBehind
+                !copy.isDiskBehind, !self.schemas.holds(copy.name)
             else { return self.waitForOurLog(copy) }
             copy.pause = .zero
             position = SourceSession.Position(
@@ -144,8 +144,9 @@ extension LinkCopier {
         guard line.session.count > 0 else { return }
         let request = line.nextFetch(version: version, wait: wait, throttle: self.link.throttle)
         line.isBusy = true
+        let askedAt = self.loop.clock.wall
         channel.send(request, newest: version, timeout: Self.answerTimeout) { [weak self] result in
-            self?.finish(result, on: line) { self?.fetched($0, version: version, on: line) }
+            self?.finish(result, on: line) { self?.fetched($0, version: version, askedAt: askedAt, on: line) }
         }
     }
 
@@ -188,7 +189,8 @@ extension LinkCopier {
         if line.locating.remove(copy.name) != nil { self.offer(copy) }
     }
 
-    private func fetched(_ response: FetchResponse, version: Int16, on line: SourceLine) {
+    /// - Parameter askedAt: a response may be long on its way, so it counts as of this time.
+    private func fetched(_ response: FetchResponse, version: Int16, askedAt: Timestamp, on line: SourceLine) {
         let (now, time) = (self.loop.now, self.loop.clock.wall)
         // Before version 8, the source has delayed the response itself.
         if version >= 8 { line.quietUntil = now + .milliseconds(Int64(min(response.throttleTimeMs, 60_000))) }
@@ -207,12 +209,13 @@ extension LinkCopier {
                 }
                 // What was known of it has held until the response before this one.
                 self.settle(copy)
+                if copy.answeringRoute?.leader != line.node { copy.machine.sourceLeaderChanged() }
                 copy.answeringRoute = copy.route
                 let answer = SourceAnswer(
                     error: data.errorCode, highWatermark: data.highWatermark, logStartOffset: data.logStartOffset,
                     records: records)
                 if answer.error == .noError {
-                    (copy.problem, copy.answeredAt) = (nil, time)
+                    (copy.problem, copy.answeredAt) = (nil, askedAt)
                     copy.route?.isAnswered = true
                 }
                 self.perform(
@@ -221,7 +224,7 @@ extension LinkCopier {
         }
         // A throttled response is empty, and says nothing about the partitions.
         guard response.throttleTimeMs <= 0 || !response.responses.isEmpty else { return }
-        line.answeredAt = time
+        line.answeredAt = askedAt
         if let rate = self.link.throttle, byteCount > 0 {
             self.throttledUntil = now + self.throttle.rest(after: byteCount, perSecond: Double(rate), now: now)
         }
@@ -255,6 +258,10 @@ extension LinkCopier {
     }
 
     private func append(_ batches: MirroredBatches, to copy: CopiedPartition) {
+        guard self.schemas.admits(batches.bytes, to: copy.name, of: self.link, scratch: self.scratch) else {
+            copy.problem = self.schemas.problems[copy.name]
+            return
+        }
         let (partition, time) = (copy.partition, self.loop.clock.wall)
         let reply = partition.append(
             mirrored: batches.bytes, after: copy.machine.endOffset, in: copy.rules.leaderEpoch, now: self.loop.now,
@@ -267,7 +274,7 @@ extension LinkCopier {
         }
         self.routeWorks()
         copy.works()
-        copy.machine.appended(batches, time: time)
+        copy.machine.appended(batches, time: copy.answeredAt)
         copy.window.appended(batches.bytes.count)
         copy.isDiskBehind = self.services.storageWork.isDiskBehind(reply.cachedByteCount)
         if copy.isDiskBehind {

@@ -17,6 +17,7 @@ struct CopyServices: Sendable {
     /// Reads our own logs, wherever their records are stored.
     let ownClient: ClusterClient
     let files: SourceFiles
+    let mirrors: Mirrors
     let storageWork: StorageWork
     let log: Logger
     /// See `Mirrors.fail`. The copier repeats the verdicts until the metadata shows them.
@@ -32,6 +33,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
 
     let services: CopyServices
     let scratch = CompressionScratch()
+    let schemas: SchemaFetcher
     private(set) var link: MirrorLink
     private(set) var copies: [TopicPartition: CopiedPartition] = [:]
     private(set) var lines: [NodeID: SourceLine] = [:]
@@ -66,7 +68,10 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
 
     var loop: EventLoop { self.services.runtime.loop }
 
-    init(_ link: MirrorLink, services: CopyServices) { (self.link, self.services) = (link, services) }
+    init(_ link: MirrorLink, services: CopyServices) {
+        (self.link, self.services) = (link, services)
+        self.schemas = SchemaFetcher(services.mirrors, loop: services.runtime.loop)
+    }
 
     // MARK: - The metadata
 
@@ -90,7 +95,9 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
             copy.mirror.state != .failed || mirror.state == .failed,
             copy.failure == nil || mirror.state == .failed || copy.mirror.changedAt == mirror.changedAt
         {
-            copy.machine.keepsTombstones(for: rules.tombstoneMilliseconds, insteadOf: copy.rules.tombstoneMilliseconds)
+            copy.machine.keepsTombstones(
+                for: rules.tombstoneMilliseconds, insteadOf: copy.rules.tombstoneMilliseconds,
+                time: self.loop.clock.wall)
             (copy.mirror, copy.rules) = (mirror, rules)
             if !copy.isWanted { self.unroute(copy) }
             return
@@ -105,6 +112,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         guard let copy = self.copies.removeValue(forKey: name) else { return }
         self.unroute(copy)
         self.unrouted.remove(name)
+        self.schemas.forget(name)
     }
 
     /// Closes the connections, and forgets the leaders of the source.
@@ -123,6 +131,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         guard self.link.state == .active, self.copies.values.contains(where: \.mirror.isFollowing) else {
             return self.disconnect()
         }
+        self.schemas.tick()
         if self.fileReadAt.map({ now - $0 >= Self.fileInterval }) ?? true { self.readFile() }
         for node in self.lines.keys.sorted() {
             guard let since = self.lines[node]?.closedSince, now - since >= Self.routePauseMax,

@@ -10,6 +10,9 @@ package final class Cutovers: Sendable {
     /// By the id of the link.
     private let promotions = Mutex<[Int64: Promotion]>([:])
 
+    /// The most that a failover waits for the source.
+    private static let partingWait = Interval.seconds(3)
+
     package init(_ mirrors: Mirrors) { self.mirrors = mirrors }
 
     /// Whether this broker runs a promotion of the link.
@@ -41,6 +44,43 @@ package final class Cutovers: Sendable {
     package static func topics(_ patterns: [String]?, in status: MirrorStatus) -> [MirrorStatus.Topic] {
         let isChosen = LinkRound.matcher(patterns ?? [".*"])
         return status.topics.filter { $0.mirror.state != .promoted && isChosen($0.name) }
+    }
+
+    /// What a failover of these topics leaves behind, apart from their lag. If the source still answers, offsets and schemas are
+    /// copied once more first.
+    package func omissions(atFailoverOf topics: [MirrorStatus.Topic], in status: MirrorStatus) async -> [Omission] {
+        let isAnswered = topics.contains { $0.lag.records != nil }
+        let last = isAnswered && status.link.state == .active ? await self.partingRound(of: status.link) : nil
+        let mirrored = Set(status.topics.map(\.name))
+        var omissions = status.round?.omissions ?? []
+        if let last, last.problem == nil {
+            omissions = last.omissions + omissions.filter { $0.kind == .topic && !mirrored.contains($0.name) }
+        } else if !topics.isEmpty {
+            let reason = "changes at the source since the last comparison are unknown"
+            if !status.link.groups.isEmpty {
+                omissions.append(Omission(.group, "all", reason + ", also offsets that were set back"))
+            }
+            if status.link.copiesSchemas { omissions.append(Omission(.schema, "all", reason)) }
+        }
+        let others = mirrored.subtracting(topics.map(\.name))
+        return omissions.filter {
+            $0.kind != .config && ($0.kind != .topic || !others.contains($0.name) && !TopicPlan.isInternal($0.name))
+        }.sorted()
+    }
+
+    /// Nil if it takes too long. It then goes on, but commits no offset of a topic that has failed over.
+    private func partingRound(of link: MirrorLink) async -> RoundReport? {
+        final class Outcome: Sendable { let report = Mutex<RoundReport?>(nil) }
+        let (mirrors, outcome, deadline) = (self.mirrors, Outcome(), self.mirrors.now + Self.partingWait)
+        Task {
+            try await mirrors.withClients(of: link) { clients in
+                var round = LinkRound(.parting, of: link, mirrors, clients)
+                await round.run()
+                outcome.report.withLock { [report = round.report] in $0 = report }
+            }
+        }
+        await mirrors.wait { outcome.report.withLock { $0 != nil } || mirrors.now >= deadline }
+        return outcome.report.withLock { $0 }
     }
 
     /// Makes topics writable without the source.

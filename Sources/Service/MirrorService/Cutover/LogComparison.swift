@@ -30,31 +30,35 @@ struct LogComparison: Sendable {
     private static let attemptsMax = 5
 
     /// Nil if they are equal.
-    func difference() async -> String? {
+    func difference() async -> Difference? {
+        func found(_ reason: String, cause: MirrorCause? = nil) -> Difference {
+            Difference(self.partition.topic, self.partition.partition, reason, cause: cause)
+        }
         for attempt in 0..<Self.attemptsMax {
             do {
                 // Ours first, because it follows that of the source. It matters only once a side has lacked an offset.
                 let ourStart = attempt == 0 ? 0 : try await self.start(self.clients.ours, "its leader here")
                 let start = try await self.start(self.clients.source, "the source")
                 guard ourStart <= start else {
-                    return
+                    return found(
                         "the source begins at offset \(start), and the copy at \(ourStart), as after a deletion that "
-                        + "a new leader there has missed; delete the records before \(ourStart) at the source, or "
-                        + "promote without --verify all"
+                            + "a new leader there has missed; delete the records before \(ourStart) at the source, or "
+                            + "promote without --verify all", cause: .earlierStart)
                 }
                 async let source = self.digest(self.clients.source, from: start, producer: self.link.producerID)
                 async let ours = self.digest(self.clients.ours, from: start) { $0 }
                 return try await ours.difference(from: source).map {
-                    "\($0); if a second promotion finds this too, keep the copy with 'apus mirror failover --topics', "
-                        + "or, if the source is right, delete the topic here to have it copied anew"
+                    found(
+                        "\($0); if a second promotion finds this too, keep the copy with 'apus mirror failover --topics', "
+                            + "or, if the source is right, delete the topic here to have it copied anew")
                 }
             } catch is Overtaken {
                 continue
             } catch {
-                return "its records cannot be compared: \(error)"
+                return found("its records cannot be compared: \(error)")
             }
         }
-        return "its records are deleted faster than they can be compared"
+        return found("its records are deleted faster than they can be compared")
     }
 
     private func start(_ admin: Admin, _ side: String) async throws -> Offset {

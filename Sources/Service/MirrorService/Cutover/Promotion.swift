@@ -111,7 +111,9 @@ package final class Promotion: Sendable {
         while true {
             let topics = Cutovers.topics(self.request.topics, in: await self.mirrors.status(of: self.link))
             let failed = topics.compactMap { topic in
-                topic.mirror.reason.map { Difference(topic.name, nil, "it has failed: \($0)") }
+                topic.mirror.reason.map {
+                    Difference(topic.name, nil, "it has failed: \($0)", cause: topic.mirror.cause)
+                }
             }
             guard failed.isEmpty else { return failed }
             try await self.hold(topics)
@@ -216,10 +218,7 @@ package final class Promotion: Sendable {
             // A compacted partition takes memory for all its keys.
             let part = rest.prefix(max(1, rest.prefix(Self.partitionsAtOnce).prefix { !$0.isCompacted }.count))
             rest = rest.dropFirst(part.count)
-            for (comparison, reason) in zip(part, await part.concurrentMap { await $0.difference() }) {
-                guard let reason else { continue }
-                differences.append(Difference(comparison.partition.topic, comparison.partition.partition, reason))
-            }
+            differences += await part.concurrentMap { await $0.difference() }.compactMap(\.self)
             self.update { $0.verifiedCount += part.count }
         }
         renewing.cancel()

@@ -28,7 +28,7 @@ final class LinkKeeper: Sendable {
         Task { await self.run() }
     }
 
-    /// Nil before the first round, and while the link is paused.
+    /// Nil before the first round. Without the source or during a pause, it has the omissions of the last whole round.
     var report: RoundReport? { self.state.withLock { $0.report } }
 
     func stop() {
@@ -40,11 +40,19 @@ final class LinkKeeper: Sendable {
 
     private func run() async {
         var memory = LinkRound.Memory()
+        var lastKnown: [Omission] = []
         await self.mirrors.wait { MirrorLink.with(id: self.id, in: self.mirrors.image) != nil }
         repeat {
             guard let link = MirrorLink.with(id: self.id, in: self.mirrors.image) else { continue }
             await self.endAbandonedPromotions(of: link)
-            let report = await self.round(of: link, &memory)
+            var report = await self.round(of: link, &memory)
+            if let report, report.problem == nil {
+                // They are no findings, because they may be outdated.
+                lastKnown = report.omissions.map { Omission($0.kind, $0.name, $0.reason) }
+            } else if link.state != .ended, report?.omissions.isEmpty != false, !lastKnown.isEmpty {
+                report = report ?? RoundReport()
+                report?.omissions = lastKnown
+            }
             for topic in report?.createdTopics ?? [] {
                 self.log.info("created a mirror topic", ["mirror": LogValue(link.name), "topic": LogValue(topic)])
             }

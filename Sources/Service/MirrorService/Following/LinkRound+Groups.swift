@@ -71,6 +71,9 @@ extension LinkRound {
                 }
             }
         }
+        let counts = Dictionary(groups.map { ($0.listed.id, 1) }, uniquingKeysWith: +)
+        let isWhole = outcomes.allSatisfy { $0.error == nil }
+        for index in groups.indices { groups[index].isUndisputed = isWhole && counts[groups[index].listed.id] == 1 }
         return groups
     }
 }
@@ -80,6 +83,8 @@ private struct SourceGroup: Sendable {
     let coordinator: NodeID
     /// The coordinator's latest version of OffsetFetch.
     let version: Int16
+    /// Whether no other broker may coordinate it. A former coordinator that is cut off answers with old offsets.
+    var isUndisputed = false
 }
 
 /// Copies the offsets of single groups.
@@ -113,8 +118,18 @@ private struct GroupCopier: Sendable {
             }
             guard kind != .dryRun else { return .equal }
             side = "this cluster"
-            let copy = GroupCopy(source: source, ours: try await self.ownPositions(of: group.id), ends: self.ends)
-            guard try await self.commit(copy.commits, of: group.id) || !copy.advances else {
+            var ours = try await self.ownPositions(of: group.id)
+            var copy = GroupCopy(source: source, ours: ours, ends: self.ends)
+            if !copy.rewinds.isEmpty {
+                // Another round may have copied newer offsets meanwhile. Only a read after ours shows a step back.
+                side = "the source"
+                copy = GroupCopy(source: try await self.positions(of: found), ours: ours, ends: self.ends)
+                side = "this cluster"
+                if found.isUndisputed, try await self.commit(copy.rewinds, of: group.id, as: .rewound) {
+                    ours = try await self.ownPositions(of: group.id)
+                }
+            }
+            guard try await self.commit(copy.commits, of: group.id, as: .copied) || !copy.advances else {
                 return omitted(
                     "it has members here, which keep their offsets; the source's are further", isFault: kind == .whole)
             }
@@ -133,7 +148,17 @@ private struct GroupCopier: Sendable {
                 return omitted(
                     "its offset in \(name) is beyond what is copied yet", isFault: kind == .whole && !self.isLast)
             }
-            return copy.ahead.map { omitted("its offset in \($0) is further here, and stays") } ?? .equal
+            for (name, theirs) in copy.rewinds.sorted(by: { $0.key < $1.key }) {
+                guard let offset = ours[name]?.offset, offset > theirs.offset else { continue }
+                let cause =
+                    found.isUndisputed
+                    ? "and stays because the group may have read here; 'apus groups reset-offsets' sets it back"
+                    : "whose brokers do not agree on its coordinator"
+                return omitted(
+                    "its offset in \(name) is \(offset) here and \(theirs.offset) at the source, \(cause)",
+                    isFault: !found.isUndisputed)
+            }
+            return .equal
         } catch {
             return omitted("\(side): \(error)", isFault: true)
         }
@@ -174,7 +199,8 @@ private struct GroupCopier: Sendable {
     }
 
     /// Returns false if the group has members here, and so refuses the commit.
-    private func commit(_ positions: [TopicPartition: GroupPosition], of group: String) async throws(ClientError)
+    private func commit(_ positions: [TopicPartition: GroupPosition], of group: String, as mark: LeaderEpoch)
+        async throws(ClientError)
         -> Bool
     {
         let image = self.mirrors.image
@@ -182,10 +208,17 @@ private struct GroupCopier: Sendable {
             MirrorTopic(of: $0, in: image).map { self.states.contains($0.state) } == true
         }
         let commits = positions.filter { open.contains($0.key.topic) }
-        guard !commits.isEmpty else { return true }
+        let isMarked = MirrorFeature.marksCommits(in: image)
+        guard !commits.isEmpty, isMarked || mark == .copied else { return true }
+        var request = OffsetCommitRequest(
+            group: group, commits.mapValues(\.offset), metadata: commits.mapValues(\.metadata))
+        for topic in request.topics.indices where isMarked {
+            for index in request.topics[topic].partitions.indices {
+                request.topics[topic].partitions[index].committedLeaderEpoch = mark
+            }
+        }
         do {
-            try await self.clients.ours.commitOffsets(
-                commits.mapValues(\.offset), of: group, metadata: commits.mapValues(\.metadata))
+            try await self.clients.ours.commit(request)
             return true
         } catch {
             guard error.code == .refused(.unknownMemberID) else { throw error }

@@ -6,6 +6,8 @@ import KafkaClient
 import MirrorMetadata
 import Mirroring
 import RegularExpressions
+import SchemaCatalog
+import SchemaRegistry
 
 /// Copies topics, configs, groups, ACLs and schemas of a link once.
 struct LinkRound {
@@ -25,6 +27,8 @@ struct LinkRound {
         case whole
         /// Like `whole`, but changes nothing.
         case dryRun
+        /// Like `periodic`, but leaves the topics alone, because they are about to fail over.
+        case parting
     }
 
     let link: MirrorLink
@@ -54,12 +58,15 @@ struct LinkRound {
             await self.findLateWrites(source)
             guard self.link.state == .active else { return }
             let status = await self.mirrors.status(of: self.link)
-            try await self.copyTopics(source, status)
+            if self.kind != .parting { try await self.copyTopics(source, status) }
             try await self.copyGroups(source, status)
             if self.link.copiesACLs { try await self.copyACLs() }
             if self.link.copiesSchemas {
                 self.report.omissions += await self.memory.schemas.copy(source, self.clients, kind: self.kind)
+            } else {
+                await self.findOtherRegistry(source)
             }
+            try await self.findUpstreamLag(status)
         } catch let error as ClientError {
             self.report.problem = MirrorProblem(source: error)
         } catch {
@@ -189,6 +196,22 @@ struct LinkRound {
                 }
             }
         }
+    }
+
+    private mutating func findUpstreamLag(_ status: MirrorStatus) async throws {
+        let copied = Set(status.topics.filter(\.mirror.isFollowing).map(\.name) + self.newTopics.map(\.name))
+        for topic in try await self.clients.source.upstreamTopics() where copied.contains(topic.name) {
+            if let omission = topic.omission(isLast: self.promoted != nil) { self.report.omissions.append(omission) }
+        }
+    }
+
+    private mutating func findOtherRegistry(_ source: ClientMetadata) async {
+        guard source.topics[ForeignLog.topic] ?? source.topics[InternalTopic.schemas] != nil,
+            await self.mirrors.registry().size.bytes > 0
+        else { return }
+        let reason =
+            "both sides have a registry, and ids from before the mirror may mean other schemas here; --schemas checks that"
+        self.report.omissions.append(Omission(.schema, "all", reason))
     }
 
     private mutating func findLateWrites(_ source: ClientMetadata) async {

@@ -7,6 +7,8 @@ import KafkaRecords
 import Mirroring
 import RegistryClient
 import SchemaCatalog
+import SchemaFormats
+import SchemaRegistry
 
 /// Imports the source's schemas into our registry, with their ids: from the registry of Apus, or from the topic `_schemas`
 /// if that has none. A cluster that has moved to Apus may still have the topic, with old contents.
@@ -40,19 +42,73 @@ struct SchemaCopy: Sendable {
                 log = try await self.readTopic(clients.source)
             }
             step = "our registry does not take them"
+            let ours = await clients.registry()
+            var (placed, moves) = Self.place(log.documents, in: ours)
+            let isNew = !Self.has(placed, ours)
+            for (scope, config) in log.configs { placed.configure(scope, config.json) }
+            // The next id of Apus leaps over imported ones, so two clusters that mirror each other would leap in turns forever.
+            for (context, id) in log.highestIDs where isNew || usesTopic { placed.reserve(through: id, in: context) }
             var hasher = Hasher()
             for (key, value) in log.records { hasher.combine([key, value]) }
             let hash = hasher.finalize()
-            if hash != self.imported {
-                _ = try await RegistryCall(admin: clients.ours).take(log, isDryRun: kind == .dryRun)
+            if hash != self.imported || isNew {
+                _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: kind == .dryRun)
             }
             self.imported = hash
-            omissions = log.omissions.map { Omission(.schema, "some", $0) }
+            omissions = moves + log.omissions.map { Omission(.schema, "some", $0) }
         } catch {
             omissions = [Omission(.schema, "all", "\(step): \(error)", isFault: true)]
         }
         self.last = usesTopic ? nil : (now, omissions)
         return omissions
+    }
+
+    /// Imports one schema with all that it refers to. Returns false if the source has none of this name for the mirror's user.
+    mutating func copy(_ name: SchemaFrame.Name, _ source: ClientMetadata, _ clients: LinkClients) async throws -> Bool
+    {
+        var documents: [VersionDocument] = []
+        do {
+            documents = try await RegistryCall(admin: clients.source).versions(for: name)
+        } catch let refusal as RegistryCall.Refusal where [403, 404].contains(refusal.status) {
+            // The topic may have it.
+        } catch is CommandFailure {
+            // The source is not Apus, or has no registry.
+        }
+        if documents.isEmpty, source.topics[ForeignLog.topic] != nil {
+            documents = try await self.readTopic(clients.source).documents {
+                name == .guid($0.schema.guid)
+                    || name == .id($0.version.id) && $0.key.subject.context == Subject.defaultContext
+            }
+        }
+        guard !documents.isEmpty else { return false }
+        let ours = await clients.registry()
+        let placed = Self.place(documents, in: ours).log
+        if !Self.has(placed, ours) { _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false) }
+        return true
+    }
+
+    /// Whether our registry has these versions with the same schemas.
+    private static func has(_ log: ForeignLog, _ ours: Registry) -> Bool {
+        log.versions.values.allSatisfy { theirs in
+            let schema = ours[SchemaKey(theirs.version.id, in: theirs.key.subject.context)]
+            return ours[theirs.key]?.id == theirs.version.id && schema?.text == theirs.schema.text
+                && schema?.references == theirs.schema.references
+        }
+    }
+
+    /// The versions with the numbers that they have here, and those whose numbers are not the source's.
+    private static func place(_ documents: [VersionDocument], in ours: Registry) -> (log: ForeignLog, moves: [Omission])
+    {
+        var (numbers, log, moves) = (VersionNumbers(in: ours), ForeignLog(), [Omission]())
+        for document in documents {
+            var (version, schema) = (document.version, document.schema)
+            version.number = numbers.place(document.key, id: version.id, schema: &schema)
+            log.add(VersionDocument(document.key.subject, version, schema))
+            guard version != document.version else { continue }
+            let reason = "its version number \(document.key.number) is taken here, so it is version \(version.number)"
+            moves.append(Omission(.schema, "id \(version.id)", reason))
+        }
+        return (log, moves)
     }
 
     private mutating func readTopic(_ source: Admin) async throws(ClientError) -> ForeignLog {

@@ -9,6 +9,7 @@ import KafkaProtocol
 package import MirrorMetadata
 package import Mirroring
 import Networking
+import SchemaRegistry
 import ServiceContext
 import Serving
 
@@ -20,6 +21,8 @@ package struct Mirrors: Sendable {
     let clients: ServiceClients
     /// Nil without `apus.mirror.credentials.dir`.
     let files: SourceFiles?
+    /// Our schema registry, as far as this broker can learn it now. Empty if it is off.
+    let registry: @Sendable () async -> Registry
 
     /// Short enough that a command gets its answer before it would send its request again.
     static let timeout = Interval.seconds(8)
@@ -144,9 +147,11 @@ struct LinkClients: Sendable {
     let file: SourceFile
     let source: Admin
     let ours: Admin
+    let registry: @Sendable () async -> Registry
 
     init(_ file: SourceFile, _ mirrors: Mirrors) {
         self.file = file
+        self.registry = mirrors.registry
         self.source = Admin(
             ClusterClient(file.configuration, runtime: mirrors.clients.runtime), timeout: Mirrors.timeout)
         self.ours = Admin(mirrors.clients.makeClient(id: "apus-mirror"), timeout: Mirrors.timeout)

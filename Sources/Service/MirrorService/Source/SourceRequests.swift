@@ -1,9 +1,13 @@
 import ApusCore
+import CommandLineArguments
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
+import MirrorMetadata
 import Mirroring
+import RegistryClient
+import SchemaLanguage
 
 extension FetchResponse.PartitionData {
     var bytes: ByteSlice { if case .bytes(let bytes) = self.records { bytes } else { .empty } }
@@ -42,6 +46,35 @@ extension Admin {
             offsets[topic.name] = topic.partitions.indices.map {
                 found[TopicPartition(topic: topic.name, partition: PartitionIndex(Int32($0)))]
             }
+        }
+    }
+
+    /// The topics that are mirrors themselves. Only Apus tells them, and 0.3.0 only to a user with Describe on the cluster.
+    func upstreamTopics() async throws -> [UpstreamTopic] {
+        func rows(_ path: String, _ member: String) async throws -> [ExactJSON]? {
+            do {
+                return try await RegistryCall(admin: self).json("GET", "/apus/v1/" + path)[member]?.elements
+            } catch let refusal as RegistryCall.Refusal where [403, 404].contains(refusal.status) {
+                return nil
+            } catch is CommandFailure {
+                return []
+            }
+        }
+        var topics: [ExactJSON] = []
+        if let all = try await rows("mirrored-topics", "data") {
+            topics = all
+        } else {
+            for link in (try await rows("mirrors", "data") ?? []).prefix(MirrorLink.countMax) {
+                guard let name = link["name"]?.string, MirrorLink.isName(name) else { continue }
+                topics += try await rows("mirrors/" + name, "topics") ?? []
+            }
+        }
+        return topics.map { row in
+            UpstreamTopic(
+                name: row["topic"]?.string ?? "",
+                condition: row["state"]?.string.flatMap { MirrorStatus.Condition(rawValue: $0) } ?? .mirroring,
+                lag: row["lag_records"]?.string.flatMap { Int64($0) }, isIncomplete: row["incomplete"] == .boolean(true)
+            )
         }
     }
 

@@ -215,11 +215,13 @@ export function failOver(name) {
     confirm: name,
     preview: {
       call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen), dry_run: true }),
-      render: (/** @type {API.MirrorFailover} */ { topics }) =>
+      render: (/** @type {API.MirrorFailover} */ { topics, omissions }) => [
         excerpt("Preview", topics.toSorted(byLoss), [
           { title: "Topic", kind: "text", cell: ({ topic }) => topic },
           { title: "May be missing", kind: "text", cell: missing },
         ]) || h("p.notes", "No topic is left."),
+        excerpt("Not copied", omissions, omissionColumns),
+      ],
     },
     call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen) }),
     done: (/** @type {API.MirrorFailover} */ { topics }) => `Failed over ${plural(topics.length, "topic")}.`,

@@ -1,0 +1,17 @@
+import ApusCore
+import BrokerReports
+import ClusterMetadata
+package import KafkaStoredMessages
+package import LossReports
+package import StateMachine
+
+extension Controller {
+    /// Stores the mark of the schema registry, unless a later one is stored. The response tells whether it was new.
+    package mutating func note(_ mark: RegistryMark, context: ControllerContext) -> CommandResult<MetadataRecord, Bool>
+    {
+        var draft = self.draft(at: context.appendOffset)
+        let isNew = RegistryMark(in: draft.image).map(mark.isBeyond) ?? true
+        if isNew { draft.set(RegistryMark.key, to: mark.hexadecimal, of: LossReportStore.resource) }
+        return self.finish(draft, isNew, now: context.now, isAtomic: true)
+    }
+}

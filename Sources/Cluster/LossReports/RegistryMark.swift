@@ -1,0 +1,42 @@
+package import ApusCore
+import BrokerReports
+package import ClusterMetadata
+package import KafkaPrimitives
+
+/// How far the schema registry had come with its last new id. A log that ends earlier has lost changes, also if no election
+/// shows that, as when older copies of all its replicas were put back.
+///
+/// It is a config beside the loss reports, which earlier releases keep without reading it. Its value is the payload in
+/// hexadecimal digits, so it begins with its version. It is written just after the change, so a crash can leave an older one.
+package struct RegistryMark: Equatable, Sendable {
+    /// It rises after each loss, when offsets are used again.
+    package var floorID: Int32
+    package var endOffset: Offset
+    /// No context has used a higher id.
+    package var highestID: Int32
+
+    package static let key = "apus.schemas.mark"
+
+    package init(floorID: Int32, endOffset: Offset, highestID: Int32) {
+        (self.floorID, self.endOffset, self.highestID) = (floorID, endOffset, highestID)
+    }
+
+    /// Nil if the metadata has none.
+    package init?(in image: MetadataImage) {
+        guard let value = image.configurations[LossReportStore.resource]?[Self.key] else { return nil }
+        self.init(hexadecimal: value)
+    }
+
+    /// Whether it is of a later state of the registry.
+    package func isBeyond(_ other: RegistryMark) -> Bool {
+        (self.floorID, self.endOffset) > (other.floorID, other.endOffset)
+    }
+}
+
+extension RegistryMark: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(floorID: try reader.part(), endOffset: try reader.part(), highestID: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.put(self.floorID, self.endOffset, self.highestID) }
+}

@@ -1,0 +1,80 @@
+package import ApusCore
+package import KafkaPrimitives
+package import KafkaRecords
+package import SchemaFormats
+
+/// Decides which schemas must be copied before some records are.
+///
+/// Any bytes that begin with a zero look like an id. So the keys or the values of a topic pass unread for a minute once they have
+/// named several schemas that the source does not have.
+package struct SchemaWatch: Sendable {
+    /// A schema that the keys or the values of a topic name.
+    package struct Need: Hashable, Sendable {
+        package let name: SchemaFrame.Name
+        fileprivate let field: Field
+    }
+
+    fileprivate struct Field: Hashable {
+        let topic: String
+        let isKey: Bool
+    }
+
+    /// Those that mean the same on both sides. The size of our registry limits them.
+    private var copied: Set<SchemaFrame.Name> = []
+    private var absent: [Field: (names: Set<SchemaFrame.Name>, until: Instant)] = [:]
+
+    /// Limits the questions to the source for a field: at a time, and in vain within `absence`.
+    private static let namesMax = 8
+    private static let absence = Interval.seconds(60)
+
+    package init() {}
+
+    /// Some of the schemas that `batches` wait for; none if they can be appended.
+    package func needs(of batches: ByteSlice, in topic: String, scratch: CompressionScratch) -> [Need] {
+        var (keys, values): ([Need], [Need]) = ([], [])
+        for batch in RecordBatchSequence(batches) where !batch.header.isControl {
+            let records: ByteSlice
+            do {
+                records = try scratch.decompress(
+                    batch.records, codec: batch.header.compression ?? .none, limit: MirroredBatches.batchBytesMax)
+            } catch {
+                // The periodic import brings the schemas of such a batch.
+                continue
+            }
+            self.collect(Field(topic: topic, isKey: true), of: records, into: &keys)
+            self.collect(Field(topic: topic, isKey: false), of: records, into: &values)
+        }
+        return keys + values
+    }
+
+    private func collect(_ field: Field, of records: ByteSlice, into needs: inout [Need]) {
+        let (absent, header) = (self.absent[field]?.names ?? [], SchemaFrame.headerName(isKey: field.isKey))
+        var last: SchemaFrame.Name?
+        RawRecord.forEach(in: records) { _, record in
+            guard absent.count + needs.count < Self.namesMax else { return false }
+            guard let bytes = field.isKey ? record.key : record.value else { return true }
+            let carrier = record.hasHeaders ? record.header(header) : nil
+            guard let name = SchemaFrame.Name(carrier ?? bytes, isHeader: carrier != nil), name != last else {
+                return true
+            }
+            last = name
+            if case .id(let id) = name, id <= 0 { return true }
+            if !self.copied.contains(name), !absent.contains(name), !needs.contains(where: { $0.name == name }) {
+                needs.append(Need(name: name, field: field))
+            }
+            return true
+        }
+    }
+
+    /// The schema is in our registry now, or the source does not have it.
+    package mutating func settle(_ need: Need, isCopied: Bool, now: Instant) {
+        if isCopied {
+            self.copied.insert(need.name)
+        } else {
+            self.absent[need.field] = ((self.absent[need.field]?.names ?? []).union([need.name]), now + Self.absence)
+        }
+    }
+
+    /// Forgets old absences, because the source may hand out such an id later.
+    package mutating func tick(now: Instant) { self.absent = self.absent.filter { $0.value.until > now } }
+}

@@ -1,0 +1,98 @@
+import ApusCore
+import EventLoop
+import KafkaClient
+import KafkaPrimitives
+import KafkaRecords
+import MirrorMetadata
+import Mirroring
+import SchemaFormats
+
+/// Copies the schemas that records wait for, so that no record is here before its schema.
+final class SchemaFetcher: @unchecked Sendable {
+    // Unchecked: all state is accessed on the mirror's loop only.
+
+    private typealias Outcomes = [SchemaFrame.Name: Result<Bool, MirrorProblem>]
+
+    private let mirrors: Mirrors
+    private let loop: EventLoop
+    private var watch = SchemaWatch()
+    /// Nil while a task uses it.
+    private var schemas: SchemaCopy? = SchemaCopy()
+    /// What each waiting partition needs.
+    private var pending: [TopicPartition: [SchemaWatch.Need]] = [:]
+    /// Why the last attempt for a partition has failed.
+    private(set) var problems: [TopicPartition: MirrorProblem] = [:]
+
+    private static let retryPause = Interval.seconds(1)
+
+    init(_ mirrors: Mirrors, loop: EventLoop) { (self.mirrors, self.loop) = (mirrors, loop) }
+
+    func tick() { self.watch.tick(now: self.loop.now) }
+
+    func holds(_ partition: TopicPartition) -> Bool { self.pending[partition] != nil }
+
+    func forget(_ partition: TopicPartition) { self.problems[partition] = nil }
+
+    /// Whether the batches can be appended. If not, fetch them again when it no longer `holds` their partition.
+    func admits(_ batches: ByteSlice, to partition: TopicPartition, of link: MirrorLink, scratch: CompressionScratch)
+        -> Bool
+    {
+        let needs = link.copiesSchemas ? self.watch.needs(of: batches, in: partition.topic, scratch: scratch) : []
+        guard !needs.isEmpty else { return true }
+        self.pending[partition] = needs
+        self.fetch(link)
+        return false
+    }
+
+    private func fetch(_ link: MirrorLink) {
+        guard !self.pending.isEmpty, let before = self.schemas.take() else { return }
+        let asked = self.pending
+        Task {
+            var schemas = before
+            let names = asked.sorted { $0.key < $1.key }.flatMap(\.value).map(\.name)
+            let outcomes = await self.copy(names, of: link, &schemas)
+            if outcomes.values.contains(where: { if case .failure = $0 { true } else { false } }) {
+                _ = await self.mirrors.pause(for: Self.retryPause)
+            }
+            self.loop.execute { [schemas] in
+                self.schemas = schemas
+                for (partition, needs) in asked { self.release(partition, needs, outcomes) }
+                self.fetch(MirrorLink.with(id: link.id, in: self.mirrors.image) ?? link)
+            }
+        }
+    }
+
+    /// Runs outside of the loop.
+    private func copy(_ names: [SchemaFrame.Name], of link: MirrorLink, _ schemas: inout SchemaCopy) async -> Outcomes {
+        var outcomes = Outcomes()
+        do {
+            try await self.mirrors.withClients(of: link) { clients in
+                let source = try await clients.describeSource(nil, of: link)
+                for name in names where outcomes[name] == nil {
+                    do {
+                        outcomes[name] = .success(try await schemas.copy(name, source, clients))
+                    } catch  where !(error is ClientError) {
+                        outcomes[name] = .failure(MirrorProblem("\(error)"))
+                    }
+                }
+            }
+        } catch {
+            for name in names where outcomes[name] == nil { outcomes[name] = .failure(MirrorProblem("\(error)")) }
+        }
+        return outcomes
+    }
+
+    private func release(_ partition: TopicPartition, _ needs: [SchemaWatch.Need], _ outcomes: Outcomes) {
+        (self.pending[partition], self.problems[partition]) = (nil, nil)
+        for need in needs {
+            switch outcomes[need.name] {
+            case .success(let isCopied): self.watch.settle(need, isCopied: isCopied, now: self.loop.now)
+            case .failure(let problem):
+                self.problems[partition] = MirrorProblem(
+                    "its records wait for the schema with \(need.name) (\(problem)); 'apus mirror alter --no-schemas' copies them without it"
+                )
+            case nil: break
+            }
+        }
+    }
+}

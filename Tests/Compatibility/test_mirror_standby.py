@@ -1,0 +1,218 @@
+"""A standby never misreads or silently lacks what its source had: schemas, groups that were set back, chains and tombstones."""
+
+import contextlib
+import json
+import shutil
+import signal
+import struct
+
+import pytest
+from cluster import wait_until
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
+from managed import MANAGEMENT
+from mirrors import Mirror, mirroring_broker, numbered
+from registries import ENABLED, Registry, avro
+from topics import set_config
+
+pytestmark = pytest.mark.http
+
+PAID, REFUNDED, SHIPPED = (avro("Event", **{name: ("int", 0)}) for name in ("paid_cents", "refunded_euros", "shipped"))
+
+
+@pytest.fixture
+def site(apus, tmp_path):
+    """Starts a cluster of one node that can mirror, with its `registry`."""
+    with contextlib.ExitStack() as stack:
+        def start(name):
+            broker = stack.enter_context(mirroring_broker(apus, tmp_path / name, lambda port: [
+                *ENABLED, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", "log.cleaner.backoff.ms=100"]))
+            broker.registry = Registry(broker).await_leader()
+            return broker
+
+        yield start
+
+
+@pytest.fixture
+def mirror(site):
+    return Mirror(site("source"), site("standby"))
+
+
+def framed(schema_id):
+    """The number 42 with a schema."""
+    return struct.pack(">biB", 0, schema_id, 84)
+
+
+def write(broker, topic, schema):
+    """Registers a schema, writes a record with it, and returns its id."""
+    schema_id = broker.registry.register(f"{topic}-value", schema)
+    broker.write(topic, [framed(schema_id)], compression_type="lz4")
+    return schema_id
+
+
+def decoded(broker, topic):
+    output = broker.shell.run(f"consume --topic {topic} --from-beginning --decode -n {broker.offsets(topic)[0]}").stdout
+    return [json.loads(line) for line in output.splitlines()]
+
+
+def begin(mirror, *options):
+    """Returns a topic that is mirrored."""
+    topic = mirror.topic()
+    mirror.create(*options)
+    mirror.await_ends(topic)
+    return topic
+
+
+def omitted(answer):
+    return {(omission["kind"], omission["name"]): omission["reason"] for omission in answer["omissions"]}
+
+
+def test_a_record_keeps_its_schema_through_a_failover(mirror):
+    topic = begin(mirror, "--schemas")
+    ids = [write(mirror.source, topic, PAID)]
+    mirror.await_ends(topic)
+    ids.append(mirror.source.registry.register("unseen-value", SHIPPED))
+    mirror.source.node.stop(signal.SIGKILL)
+
+    mirror.run("failover")
+
+    assert write(mirror.target, topic, REFUNDED) not in ids
+    assert decoded(mirror.target, topic) == [{"paid_cents": 42}, {"refunded_euros": 42}]
+
+
+def test_ids_leap_also_if_the_mirror_copies_no_schemas_and_is_deleted(mirror):
+    topic = begin(mirror)
+    theirs = write(mirror.source, topic, PAID)
+    mirror.run("failover")
+    mirror.run("delete")
+    mirror.target.node.stop()
+    mirror.target.node.start()
+
+    assert mirror.target.registry.await_leader().register(f"{topic}-value", REFUNDED) > theirs + 1_000_000
+
+
+def test_a_schema_of_the_standby_takes_no_id_of_the_source_and_stops_no_import(mirror):
+    topic = begin(mirror, "--schemas")
+    ours = mirror.target.registry.register(f"{topic}-value", REFUNDED)
+
+    assert ours not in [write(mirror.source, topic, schema) for schema in (PAID, SHIPPED)]
+
+    mirror.await_ends(topic)
+    assert decoded(mirror.target, topic) == [{"paid_cents": 42}, {"shipped": 42}]
+    assert ("schema", "id 1") in omitted(mirror.json("sync"))
+
+
+def test_a_record_waits_while_its_id_means_another_schema_here(mirror):
+    mirror.target.registry.register("own-value", REFUNDED)
+    topic = begin(mirror, "--schemas")
+
+    write(mirror.source, topic, PAID)
+
+    wait_until(lambda: "Id 1 belongs to another schema" in (mirror.status(topic)["problem"] or ""), 5, "it is reported", pause=0.3)
+    assert mirror.target.offsets(topic) == [0]
+    for permanent in ("false", "true"):
+        mirror.target.registry("DELETE", "/subjects/own-value", permanent=permanent)
+    mirror.await_ends(topic)
+    assert decoded(mirror.target, topic) == [{"paid_cents": 42}]
+
+
+def test_schemas_of_another_registry_come_first_also_beside_keys_that_look_like_ids(mirror):
+    mirror.source.shell.run("topics create --topic _schemas")
+    topic = begin(mirror, "--schemas")
+    version = {"subject": f"{topic}-value", "version": 1}
+    mirror.source.write("_schemas", [{"key": json.dumps(version | {"keytype": "SCHEMA"}), "value": json.dumps(version | PAID | {"id": 7})}])
+
+    mirror.source.write(topic, [{"key": framed(100 + index), "value": framed(7)} for index in range(500)])
+
+    mirror.await_ends(topic)
+    assert mirror.target.registry.get("/schemas/ids/7")["schema"] == PAID["schema"]
+
+
+def test_ids_leap_when_an_older_copy_of_the_registry_is_put_back(site, tmp_path):
+    broker = site("only")
+    log, ids = broker.node.folder / "data" / "__apus_schemas-0", [broker.registry.register("a-value", PAID)]
+    shutil.copytree(log, tmp_path / "copy")
+    ids.append(broker.registry.register("b-value", SHIPPED))
+    broker.node.stop()
+    shutil.rmtree(log)
+    shutil.copytree(tmp_path / "copy", log)
+    broker.node.start()
+
+    assert broker.registry.await_leader().register("c-value", REFUNDED) not in ids
+    assert "the schema registry has lost changes" in broker.node.log
+
+
+def test_an_import_names_ids_that_were_deleted_permanently(site):
+    registry = site("only").registry
+    version = REFUNDED | {"subject": "b-value", "version": 1, "id": registry.register("a-value", PAID)}
+    for permanent in ("false", "true"):
+        registry("DELETE", "/subjects/a-value", permanent=permanent)
+
+    assert registry("POST", "/apus/v1/schemas/import", {"versions": [version], "dry_run": True})["reused_ids"] == [version["id"]]
+
+
+def test_a_group_follows_the_source_backwards_until_it_commits_here(mirror):
+    source, target, topic = mirror.source, mirror.target, begin(mirror)
+    waiting, moved = groups = [f"{mirror.name}-{name}" for name in ("waiting", "moved")]
+    source.write(topic, numbered("record", 100))
+    mirror.await_ends(topic)
+    for group in groups:
+        source.commit(group, TopicPartition(topic, 0, 90))
+    mirror.run("sync")
+    target.commit(moved, TopicPartition(topic, 0, 90))
+    target.node.stop()
+    target.node.start()
+
+    for group in groups:
+        source.commit(group, TopicPartition(topic, 0, 10))
+
+    wait_until(lambda: ("group", moved) in omitted(mirror.json("status")), 20, "the groups are compared", pause=0.5)
+    assert [target.committed(group, topic).offset for group in groups] == [10, 90]
+    assert target.committed(waiting, topic).leader_epoch in (None, -1)
+    source.node.stop(signal.SIGKILL)
+    assert f"group {moved}: its offset in {topic}-0 is 90 here and 10 at the source" in mirror.run("failover").stdout
+
+
+def test_a_promotion_waits_for_a_source_that_is_a_mirror_and_behind(site):
+    first = Mirror(site("a"), site("b"))
+    second = Mirror(first.target, site("c"))
+    second.name = first.name
+    topic = begin(first)
+    first.source.write(topic, numbered("early", 100))
+    first.await_ends(topic)
+    second.create()
+    second.await_ends(topic)
+    first.run("pause")
+    first.source.write(topic, numbered("late", 20))
+
+    assert "its source is itself a mirror, and behind" in second.run("promote", "--verify", "all", "--wait", 3, code=1).stdout
+
+    assert ("topic", topic) in omitted(second.json("failover", "--dry-run"))
+    first.run("resume")
+    assert second.json("promote", "--verify", "all")["step"] == "promoted"
+    assert second.target.offsets(topic) == [120]
+
+
+@pytest.mark.parametrize("retention_before", [1, 86_400_000])
+def test_a_tombstone_that_passed_the_copy_by_fails_the_topic_until_it_is_copied_anew(mirror, retention_before):
+    source = mirror.source
+    topic = mirror.topic(cleanup_policy="compact", delete_retention_ms=retention_before, segment_ms=1, min_cleanable_dirty_ratio=0)
+    source.write(topic, [{"key": "gone", "value": "old"}])
+    mirror.create()
+    mirror.await_ends(topic)
+    mirror.run("pause")
+    set_config(AdminClient(source.client), topic, delete_retention_ms="1")
+    source.write(topic, [{"key": "gone", "value": None}])
+
+    def is_removed():
+        source.write(topic, [{"key": "kept", "value": "new"}])
+        return set(source.values(topic)) == {b"new"}
+
+    wait_until(is_removed, 10, "the source has removed the tombstone", pause=0.2)
+    mirror.run("resume")
+
+    assert "tombstones" in mirror.await_failure(topic)
+    set_config(AdminClient(source.client), topic, delete_retention_ms="86400000")
+    mirror.target.shell.run(f"topics delete -t {topic}")
+    mirror.await_ends(topic)
+    assert set(mirror.target.values(topic)) == {b"new"}
