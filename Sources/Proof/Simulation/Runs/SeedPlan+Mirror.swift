@@ -1,7 +1,7 @@
 import ApusCore
 
 extension SeedPlan {
-    /// One seed of twelve is mirrored by a second cluster. All nodes of the source come back.
+    /// One seed of twelve is mirrored by a second cluster, and half of those have a registry. All nodes of the source come back.
     mutating func drawMirror(_ tree: RandomTree) {
         var random = tree.generator
         let isPlain =
@@ -11,6 +11,7 @@ extension SeedPlan {
         self.takeTime()
         self.isMirrored = true
         self.dead = []
+        if Bool.random(using: &random) { self.addRegistry() }
         // Two clusters share the events, and topics follow only every few seconds.
         self.events *= 5
     }

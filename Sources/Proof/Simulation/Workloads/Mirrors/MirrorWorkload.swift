@@ -14,7 +14,7 @@ import Serving
 /// A standby cluster that mirrors all topics, and its operator, who uses the routes of `apus mirror`.
 ///
 /// The operator pauses, throttles and promotes at random, and tries to write to the mirrors. It ends with a failover among
-/// the faults, or with a promotion after them.
+/// the faults, or with a promotion after them. In one run of four, a third cluster mirrors the standby.
 final class MirrorWorkload: Workload, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it, also in its task.
 
@@ -24,6 +24,9 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private let check: MirrorCheck
     private let source: Admin
     private let target: Admin
+    private let application: MirroredApplication
+    /// The third cluster of a chain.
+    private let last: (standby: StandbyCluster, admin: Admin)?
     private var random: SeededRandom
     private var isWinding = false
     private var isDone = false
@@ -33,6 +36,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
 
     private static let path = "/mirrors/old"
 
+    private var standbys: [StandbyCluster] { [self.standby] + (self.last.map { [$0.standby] } ?? []) }
     private var image: MetadataImage { self.standby.watch.memory.metadata }
     private var topics: [(topic: TopicImage, mirror: MirrorTopic)] { MirrorTopic.all(of: "old", in: self.image) }
     private var link: MirrorLink? { MirrorLink.named("old", in: self.image) }
@@ -45,27 +49,36 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         self.check = MirrorCheck(source: context.watch)
         self.source = Admin(client.makeCluster(), timeout: .seconds(5))
         self.target = Admin(client.makeCluster(of: self.standby.cluster), timeout: .seconds(15))
+        self.application = MirroredApplication(context, source: self.source)
+        let last =
+            Int.random(in: 0..<4, using: &self.random) == 0
+            ? StandbyCluster(of: self.standby.cluster, isLast: true) : nil
+        self.last = last.map { ($0, Admin(client.makeCluster(of: $0.cluster), timeout: .seconds(15))) }
+        last?.watch.add(MirrorCheck(source: self.standby.watch))
         self.standby.watch.add(self.check)
         self.standby.watch.memory.metadataChanged = { [weak self] in self?.checkFailures() }
     }
 
     func begin() {
-        self.standby.begin()
+        for standby in self.standbys { standby.begin() }
         Task { try await self.operate() }
     }
 
     func windDown() {
         self.isWinding = true
-        self.standby.heal()
+        for standby in self.standbys { standby.heal() }
     }
 
     func lookAfterEvent() {
-        self.standby.watch.lookAfterEvent()
-        guard let violation = self.standby.watch.violation else { return }
-        self.context.watch.report(Violation(violation.invariant, "in the standby, \(violation.detail)"))
+        for standby in self.standbys {
+            standby.watch.lookAfterEvent()
+            guard let violation = standby.watch.violation else { continue }
+            let name = standby === self.standby ? "standby" : "last standby"
+            self.context.watch.report(Violation(violation.invariant, "in the \(name), \(violation.detail)"))
+        }
     }
 
-    func close() { self.standby.cluster.close() }
+    func close() { for standby in self.standbys { standby.cluster.close() } }
 
     var isQuiet: Bool { self.isDone && self.complaint == nil }
     var unfinished: String { self.isDone ? self.complaint ?? "" : "the mirror is not promoted: \(self.lastAnswer)" }
@@ -90,33 +103,89 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         // `ThroughputWorkload` accounts for every byte that is read from its topic.
         let creation = JSONValue.object([
             "name": .string("old"), "source": .string("source.properties"),
-            "storage": .string(self.standby.storage.rawValue),
+            "storage": .string(self.standby.storage.rawValue), "schemas": .boolean(self.application.hasRegistry),
             "exclude": .array([.string(ThroughputWorkload.topicName)]),
         ]).text
+        await self.application.write()
         while self.link == nil { try await self.call("POST", "/mirrors", creation) }
         while !self.isWinding, self.link?.state != .ended {
             try await self.target.cluster.sleep(for: .milliseconds(Int64.random(in: 1...1000, using: &self.random)))
+            try await self.extendChain()
+            await self.application.write()
+            await self.application.jump(toEnd: Bool.random(using: &self.random))
             try await self.act(mayFailOver: failsOver)
         }
         while self.link?.state == .paused { try await self.call("POST", Self.path + "/resume") }
         while self.link?.throttle != nil, self.link?.state != .ended {
             try await self.call("PATCH", Self.path, #"{"no_throttle":true}"#)
         }
+        try await self.promoteEndOfChain()
+        await self.application.write()
+        await self.application.jump(toEnd: true)
+        try await self.call("POST", Self.path + "/sync")
+        await self.application.jump(toEnd: false)
         while self.link?.state != .ended {
             if self.topics.contains(where: {
                 $0.mirror.state == .failed || !self.refusal.isEmpty && self.check.mayHaveLost($0.mirror.sourceID)
             }) {
                 try await self.call("POST", Self.path + "/failover", "{}")
             } else {
-                await self.deleteCopiesWithoutTombstones()
                 try await self.promote(waiting: 15)
             }
         }
+        try await self.checkSchemas(of: self.standby, self.target)
         self.isDone = true
     }
 
+    private func checkSchemas(of standby: StandbyCluster, _ admin: Admin) async throws {
+        // After a loss, an offset of the source may have another record than its copy.
+        let isSame = self.context.watch.memory.id(of: MirroredApplication.partition).map {
+            !self.check.mayHaveLost($0.topicID)
+        }
+        try await self.application.checkSchemas(
+            at: admin, copiedUpTo: isSame == true ? MirroredApplication.end(in: standby.watch.memory) : 0)
+    }
+
+    /// Tries to create the mirror of the third cluster. Returns whether that is still to do.
+    @discardableResult
+    private func extendChain() async throws -> Bool {
+        guard let last = self.last, MirrorLink.named("old", in: last.standby.watch.memory.metadata) == nil else {
+            return false
+        }
+        let body = JSONValue.object([
+            "name": .string("old"), "source": .string("source.properties"),
+            "schemas": .boolean(self.application.hasRegistry),
+            "topics": .array([.string(MirroredApplication.partition.topic)]),
+        ])
+        try await self.call("POST", "/mirrors", body.text, at: last.admin)
+        return true
+    }
+
+    /// While the standby is a mirror, the third cluster may be promoted only with all records of the first.
+    private func promoteEndOfChain() async throws {
+        guard let last = self.last else { return }
+        while try await self.extendChain() {}
+        if Bool.random(using: &self.random) { try await self.call("POST", Self.path + "/pause") }
+        await self.application.write()
+        let (name, end) = (MirroredApplication.partition, MirroredApplication.end(in: self.context.watch.memory))
+        var answer: JSONValue
+        repeat {
+            answer = try await self.call(
+                "POST", Self.path + "/promote", #"{"verify":"all","wait_seconds":4}"#, at: last.admin)
+        } while [.string("waiting"), .string("verifying")].contains(answer["step"])
+        let copied = MirroredApplication.end(in: last.standby.watch.memory)
+        if answer["step"] == .string("promoted"), answer["topics"] != .array([]), copied < end,
+            let mirror = MirrorTopic(of: name.topic, in: self.image), mirror.state != .promoted,
+            !self.check.mayHaveLost(mirror.sourceID)
+        {
+            self.report("\(name) is promoted at offset \(copied) at the end of a chain, but its source had \(end)")
+        }
+        try await self.checkSchemas(of: last.standby, last.admin)
+        while self.link?.state == .paused { try await self.call("POST", Self.path + "/resume") }
+    }
+
     private func act(mayFailOver: Bool) async throws {
-        switch Int.random(in: 0..<16, using: &self.random) {
+        switch Int.random(in: 0..<18, using: &self.random) {
         case 0: try await self.call("POST", Self.path + "/pause")
         case 1, 2, 3: try await self.call("POST", Self.path + "/resume")
         case 4: try await self.call("PATCH", Self.path, #"{"throttle":2000}"#)
@@ -125,27 +194,31 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         case 9: try await self.call("GET", Self.path)
         case 10: try await self.promote(waiting: 1)
         case 11 where mayFailOver && !self.topics.isEmpty: try await self.call("POST", Self.path + "/failover", "{}")
+        case 12, 13: await self.application.register(at: self.target)
         default: await self.tamper()
         }
     }
 
     /// Returns the response; null if there is none.
     @discardableResult
-    private func call(_ method: String, _ path: String, _ body: String = "") async throws -> JSONValue {
+    private func call(_ method: String, _ path: String, _ body: String = "", at admin: Admin? = nil) async throws
+        -> JSONValue
+    {
         // Ends the task when the simulation ends.
         try await self.target.cluster.sleep(for: .milliseconds(50))
         var request = CommandRequest()
         (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(Array(body.utf8)))
         self.refusal = []
         do {
-            let response = try await self.target.send(request, absence: "the broker does not serve yet")
+            let response = try await (admin ?? self.target).send(request, absence: "the broker does not serve yet")
             self.lastAnswer = "\(response.status) \(String(decoding: response.body.array, as: UTF8.self))"
             self.context.world.note(.client, "\(method) \(path): \(self.lastAnswer.prefix(600))")
             let answer = JSONValue(response.body.array) ?? .null
             if answer["step"] == .string("refused") {
                 self.refusal = (answer["differences"]?.array ?? []).map {
                     let partition = $0["partition"]?.integer.map { PartitionIndex(Int32(clamping: $0)) }
-                    return Difference($0["topic"]?.string, partition, $0["reason"]?.string ?? "")
+                    let cause = $0["cause"]?.string.flatMap { MirrorCause(rawValue: $0) }
+                    return Difference($0["topic"]?.string, partition, $0["reason"]?.string ?? "", cause: cause)
                 }
             }
             return answer
@@ -155,20 +228,12 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         }
     }
 
-    /// Follows the advice of a refusal, so that these topics are copied anew.
-    private func deleteCopiesWithoutTombstones() async {
-        let missed = self.refusal.filter { self.check.explainsByTombstone($0, in: self.standby.watch.memory) }
-        self.refusal.removeAll(where: missed.contains)
-        do {
-            for topic in Set(missed.compactMap(\.topic)).sorted() { try await self.target.deleteTopic(topic) }
-        } catch {
-            // The next promotion is refused again.
-        }
-    }
-
     /// Writes to a mirror, which `MirrorCheck` would find, or gives it small segments.
     private func tamper() async {
-        guard let (topic, _) = self.topics.randomElement(using: &self.random),
+        // After a failover the write succeeds, and would count as a record of the application.
+        guard
+            let (topic, _) = self.topics.filter({ $0.topic.name != MirroredApplication.partition.topic }).randomElement(
+                using: &self.random),
             let leader = topic[0]?.leader, leader != .none
         else { return }
         do {
@@ -202,6 +267,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             || answer["step"] == nil && self.topics.contains { $0.mirror.state == .promoting }
         guard answer["step"] == .string("promoted") else { return }
         let copied = await self.groupOffsets(self.target)
+        let later = await self.groupOffsets(self.source)
         for (topic, mirror) in self.topics where mirror.promotedEnds != nil && !self.check.mayHaveLost(mirror.sourceID)
         {
             for index in topic.partitionIndexes {
@@ -210,11 +276,16 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
                 let ours = self.standby.watch.memory.claimed[TopicIDPartition(topicID: topic.id, partition: index)] ?? 0
                 if ours < end { self.report("\(name) is promoted at offset \(ours), but the source had \(end)") }
                 for (group, source) in (offsets ?? [:]).sorted(by: { $0.key < $1.key }) {
-                    guard let copied, let offset = source[name], copied[group]?[name] ?? .unknown < min(offset, ours)
-                    else {
+                    guard let copied, let before = source[name] else { continue }
+                    // A commit whose request has timed out may still set the group back.
+                    let (here, after) = (copied[group]?[name] ?? .unknown, later?[group]?[name])
+                    let isJumping = group == MirroredApplication.group
+                    guard isJumping ? after == before && here != min(before, ours) : here < min(before, ours) else {
                         continue
                     }
-                    self.report("group \(group) lacks offset \(offset) of \(name) after the promotion")
+                    self.report(
+                        "group \(group) has offset \(here) of \(name) after the promotion, and had \(before) at the source"
+                    )
                 }
             }
         }

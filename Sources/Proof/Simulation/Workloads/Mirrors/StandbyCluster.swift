@@ -22,24 +22,29 @@ final class StandbyCluster {
 
     private static let duration = Interval.seconds(300)
 
-    init(of source: SimulatedCluster) {
-        let tree = source.world.random.branch("standby")
+    /// - Parameter isLast: whether it mirrors a standby. It has one node then, and no store.
+    init(of source: SimulatedCluster, isLast: Bool = false) {
+        let (name, firstID): (String, Int32) = isLast ? ("last-standby", 200) : ("standby", 100)
+        let tree = source.world.random.branch(name)
         var random = tree.generator
-        let storage = [MirrorLink.Storage.local, .local, .tiered, .cloud][Int.random(in: 0..<4, using: &random)]
-        let count: Int32 = Int.random(in: 0..<4, using: &random) == 0 ? 1 : 3
+        let storage =
+            isLast
+            ? .local : [MirrorLink.Storage.local, .local, .tiered, .cloud][Int.random(in: 0..<4, using: &random)]
+        let count: Int32 = isLast || Int.random(in: 0..<4, using: &random) == 0 ? 1 : 3
         var shape = ClusterShape(
-            nodes: (1...count).map { NodeShape(id: NodeID(100 + $0), zone: "standby-\($0)") },
+            nodes: (1...count).map { NodeShape(id: NodeID(firstID + $0), zone: "\(name)-\($0)") },
             properties: [
                 ClusterShape.mirrorKey: ClusterShape.credentialsDirectory, ClusterShape.silenceKey: "0",
                 "broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "500",
                 "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "\(count)",
             ].merging(ClusterShape.promptRetention) { $1 })
+        shape.properties[ClusterShape.registryKey] = source.shape.properties[ClusterShape.registryKey]
         if storage != .local { shape = shape.withObjectStore }
         var plan = FaultSchedule.draw(tree.branch("plan"), shape: shape, duration: Self.duration)
         if storage != .local { plan.addStoreFaults(tree.branch("store"), shape: shape, duration: Self.duration) }
         let share = [1, 2, 8][Int.random(in: 0..<3, using: &random)]
         plan.steps.removeAll { !$0.fault.keepsCommittedRecords || Int.random(in: 0..<share, using: &random) > 0 }
-        self.cluster = SimulatedCluster(shape, in: source.world, name: "standby")
+        self.cluster = SimulatedCluster(shape, in: source.world, name: name)
         self.watch = ClusterWatch(self.cluster)
         self.injector = FaultInjector(plan, cluster: self.cluster)
         (self.source, self.storage, self.random) = (source, storage, random)
@@ -85,6 +90,7 @@ final class StandbyCluster {
 
 extension ClusterShape {
     package static let mirrorKey = "apus.mirror.credentials.dir"
+    static let registryKey = "apus.schema.registry.enable"
     package static let credentialsDirectory = "/credentials"
 }
 
