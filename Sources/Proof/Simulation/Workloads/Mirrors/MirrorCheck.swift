@@ -54,29 +54,15 @@ final class MirrorCheck: Check {
     func explainsFailure(of mirror: MirrorTopic) -> Bool {
         let first = TopicIDPartition(topicID: mirror.sourceID, partition: 0)
         return self.mayHaveLost(mirror.sourceID)
-            || mirror.reason?.contains("tombstones") == true && self.source.mayDeleteTombstones(of: first)
+            || mirror.cause == .missedTombstones && self.source.mayDeleteTombstones(of: first)
     }
 
     /// Whether the copy begins after its source because a leader there has missed a deletion.
     func explainsByMissedDeletion(_ difference: Difference) -> Bool {
-        difference.reason.hasPrefix("the source begins")
+        difference.cause == .earlierStart
             && self.source.missedDeletions.contains {
                 ($0.topic, $0.partition) == (difference.topic, difference.partition)
             }
-    }
-
-    /// Whether the source has deleted the key with a short-lived tombstone that the standby has never had.
-    func explainsByTombstone(_ difference: Difference, in standby: ClusterMemory) -> Bool {
-        guard let name = difference.topic, let partition = difference.partition,
-            let theirs = self.source.metadata.topic(named: name), let ours = standby.metadata.topic(named: name),
-            difference.reason.hasPrefix("the key at offset"),
-            let offset = difference.reason.split(separator: " ").lazy.compactMap({ Int64($0) }).first
-        else { return false }
-        let sourceID = TopicIDPartition(topicID: theirs.id, partition: partition)
-        let id = TopicIDPartition(topicID: ours.id, partition: partition)
-        return self.source.mayDeleteTombstones(of: sourceID)
-            && self.source.keyed[sourceID]?.hasDeletedKey(at: Offset(offset)) == true
-            && standby.keyed[id]?.hasDeletedKey(at: Offset(offset)) != true
     }
 }
 
