@@ -34,6 +34,7 @@ declare namespace API {
     "log-dirs": LogDirectoryList;
     "login": LoginMethods;
     "losses": LossReportList;
+    "mirrored-topics": MirroredTopics;
     "mirrors": MirrorList;
     "mirrors/{mirror}": Mirror;
     "openapi.json": unknown;
@@ -690,6 +691,8 @@ declare namespace API {
     topic: string | null;
     partition: number | null;
     reason: string;
+    /** Null unless it has a remedy of its own. */
+    cause: "missed_tombstones" | "earlier_start" | null;
   }
 
   interface MirrorFailover {
@@ -697,6 +700,8 @@ declare namespace API {
     failed_over: boolean;
     /** As they were just before, with what may be missing. */
     topics: MirrorTopic[];
+    /** What else is not as at the source. */
+    omissions: MirrorOmission[];
   }
 
   interface MirrorList {
@@ -831,6 +836,21 @@ declare namespace API {
     /** The partitions that have one. A failover aborts them. */
     open_transactions: number;
     problem: string | null;
+    /** Of a failure, if it has a remedy of its own. */
+    cause: "missed_tombstones" | "earlier_start" | null;
+  }
+
+  interface MirroredTopic {
+    topic: string;
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    /** Null while the source or a leader is silent. */
+    lag_records: Int64 | null;
+    /** Whether it may lack more, as when its source is a mirror that is behind. */
+    incomplete: boolean;
+  }
+
+  interface MirroredTopics {
+    data: MirroredTopic[];
   }
 
   interface MonthAvailability {
@@ -1268,6 +1288,8 @@ declare namespace API {
     versions: number;
     /** Those that have changed. */
     configs: number;
+    /** Ids that may have had another schema here, which was deleted permanently. */
+    reused_ids: number[];
   }
 
   interface SchemaReference {
