@@ -88,11 +88,6 @@ package struct KeyedLog {
         self.endOffset = min(self.endOffset, end)
     }
 
-    /// Whether the newest record of the key at `offset` is a tombstone.
-    package func hasDeletedKey(at offset: Offset) -> Bool {
-        self.records[offset].flatMap { self.newest[$0.key] }.map { $0.value == nil } ?? false
-    }
-
     /// How a replica's log, or what a consumer has read of it, differs from this log; nil if it is a valid compaction.
     ///
     /// - Parameters:

@@ -12,6 +12,7 @@ extension Invariant {
             true
         case .noFalseVerdict, .boundedVerdicts: checks.contains { $0 is VerdictCheck }
         case .voterSet, .oneVoterChange, .majorityCommits, .usableVoters: has("voters", "rolling")
+        case .lastCopy, .oneQuorum: has(RecoveryRun.name)
         case .safeWhenReady: has("rolling")
         case .keptNewest: has("compaction")
         case .retainedRecords, .deletedRecords: has("retention")
@@ -20,7 +21,7 @@ extension Invariant {
         case .oneRunner: has("streams-groups")
         case .keptCommits: has("groups", "streams-groups")
         case .atomicTransactions: has("transactions")
-        case .oneHolder, .keptAcknowledgements: has("shares")
+        case .oneHolder, .keptAcknowledgements, .onlyPoison: has("shares")
         case .oneSchema, .keptSchemas: has("schemas")
         case .sameCopy, .trueMirrorFailure, .wholePromotion: has("mirror")
         case .enforcedACLs: has("access")

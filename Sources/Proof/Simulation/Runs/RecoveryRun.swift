@@ -85,7 +85,8 @@ final class RecoveryRun {
         return Outcome(
             seed: self.world.seed, violation: violation, phase: self.phase, events: self.world.eventCount,
             faultyEvents: self.world.eventCount, virtualTime: self.world.now - Instant(nanoseconds: 0),
-            traceHash: self.world.trace.hash, lastEvents: self.world.trace.last.map(\.line), faults: self.faults)
+            traceHash: self.world.trace.hash, lastEvents: self.world.trace.last.map(\.line), faults: self.faults,
+            sight: SightTable(checked: [.lastCopy, .oneQuorum, .convergence], blind: []))
     }
 
     // MARK: - A round

@@ -14,5 +14,6 @@ extension SeedPlan {
         if Bool.random(using: &random) { self.addRegistry() }
         // Two clusters share the events, and topics follow only every few seconds.
         self.events *= 5
+        self.durationMin = .seconds(20)
     }
 }

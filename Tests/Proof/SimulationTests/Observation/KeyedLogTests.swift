@@ -59,15 +59,6 @@ struct KeyedLogTests {
         #expect(difference([wrong, all[2]])?.hasPrefix("has") == true)
     }
 
-    @Test("A key is deleted while its newest record is a tombstone")
-    func deletedKeys() throws {
-        var log = KeyedLog()
-        try log.append(self.batch(at: 0, [1: 10, 2: 20, 3: 30]))
-        try log.append(self.batch(at: 3, [1: nil, 2: nil]))
-        try log.append(self.batch(at: 5, [2: 21]))
-        #expect([0, 1, 2, 9].map(log.hasDeletedKey) == [true, false, false, false])
-    }
-
     @Test("A replica may have compacted later records than the log contains")
     func laterCompaction() throws {
         let first = try self.batch(at: 0, [1: 10, 2: 20])

@@ -69,8 +69,6 @@ final class ConsumingGroup {
 }
 
 extension WorkloadContext {
-    func mayHaveForgotten(_ name: String) -> Bool { self.watch.memory.hasLostRecords(of: name) }
-
     /// Whether a topic is unavailable because too few of its replicas are running, or cannot be created because there
     /// are too few brokers.
     func isOutOfService(_ name: String) -> Bool {

@@ -8,11 +8,10 @@ import Mirroring
 /// Compares what a standby commits with what its source has committed.
 final class MirrorCheck: Check {
     private let source: ClusterMemory
-    private let faults: FaultModel
     /// The end of the last batch of each partition that came from the source.
     private var copiedEnds: [TopicIDPartition: Offset] = [:]
 
-    init(source: ClusterWatch) { (self.source, self.faults) = (source.memory, source.cluster.faultModel) }
+    init(source: ClusterWatch) { self.source = source.memory }
 
     func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
         guard case .committed(let id, let from, _) = observation, let ours = memory.committed[id],
@@ -21,7 +20,7 @@ final class MirrorCheck: Check {
             let link = MirrorLink.named(mirror.link, in: memory.metadata)
         else { return }
         let sourceID = TopicIDPartition(topicID: mirror.sourceID, partition: id.partition)
-        guard !self.mayHaveLost(mirror.sourceID), let theirs = self.source.committed[sourceID] else { return }
+        guard let theirs = self.source.committed[sourceID] else { return }
         let isCompacted = self.source.mayCompact(sourceID)
         let mayHaveGaps = isCompacted || name == "expiring"
         for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
@@ -32,7 +31,10 @@ final class MirrorCheck: Check {
                     && (isCompacted || $0.records == batch.records && $0.timestamp == batch.timestamp)
             }
             // Records on a failing disk are served from memory, but cannot be observed.
-            guard isSame ?? (batch.endOffset <= self.source.claimed[sourceID] ?? 0) else {
+            guard
+                isSame ?? (batch.endOffset <= self.source.claimedEnd(sourceID))
+                    || self.source.hasLost(batch.baseOffset..<batch.endOffset, of: sourceID)
+            else {
                 throw Violation(
                     .sameCopy,
                     "\(memory.name(id)) has \(batch), but the source has \(original?.description ?? "nothing")")
@@ -44,15 +46,23 @@ final class MirrorCheck: Check {
         }
     }
 
-    /// Whether a topic of the source is deleted, or may have lost committed records.
-    func mayHaveLost(_ topic: TopicID) -> Bool {
+    /// Whether a topic of the source is deleted, or has lost committed records.
+    func hasLostRecords(_ topic: TopicID) -> Bool {
         self.source.metadata.topic(id: topic).map { self.source.hasLostRecords(of: $0.name) } ?? true
+    }
+
+    /// Whether a copy that ends at `copied` lacks records before `end` that the source has neither lost nor deleted with their topic.
+    func lacksRecords(from copied: Offset, to end: Offset, of id: TopicIDPartition) -> Bool {
+        self.source.committed[id] != nil
+            && stride(from: copied.rawValue, to: end.rawValue, by: 1).contains {
+                !self.source.hasLost(Offset($0)..<Offset($0 + 1), of: id)
+            }
     }
 
     /// Whether the source has given a reason for the failure of a topic.
     func explainsFailure(of mirror: MirrorTopic) -> Bool {
         let first = TopicIDPartition(topicID: mirror.sourceID, partition: 0)
-        return self.mayHaveLost(mirror.sourceID)
+        return self.hasLostRecords(mirror.sourceID)
             || mirror.cause == .missedTombstones && self.source.mayDeleteTombstones(of: first)
     }
 

@@ -83,6 +83,18 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     var isQuiet: Bool { self.isDone && self.complaint == nil }
     var unfinished: String { self.isDone ? self.complaint ?? "" : "the mirror is not promoted: \(self.lastAnswer)" }
 
+    var blindSpots: Set<Invariant> {
+        let memory = self.context.watch.memory
+        let hasLost = self.topics.contains { memory.hasLostRecords(of: $0.topic.name) }
+        let spots: [Invariant: Bool] = [
+            .sameCopy: self.context.watch.blindSpots.contains(.samePrefix), .trueMirrorFailure: hasLost,
+            .wholePromotion: self.hasLostOffsets,
+        ]
+        return self.standby.watch.blindSpots.union(spots.filter(\.value).keys)
+    }
+
+    private var hasLostOffsets: Bool { self.context.watch.memory.hasLostRecords(of: InternalTopic.offsets) }
+
     private var complaint: String? {
         let memory = self.standby.watch.memory
         let blocked = memory.committed.filter { !$0.value.openForeignProducers.isEmpty }.keys.min()
@@ -126,7 +138,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         await self.application.jump(toEnd: false)
         while self.link?.state != .ended {
             if self.topics.contains(where: {
-                $0.mirror.state == .failed || !self.refusal.isEmpty && self.check.mayHaveLost($0.mirror.sourceID)
+                $0.mirror.state == .failed || !self.refusal.isEmpty && self.check.hasLostRecords($0.mirror.sourceID)
             }) {
                 try await self.call("POST", Self.path + "/failover", "{}")
             } else {
@@ -138,12 +150,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     }
 
     private func checkSchemas(of standby: StandbyCluster, _ admin: Admin) async throws {
-        // After a loss, an offset of the source may have another record than its copy.
-        let isSame = self.context.watch.memory.id(of: MirroredApplication.partition).map {
-            !self.check.mayHaveLost($0.topicID)
-        }
         try await self.application.checkSchemas(
-            at: admin, copiedUpTo: isSame == true ? MirroredApplication.end(in: standby.watch.memory) : 0)
+            at: admin, copiedUpTo: MirroredApplication.end(in: standby.watch.memory))
     }
 
     /// Tries to create the mirror of the third cluster. Returns whether that is still to do.
@@ -174,9 +182,10 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
                 "POST", Self.path + "/promote", #"{"verify":"all","wait_seconds":4}"#, at: last.admin)
         } while [.string("waiting"), .string("verifying")].contains(answer["step"])
         let copied = MirroredApplication.end(in: last.standby.watch.memory)
-        if answer["step"] == .string("promoted"), answer["topics"] != .array([]), copied < end,
+        if answer["step"] == .string("promoted"), answer["topics"] != .array([]),
             let mirror = MirrorTopic(of: name.topic, in: self.image), mirror.state != .promoted,
-            !self.check.mayHaveLost(mirror.sourceID)
+            self.check.lacksRecords(
+                from: copied, to: end, of: TopicIDPartition(topicID: mirror.sourceID, partition: name.partition))
         {
             self.report("\(name) is promoted at offset \(copied) at the end of a chain, but its source had \(end)")
         }
@@ -268,13 +277,16 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         guard answer["step"] == .string("promoted") else { return }
         let copied = await self.groupOffsets(self.target)
         let later = await self.groupOffsets(self.source)
-        for (topic, mirror) in self.topics where mirror.promotedEnds != nil && !self.check.mayHaveLost(mirror.sourceID)
-        {
+        for (topic, mirror) in self.topics where mirror.promotedEnds != nil {
             for index in topic.partitionIndexes {
                 let name = TopicPartition(topic: topic.name, partition: index)
-                let end = ends[TopicIDPartition(topicID: mirror.sourceID, partition: index)] ?? 0
+                let sourceID = TopicIDPartition(topicID: mirror.sourceID, partition: index)
+                guard self.context.watch.memory.committed[sourceID] != nil else { continue }
+                let end = ends[sourceID] ?? 0
                 let ours = self.standby.watch.memory.claimed[TopicIDPartition(topicID: topic.id, partition: index)] ?? 0
-                if ours < end { self.report("\(name) is promoted at offset \(ours), but the source had \(end)") }
+                if self.check.lacksRecords(from: ours, to: end, of: sourceID) {
+                    self.report("\(name) is promoted at offset \(ours), but the source had \(end)")
+                }
                 for (group, source) in (offsets ?? [:]).sorted(by: { $0.key < $1.key }) {
                     guard let copied, let before = source[name] else { continue }
                     // A commit whose request has timed out may still set the group back.
@@ -298,7 +310,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         var offsets: [String: [TopicPartition: Offset]] = [:]
         do {
             // A coordinator that has lost records does not have the offsets any more.
-            guard !self.context.mayHaveForgotten("__consumer_offsets") else { return nil }
+            guard !self.hasLostOffsets else { return nil }
             for group in try await admin.groups() where group.type.lowercased() != "share" {
                 offsets[group.id] = try await admin.committedOffsets(of: group.id)
             }

@@ -99,9 +99,13 @@ final class MirroredApplication {
         // A source may go on after the cutover.
         await self.register(at: self.source)
         await self.register(at: standby)
+        // At a lost offset, the standby may have another record.
+        let memory = self.context.watch.memory
+        let losses = memory.id(of: Self.partition).map(memory.losses) ?? []
+        let copied = self.records.filter { record in record.offset < end && !losses.contains { $0 ~= record.offset } }
         for id in self.texts.keys.sorted() {
             let (isThere, isHere) = (try await self.read(id, at: self.source), try await self.read(id, at: standby))
-            guard isThere, !isHere, let record = self.records.first(where: { $0.id == id && $0.offset < end }) else {
+            guard isThere, !isHere, let record = copied.first(where: { $0.id == id }) else {
                 continue
             }
             self.context.watch.report(

@@ -2,12 +2,14 @@ import ApusCore
 import ClusterMetadata
 import Coordinators
 import EventLoop
+import NodeAssembly
+import Replicas
 import SchemaLanguage
 import SchemaRegistry
 
 /// Registers, deletes and reads schemas on random brokers, with the calls that the registry's routes make.
 ///
-/// No id may ever be seen with two schemas. Unless a disk has lost records, an acknowledged id is found by each later read,
+/// No id may ever be seen with two schemas. Unless its record is reported as lost, an acknowledged id is found by each later read,
 /// and in the end in the copy of each broker.
 package final class SchemaWorkload: Workload, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
@@ -21,6 +23,8 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
     private var texts: [Int32: String] = [:]
     /// The acknowledged ids under the subject that is never deleted.
     private var kept: [Int32] = []
+    /// The replica of the registry's log that has acknowledged each of them, at that time.
+    private var witnesses: [Int32: PartitionFigures] = [:]
 
     private static let keptSubject = Subject(name: "kept")
     private static let passingSubject = Subject(name: "passing")
@@ -61,18 +65,20 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
         let choice = Int.random(in: 0..<8, using: &self.random)
         // A change goes to a broker that takes itself for the leader, which it may no longer be.
         let candidates = self.brokers.filter { choice >= 5 || $0.schemas?.service.leader == $0.id }
-        guard let (service, loop) = candidates.randomElement(using: &self.random)?.schemas else { return }
+        guard let node = candidates.randomElement(using: &self.random), let (service, loop) = node.schemas else {
+            return
+        }
         loop.execute {
             switch choice {
-            case 0, 1: self.register(under: Self.keptSubject, service)
-            case 2, 3: self.register(under: Self.passingSubject, service)
+            case 0, 1: self.register(under: Self.keptSubject, on: node.id, service)
+            case 2, 3: self.register(under: Self.passingSubject, on: node.id, service)
             case 4: self.deletePassing(service)
             default: self.read(service)
             }
         }
     }
 
-    private func register(under subject: Subject, _ service: RegistryService) {
+    private func register(under subject: Subject, on broker: NodeID, _ service: RegistryService) {
         self.schemaCount += 1
         var schema = StoredSchema(format: .avro, text: "schema \(self.schemaCount)")
         schema.fingerprint = KafkaUUID(high: 1, low: UInt64(self.schemaCount))
@@ -83,7 +89,10 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
             guard case .success(let version?) = result else { return }
             self.context.world.note(.client, "\(schema.text) has id \(version.id)")
             self.saw(version.id, schema.text)
-            if subject == Self.keptSubject { self.kept.append(version.id) }
+            guard subject == Self.keptSubject else { return }
+            self.kept.append(version.id)
+            let replicas = self.context.cluster.node(broker).node?.replicas
+            self.witnesses[version.id] = replicas?.first { $0.topicPartition.topic == InternalTopic.schemas }?.figures
         }
     }
 
@@ -107,7 +116,14 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
     }
 
     private func missingID(in registry: Registry, among ids: [Int32]) -> Int32? {
-        self.context.mayHaveForgotten(InternalTopic.schemas) ? nil : ids.first { registry[SchemaKey($0)] == nil }
+        ids.first { registry[SchemaKey($0)] == nil && !self.isLost($0) }
+    }
+
+    private func isLost(_ id: Int32) -> Bool {
+        guard let log = self.witnesses[id],
+            let kept = self.context.watch.memory.keptEnd(of: log.id, after: log.leaderEpoch)
+        else { return false }
+        return kept < log.highWatermark
     }
 
     private func saw(_ registry: Registry) {
