@@ -1,10 +1,11 @@
 package import ApusCore
 import BrokerReports
+import ClusterMetadata
 package import KafkaPrimitives
 
 /// What a node tells another about its quorum, so that of two quorums with one cluster id only one serves.
 ///
-/// Both sides of a call decide from the same two values. A recovered voter never begins beside a quorum that works. If two
+/// Both sides of a call decide from the same two values. A new recovery never begins beside a quorum that works. If two
 /// serve all the same, because they could not reach each other, one of them ends.
 package struct QuorumStanding: Equatable, Sendable {
     package var clusterID: String
@@ -16,6 +17,9 @@ package struct QuorumStanding: Equatable, Sendable {
     package var endOffset: Offset
     package var isVoter: Bool
     package var voterCount: Int
+
+    /// The `endOffset` of a controller of Kafka or of an earlier release, which tells none and cannot be ended.
+    package static let unknownEnd: Offset = 1
 
     /// The raw values are sent.
     package enum Phase: String, Sendable {
@@ -48,8 +52,10 @@ package struct QuorumStanding: Equatable, Sendable {
     }
 
     /// A node whose quorum keeps this voter from beginning, because it has a leader or can elect one.
-    package func obstacle(among others: [QuorumStanding]) -> QuorumStanding? {
-        let competitors = others.filter(self.competes)
+    ///
+    /// - Parameter hasServed: whether the voter has begun before. It then ends the quorums that it has replaced.
+    package func obstacle(among others: [QuorumStanding], hasServed: Bool = false) -> QuorumStanding? {
+        let competitors = others.filter { self.competes(with: $0) && !(hasServed && self.canEnd(ancestor: $0)) }
         return competitors.first { other in
             switch other.phase {
             case .serving: return true
@@ -67,11 +73,16 @@ package struct QuorumStanding: Equatable, Sendable {
         guard self.competes(with: other), self.phase != .waiting, other.phase == .serving else { return false }
         if self.plans.starts(with: other.plans) || other.plans.starts(with: self.plans) {
             // The offset also leaps in a restore from the object store, which forgets the plans.
-            return self.endOffset < other.endOffset
+            return MetadataLeap.separates(self.endOffset, from: other.endOffset)
         }
         guard self.phase == .serving else { return !self.isVoter || self.voterCount <= other.voterCount }
         guard self.voterCount == other.voterCount else { return self.voterCount < other.voterCount }
         return self.precedence < other.precedence
+    }
+
+    private func canEnd(ancestor other: QuorumStanding) -> Bool {
+        self.plans.starts(with: other.plans) && other.endOffset != Self.unknownEnd
+            && MetadataLeap.separates(other.endOffset, from: self.endOffset)
     }
 
     private var precedence: (Int, String) { (self.plans.count, self.plans.last ?? "") }

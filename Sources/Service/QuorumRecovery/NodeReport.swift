@@ -38,9 +38,11 @@ package struct NodeReport: Equatable, Sendable {
     package var logs: [Log] = []
     /// The addresses of the controllers in its voter set and its configuration. Since version 2.
     package var controllers: [String] = []
+    /// That of its file. The id of a plan depends on it.
+    var version = NodeReport.latestVersion
 
     package static let bytesMax = 1 << 30
-    private static let version: UInt8 = 2
+    static let latestVersion: UInt8 = 2
     private static let headerSize = 5
 
     package var id: NodeID { self.key.id }
@@ -67,12 +69,12 @@ package struct NodeReport: Equatable, Sendable {
             writer.writeUUID(log.topicID.uuid)
             writer.writeUUID(log.directoryID)
             writer.write(log.end)
-            writer.writeNullableText(log.plan, compact: true)
+            if self.version >= 2 { writer.writeNullableText(log.plan, compact: true) }
         }
-        writer.writeList(self.controllers) { $0.writeString($1, compact: true) }
+        if self.version >= 2 { writer.writeList(self.controllers) { $0.writeString($1, compact: true) } }
         let body = writer.finish()
         var header = ByteWriter()
-        header.writeInteger(Self.version)
+        header.writeInteger(self.version)
         header.writeUInt32(body.withUnsafeBytes { CRC32C.checksum(of: $0) })
         return header.finish().array + body.array
     }
@@ -94,7 +96,7 @@ extension NodeReport {
         let expected = bytes[Self.headerSize..<bytes.count].withUnsafeBytes { CRC32C.checksum(of: $0) }
         do {
             let version = try reader.readInteger(UInt8.self)
-            guard (1...Self.version).contains(version) else { throw damaged("its version is unknown") }
+            guard (1...Self.latestVersion).contains(version) else { throw damaged("its version is unknown") }
             guard try reader.readUInt32() == expected else { throw damaged("its checksum is wrong") }
             try self.init(from: &reader, version: version)
             try reader.expectEnd()
@@ -107,6 +109,7 @@ extension NodeReport {
         self.init(
             clusterID: try reader.readString(compact: true), key: try reader.readKey(),
             time: Timestamp(try reader.readInt64()))
+        self.version = version
         self.endpoints = try reader.readList {
             QuorumEndpoint(
                 listenerName: try $0.readString(compact: true), host: try $0.readString(compact: true),

@@ -83,15 +83,22 @@ package struct RecoveryPlan: Sendable {
         self.lineage = QuorumLineage(
             plans: self.lineage.plans + [self.id], startOffset: self.start.offset, startEpoch: self.start.epoch,
             formerControllers: self.formerControllers)
-        try self.add([self.lineage.record])
+        if self.writesLineage { try self.add([self.lineage.record]) }
     }
+
+    /// False if all reports have version 1. Other nodes may have got their plan from Apus 0.3.0, so it must have the same id
+    /// and snapshot as there, without a lineage or loss reports.
+    package var writesLineage: Bool { self.reports.contains { $0.version >= 2 } }
 
     /// Throws `liveQuorum` if the plan would begin a second quorum beside that of some running controllers.
     package func check(against running: [QuorumStanding]) throws(RecoveryError) {
         let own = QuorumStanding(
             clusterID: self.source.clusterID, node: self.voter.key.id, plans: self.lineage.plans, phase: .waiting,
             endOffset: self.start.offset)
-        guard let other = own.obstacle(among: running) else { return }
+        // Without a lineage, only their offsets show the nodes that have this plan.
+        let written = QuorumLineage(self.image).plans
+        let others = running.filter { $0.plans != written || $0.endOffset < self.start.offset }
+        guard let other = own.obstacle(among: others) else { return }
         throw RecoveryError(
             .liveQuorum,
             "node \(other.node) runs in \(other.quorumName), which \(other.phase == .serving ? "has" : "can elect") a "
@@ -221,7 +228,10 @@ package struct RecoveryPlan: Sendable {
                 records.append(.partition(state.record(topic: topic.id, partition: index)))
             }
         }
-        try self.add(records + LossReportStore.records(adding: self.losses, to: self.image).map { .config($0) })
+        if self.writesLineage {
+            records += LossReportStore.records(adding: self.losses, to: self.image).map { MetadataRecord.config($0) }
+        }
+        try self.add(records)
         self.unknownLogs = self.reports.flatMap { report in
             report.logs.filter { !self.explains($0.name, topicID: $0.topicID, on: report.id) }
                 .map { UnknownLog(node: report.id, log: $0) }

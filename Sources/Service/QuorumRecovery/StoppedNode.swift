@@ -238,14 +238,21 @@ package struct StoppedNode {
         if current.end.epoch >= plan.start.epoch {
             // The copy alone may be from before a later plan.
             let lineages = try current.metadata.compactMap { QuorumLineage(record: try MetadataRecord(decoding: $0)) }
-            if lineages == [plan.lineage], try self.exists(copy) { return false }
+            if (lineages.last ?? QuorumLineage()) == QuorumLineage(plan.image), try self.exists(copy) { return false }
             throw RecoveryError(
                 .otherPlan,
                 "node \(self.id) already has the metadata of a recovered quorum, but not from plan \(plan.id). If that "
                     + "quorum works, start the node; to join another one, empty its metadata directory; to change the plan, "
                     + "inspect all nodes again")
         }
-        if current.end == .zero, try self.exists(copy), try !self.hasLostRecoveredLog(of: plan) {
+        if plan.voter.key.id == self.id, try self.metadata.files.begunPlan() == plan.id {
+            throw RecoveryError(
+                .outdatedReport,
+                "node \(self.id) has served under plan \(plan.id) and lost that metadata log, so it would begin a second "
+                    + "quorum. If the quorum has a leader, replace the metadata directory of this node like a lost disk; "
+                    + "otherwise stop all nodes, and inspect them again")
+        }
+        if current.end == .zero, try self.exists(copy) {
             current = try self.metadataReport(of: copy, now: plan.time)
         }
         // A broker writes to its partitions only after it has registered, which extends its metadata log.
@@ -259,31 +266,26 @@ package struct StoppedNode {
                 + "inspect them again")
     }
 
-    /// Whether the voter has served under the plan. To apply it again would begin a second history with the same id.
-    private func hasLostRecoveredLog(of plan: RecoveryPlan) throws -> Bool {
-        guard plan.voter.key.id == self.id, try !self.exists(Self.folder(.future, of: plan)) else { return false }
-        return try self.logDirectories.contains { try $0.files.recoveryPlan() == plan.id }
-    }
-
     /// Renames the logs that the plan does not explain to stray directories, which a broker keeps without a mark that
     /// allows their deletion.
     private func setAside(in directory: LogDirectory, _ plan: RecoveryPlan) throws -> [String] {
         var paths: [String] = []
+        let isRival = try plan.lineage.relation(of: directory.recoveryPlan()) == .rival
         for folder in try directory.partitionFolders() where folder.state != .deleted {
-            guard case .log(let topicID)? = try directory.content(of: folder),
-                !plan.explains(folder.partition, topicID: topicID, on: self.id)
-            else { continue }
-            // A broker would take the closed log of a cloud partition for that of a deleted topic.
-            if try directory.storeMark(of: folder)?.isClosed == true {
-                try directory.setStoreMark(nil, of: folder)
-                try self.fileSystem.synchronizeDirectory(directory.path(of: folder))
+            guard case .log(let topicID)? = try directory.content(of: folder) else { continue }
+            let isCache = plan.image.topic(id: topicID).map { plan.image.isCloudTopic($0.name) } ?? false
+            let isRivalCache = isRival && isCache
+            guard isRivalCache || !plan.explains(folder.partition, topicID: topicID, on: self.id) else { continue }
+            // A broker would take the log of a cloud partition for that of a deleted topic, or compare it with the store.
+            if try directory.storeMark(of: folder)?.isClosed == true || isRivalCache {
+                try directory.removeStoreMark(of: folder)
             }
             guard folder.state != .stray else { continue }
             let id = try self.freeStrayID(for: folder, in: directory, plan)
             paths.append(directory.path(of: try directory.rename(folder, to: .stray, id: id)))
         }
         // The plan has judged these logs, so the broker must not set the others aside too.
-        if plan.hasReport(self.id), plan.lineage.relation(of: try directory.recoveryPlan()) == .rival {
+        if plan.hasReport(self.id), isRival, plan.writesLineage {
             try directory.setRecoveryPlan(plan.id)
         }
         return paths

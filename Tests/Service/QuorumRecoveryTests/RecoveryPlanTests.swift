@@ -182,7 +182,8 @@ struct RecoveryPlanTests {
     func replacedQuorum() {
         func serving(_ plans: [String], voters: Int) -> QuorumStanding {
             QuorumStanding(
-                clusterID: "one", node: 1, plans: plans, phase: .serving, endOffset: Offset(Int64(plans.count + 1)),
+                clusterID: "one", node: 1, plans: plans, phase: .serving,
+                endOffset: Offset(plans.isEmpty ? 9 : MetadataLeap.offsets),
                 voterCount: voters)
         }
         let ascending = [
@@ -191,17 +192,44 @@ struct RecoveryPlanTests {
         for (index, own) in ascending.enumerated() {
             #expect(ascending.map(own.isReplaced) == ascending.indices.map { $0 > index })
         }
+        var behind = ascending[0]
+        behind.endOffset = ascending[1].endOffset - 1
+        #expect(!behind.isReplaced(by: ascending[1]))
     }
 
-    @Test("A report of version 1 is read")
+    @Test("A voter that has served yields only to quorums that it cannot end")
+    func restartedVoter() {
+        let leap = Offset(MetadataLeap.offsets)
+        let own = QuorumStanding(clusterID: "one", node: 1, plans: ["a"], phase: .waiting, endOffset: leap)
+        func yields(to plans: [String], at end: Offset, hasServed: Bool = true) -> Bool {
+            let other = QuorumStanding(clusterID: "one", node: 2, plans: plans, phase: .serving, endOffset: end)
+            return own.obstacle(among: [other], hasServed: hasServed) != nil
+        }
+        #expect(!yields(to: [], at: 9))
+        #expect(yields(to: [], at: 9, hasServed: false))
+        #expect(yields(to: [], at: QuorumStanding.unknownEnd))
+        #expect(yields(to: [], at: MetadataLeap.raised(leap)))
+        #expect(yields(to: ["b"], at: leap))
+    }
+
+    @Test("A report of version 1 is read, and gives the plan of its release")
     func firstVersion() throws {
-        let report = Sample.report(1, log: (5, 9))
+        var report = Sample.report(1, log: (5, 9))
         let body = Array(report.encoded().dropFirst(5).dropLast(2))
         var header = ByteWriter()
         header.writeInt8(1)
         header.writeUInt32(body.withUnsafeBytes { CRC32C.checksum(of: $0) })
         let bytes = header.finish().array + body
+        report.version = 1
         #expect(try NodeReport(decoding: ByteSlice(bytes), name: "file") == report)
+        #expect(report.encoded() == bytes)
+        let plan = try RecoveryPlan([report])
+        #expect(!QuorumLineage(plan.image).isRecovered && LossReportStore.all(in: plan.image).isEmpty)
+        var other = QuorumStanding(clusterID: "one", node: 2, plans: [], phase: .serving, endOffset: plan.start.offset)
+        try plan.check(against: [other])
+        other.endOffset = 9
+        let old = other
+        #expect(refusal { try plan.check(against: [old]) } == .liveQuorum)
     }
 
     @Test("A report is read back, and refused if it is cut or has a changed byte")

@@ -132,11 +132,15 @@ struct StoppedNodeTests {
         #expect(try epoch(with: "restart-offset", "0\n1\n20\n") == .unknown)
     }
 
-    @Test("A voter that has served under a plan and lost its metadata log does not take that plan again")
-    func repeatedPlan() throws {
-        let plan = try RecoveryPlan([self.report()])
+    @Test(
+        "A voter that has served under a plan and lost its metadata log does not take that plan again",
+        arguments: [false, true])
+    func repeatedPlan(wasEmpty: Bool) throws {
+        if wasEmpty { try self.disk.removeTree(Self.metadata) }
+        let broker = Sample.report(2, isController: false)
+        let plan = try RecoveryPlan([self.report(), broker])
         _ = try self.node().apply(plan)
-        try LogDirectory(path: "/logs", cache: OpenFileCache(fileSystem: self.disk, capacity: 1)).setRecoveryPlan(
+        try LogDirectory(path: "/logs", cache: OpenFileCache(fileSystem: self.disk, capacity: 1)).setBegunPlan(
             plan.id)
         try self.disk.removeTree(Self.metadata)
         #expect(refusal { try self.node().apply(plan) } == .outdatedReport)

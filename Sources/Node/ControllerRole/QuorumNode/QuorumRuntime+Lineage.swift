@@ -36,6 +36,19 @@ extension QuorumRuntime {
         self.halt()
     }
 
+    /// Keeps the plan from being applied here again, also after a power loss. Returns false if the voter must not begin.
+    func noteBegunPlan() -> Bool {
+        guard let plan = self.lineage.plans.last else { return true }
+        do throws(LogError) {
+            if try self.disks.directory.begunPlan() != plan { try self.disks.directory.setBegunPlan(plan) }
+            return true
+        } catch {
+            self.log.error(
+                "shutting down because of an error in the metadata directory", ["error": LogValue(error.message)])
+            return false
+        }
+    }
+
     static func checkNotReplaced(_ directory: LogDirectory) throws(LogError) {
         guard try directory.hasReplacedMark() else { return }
         throw LogError(

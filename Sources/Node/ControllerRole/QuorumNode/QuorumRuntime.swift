@@ -143,6 +143,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
 
     /// Joins the quorum. A voter whose standing is `waiting` needs this call after the start.
     package func begin() {
+        if self.isWaiting, !self.noteBegunPlan() { return self.halt() }
         self.isWaiting = false
         self.driver.start()
         self.housekeep()

@@ -41,6 +41,8 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
     private static let interval = Interval.milliseconds(250)
     /// After an answer, the node has ended or is harmless.
     private static let restInterval = Interval.seconds(2)
+    /// After a failed login, the address probably belongs to another cluster.
+    private static let refusalInterval = Interval.seconds(30)
     /// A controller of this quorum leaves it only by another recovery, whose voter then calls this one.
     private static let memberInterval = Interval.seconds(60)
 
@@ -67,7 +69,8 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
         StandingCall.survey(self.addresses, from: self.origin, telling: own) { answers in
             guard !self.isStopped else { return }
             let others = answers + self.callers.sorted { $0.key < $1.key }.map(\.value)
-            guard let other = own.obstacle(among: others) else { return self.quorum.begin() }
+            let hasServed = own.endOffset > self.quorum.lineage.startOffset
+            guard let other = own.obstacle(among: others, hasServed: hasServed) else { return self.quorum.begin() }
             self.log.error(
                 "shutting down because this node would begin a second quorum of the cluster",
                 [
@@ -119,7 +122,11 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
         let own = self.quorum.standing
         switch target {
         case .controller(let address):
-            StandingCall(to: address, from: self.origin, telling: own).run { self.called(target, own: own, answer: $0) }
+            let call = StandingCall(to: address, from: self.origin, telling: own)
+            call.run { answer in
+                self.called(target, own: own, answer: answer)
+                if call.isRefused { self.due[target] = self.platform.control.now + Self.refusalInterval }
+            }
         case .broker(let id):
             self.calls.call(.quorumStanding, own.payload, to: id, timeout: StandingCall.timeout) { result in
                 var answer: QuorumStanding?

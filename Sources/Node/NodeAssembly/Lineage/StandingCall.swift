@@ -26,6 +26,8 @@ final class StandingCall: RequestChannelObserver {
     private let own: QuorumStanding?
     private var channel: RequestChannel?
     private var completion: ((QuorumStanding?) -> Void)?
+    /// Whether the TLS handshake or the login has failed.
+    private(set) var isRefused = false
 
     /// A silent address delays the start of a recovered voter by this time.
     static let timeout = Interval.seconds(2)
@@ -76,7 +78,10 @@ final class StandingCall: RequestChannelObserver {
         }
     }
 
-    func channelClosed(_ channel: RequestChannel, reason: CloseReason) { self.end(nil) }
+    func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
+        self.isRefused = reason.isRefusal
+        self.end(nil)
+    }
 
     /// A controller of Kafka or of an earlier release shows by its epoch whether it is in the old quorum.
     private func probe() {
@@ -87,7 +92,8 @@ final class StandingCall: RequestChannelObserver {
             let plans = answer.epoch < origin.lineage.startEpoch ? [] : origin.lineage.plans
             self.end(
                 QuorumStanding(
-                    clusterID: origin.clusterID, node: answer.leader, plans: plans, phase: .serving, endOffset: 1))
+                    clusterID: origin.clusterID, node: answer.leader, plans: plans, phase: .serving,
+                    endOffset: QuorumStanding.unknownEnd))
         }
     }
 

@@ -283,6 +283,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         self.performOffLoop {
             var result = partition.truncate(.restart(at: base), endOffset: offset, leaderEpoch: leaderEpoch)
             if result.error == .noError {
+                self.warn(of: result.tail, in: partition)
                 var whole = fetched
                 whole.fetchOffset = base
                 result = partition.append(whole, time: time)
@@ -419,11 +420,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                         "partition": LogValue(partition.topicPartition), "old_end": LogValue(end),
                         "new_end": LogValue(progress.log.endOffset), "bytes": LogValue(progress.removedByteCount),
                     ])
-                if let tail = progress.tail {
-                    self.log.warn(
-                        "set aside records that the leader lacks",
-                        ["partition": LogValue(partition.topicPartition), "files": LogValue("*" + tail.suffix)])
-                }
+                self.warn(of: progress.tail, in: partition)
                 self.state.truncated(
                     partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)
                 if progress.isFlushOwed { self.flush(partition, progress, leaderEpoch: leaderEpoch) }
@@ -434,6 +431,14 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             }
             self.fetchNext()
         }
+    }
+
+    /// From any thread.
+    private func warn(of tail: TailMark?, in partition: Partition) {
+        guard let tail else { return }
+        self.log.warn(
+            "set aside records that the leader lacks",
+            ["partition": LogValue(partition.topicPartition), "files": LogValue("*" + tail.suffix)])
     }
 
     /// How long work waits if the queue of the storage threads is full.

@@ -2,6 +2,7 @@ package import ApusCore
 import ClusterMetadata
 import FileSystem
 package import LogStorage
+import LossReports
 import Synchronization
 import Telemetry
 
@@ -158,6 +159,10 @@ extension LogStore {
         for var found in self.foundFutures {
             guard let topic = image.topic(id: found.id.topicID), image.isCloudTopic(topic.name), found.adopt(topic.name)
             else { continue }
+            guard self.directories[found.directory].origin(image) != .rival else {
+                self.setAside(found, because: .rivalRecovery, random: &random)
+                continue
+            }
             self.preferredDirectories.withLock { $0.add(found.folder.partition, directory: found.directory) }
             do throws(LogError) {
                 self.setAside(found, because: try self.closeCache(copy: found), random: &random)

@@ -43,6 +43,7 @@ extension LogStore {
     func reconcile(
         with image: MetadataImage, localID: NodeID, isOnlyVoter: Bool, random: inout some RandomNumberGenerator
     ) -> [TopicIDPartition] {
+        self.unmarkRivalCaches(image)
         self.setAsideFutureCaches(image, random: &random)
         var isUnambiguous = self.offlinePaths.isEmpty
         for (index, place) in self.directories.enumerated() {
@@ -81,6 +82,24 @@ extension LogStore {
                 ["partition": LogValue(replica.name)])
         }
         return undecided.sorted()
+    }
+
+    /// The store may have other records at the offsets of a rival's cloud logs, so they must not become closed caches. That
+    /// survives a power loss before the directory gets the current plan.
+    private func unmarkRivalCaches(_ image: MetadataImage) {
+        for (index, place) in self.directories.enumerated() where place.origin(image) == .rival {
+            let directory = place.directory
+            do throws(LogError) {
+                for folder in try directory.partitionFolders() where folder.state != .deleted {
+                    guard case .log(let topicID)? = try directory.content(of: folder),
+                        let topic = image.topic(id: topicID), image.isCloudTopic(topic.name)
+                    else { continue }
+                    try directory.removeStoreMark(of: folder)
+                }
+            } catch {
+                self.fail(index, error)
+            }
+        }
     }
 
     /// The logs that are left belong to the current quorum. That survives a power loss before any of them is opened.
@@ -122,7 +141,9 @@ extension LogStore {
             return .adopt(namesake.id)
         }
         // A takeover replaces the log in any case, so it is neither recovered nor can its damage keep it offline.
-        if image.topic(id: topicID)?.name == name.topic, image.isCloudTopic(name.topic) { return .setAside(.cache) }
+        if image.topic(id: topicID)?.name == name.topic, image.isCloudTopic(name.topic) {
+            return .setAside(origin == .rival ? .rivalRecovery : .cache)
+        }
         if place.redundant.contains(name) { return .setAside(.redundant) }
         guard let topic = image.topic(id: topicID) else {
             return .setAside(place.causeOfUnknownTopic(name, image, isOnlyVoter: isOnlyVoter))
@@ -250,6 +271,13 @@ extension LogStore.Opened {
         // The only voter sees every deletion while it runs, and a broker epoch is an offset in the metadata log.
         isOnlyVoter || (self.mark?.brokerEpoch.rawValue ?? -1) >= image.lastOffset.rawValue
             || self.origin(image) != .same
+            || self.mayPrecedeLeap(image)
+    }
+
+    /// A restore, or a recovery by Apus 0.3.0, leaves no lineage. After a crash, no mark shows that the logs are newer.
+    private func mayPrecedeLeap(_ image: MetadataImage) -> Bool {
+        let known: Int64 = max(self.mark?.brokerEpoch.rawValue ?? 1, QuorumLineage(image).startOffset.rawValue, 1)
+        return MetadataLeap.separates(Offset(known), from: image.lastOffset)
     }
 
     /// Why a log is here whose topic id the metadata does not know.

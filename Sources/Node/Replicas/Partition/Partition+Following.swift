@@ -171,7 +171,8 @@ extension Partition.State {
         case .none: return (nil, progress)
         case .truncate(let offset): return (self.log.prepareTruncation(.end(offset), keeping: tail(offset)), progress)
         case .restart(let offset):
-            return (self.log.prepareTruncation(.restart(offset), keeping: tail(offset)), progress)
+            let mark = tail(offset) ?? self.tailMarkAfterLeap
+            return (self.log.prepareTruncation(.restart(offset), keeping: mark), progress)
         }
     }
 

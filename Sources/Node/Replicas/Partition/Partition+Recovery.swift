@@ -45,6 +45,17 @@ extension Partition {
 }
 
 extension Partition.State {
+    /// Whether the quorum was recovered or restored after the last record of the log.
+    private var hasLeapt: Bool {
+        let lastEpoch = self.log.epochs.latest ?? .unknown
+        return Int(self.replica.leaderEpoch.rawValue) - Int(lastEpoch.rawValue) > MetadataLeap.epochs / 2
+    }
+
+    /// The mark for a whole log from before a recovery, which a follower replaces without a comparison; nil for other logs.
+    var tailMarkAfterLeap: TailMark? {
+        self.hasLeapt ? self.tailMark(truncatingTo: self.log.localStartOffset, election: .unknown) : nil
+    }
+
     /// The mark for the records that a truncation to `offset` removes; nil if it deletes them.
     ///
     /// - Parameter election: see `LostTail.isKept`.
@@ -56,8 +67,7 @@ extension Partition.State {
             from: offset, highWatermark: highWatermark, lastEpoch: lastEpoch, election: election,
             isCompacted: self.log.configuration.cleanupPolicy.contains(.compact))
         // The recovery of a quorum may have more partitions than the metadata keeps reports.
-        let hasLeapt = Int(self.replica.leaderEpoch.rawValue) - Int(lastEpoch.rawValue) > MetadataLeap.epochs / 2
-        guard isKept || hasLeapt else { return nil }
+        guard isKept || self.hasLeapt else { return nil }
         return TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
     }
 }

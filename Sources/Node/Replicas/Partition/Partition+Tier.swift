@@ -186,7 +186,11 @@ extension Partition {
             if !effects.isEmpty { self.execute(&effects) }
         }
         return try self.truncating.withLock { (_) throws(LogError) -> Bool in
-            let work = self.withState { isAllowed($0) ? $0.log.prepareTruncation(.beginning(beginning)) : nil }
+            let work = self.withState { state -> LogTruncation? in
+                guard isAllowed(state) else { return nil }
+                let tail = state.hold == nil ? state.tailMarkAfterLeap : nil
+                return state.log.prepareTruncation(.beginning(beginning), keeping: tail)
+            }
             guard let outcome = work?.perform() else { return false }
             try self.withState { (state) throws(LogError) in try state.restarted(outcome, effects: &effects) }
             return true

@@ -48,13 +48,14 @@ final class RecoveryClient {
                 let value = self.context.makeValue()
                 let time = self.client.machine.clock.wall(at: self.context.world.now)
                 let request = ProduceRequest(value, key: "\(value)", padding: 0, to: name, at: time)
+                let epoch: LeaderEpoch = node.node?.metadata.image.partition(name)?.leaderEpoch ?? .unknown
                 open += 1
                 DirectCall(request, newest: ProduceRequest.versionWithNames, from: self.client) {
                     [ledger, id = node.id] in
                     open -= 1
                     guard let answer = $0?.responses.first?.partitionResponses.first, answer.errorCode == .noError
                     else { return }
-                    ledger.acknowledged(value, in: name, at: answer.baseOffset)
+                    ledger.acknowledged(value, in: name, at: answer.baseOffset, epoch: epoch)
                     acknowledging.insert(id)
                 }.send(to: node.id)
             }

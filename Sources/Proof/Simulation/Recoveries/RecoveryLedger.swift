@@ -14,6 +14,7 @@ final class RecoveryLedger {
         var value: WrittenValue
         var partition: TopicPartition
         var offset: Offset
+        var epoch: LeaderEpoch
     }
 
     private let cluster: SimulatedCluster
@@ -26,8 +27,8 @@ final class RecoveryLedger {
 
     init(_ cluster: SimulatedCluster) { self.cluster = cluster }
 
-    func acknowledged(_ value: WrittenValue, in partition: TopicPartition, at offset: Offset) {
-        self.records.append(Record(value: value, partition: partition, offset: offset))
+    func acknowledged(_ value: WrittenValue, in partition: TopicPartition, at offset: Offset, epoch: LeaderEpoch) {
+        self.records.append(Record(value: value, partition: partition, offset: offset, epoch: epoch))
     }
 
     /// Excuses the records that only this node has. Call it before its disks are wiped.
@@ -71,7 +72,8 @@ final class RecoveryLedger {
 
     private func isReported(_ record: Record) -> Bool {
         self.reports.values.contains { report in
-            guard report.name == record.partition else { return false }
+            // A report says nothing about what its own leader or a later one has acknowledged.
+            guard report.name == record.partition, record.epoch < report.leaderEpoch else { return false }
             if report.certain?.contains(record.offset) == true { return true }
             guard let span = report.possible else { return false }
             return (span.firstOffset ?? 0) <= record.offset && record.offset < (span.endOffset ?? Offset(.max))

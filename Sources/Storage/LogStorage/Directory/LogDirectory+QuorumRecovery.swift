@@ -6,13 +6,19 @@ extension LogDirectory {
     private static let planBytesMax = 4096
 
     private var planPath: String { "\(self.path)/.apus_recovery" }
+    private var begunPlanPath: String { "\(self.path)/.apus_recovery_begun" }
 
     /// The last plan of the quorum under which the partition logs were written; nil without a valid file.
     ///
     /// Format: like the checkpoints, with one line `plan`.
-    package func recoveryPlan() throws(LogError) -> String? {
+    package func recoveryPlan() throws(LogError) -> String? { try self.plan(at: self.planPath) }
+
+    /// The last plan under which this node has elected itself, in the same format. It outlasts the metadata log.
+    package func begunPlan() throws(LogError) -> String? { try self.plan(at: self.begunPlanPath) }
+
+    private func plan(at path: String) throws(LogError) -> String? {
         let bytes = try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.contents(of: self.planPath, maxBytes: Self.planBytesMax)
+            try self.fileSystem.contents(of: path, maxBytes: Self.planBytesMax)
         }
         return bytes.flatMap { CheckpointText.decode($0)?.first?.first }.map { String($0) }
     }
@@ -22,6 +28,21 @@ extension LogDirectory {
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.replaceContents(
                 of: self.planPath, with: CheckpointText.encode(plan.map { [$0] } ?? []))
+        }
+    }
+
+    /// Survives a power loss when it returns.
+    package func setBegunPlan(_ plan: String) throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.replaceContents(of: self.begunPlanPath, with: CheckpointText.encode([plan]))
+        }
+    }
+
+    /// Removes the mark of a log that is not open. That survives a power loss when this returns.
+    package func removeStoreMark(of folder: PartitionFolder) throws(LogError) {
+        try self.setStoreMark(nil, of: folder)
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.synchronizeDirectory(self.path(of: folder))
         }
     }
 

@@ -324,6 +324,27 @@ struct FutureLogTests {
         #expect(caches.map(\.directory.path) == ["/b", "/a"])
     }
 
+    @Test("of a cloud topic keeps the logs of a rival recovery for the operator")
+    func rivalCaches() throws {
+        let disks = try TwoDisks()
+        let (store, partition, _) = try disks.moving()
+        try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
+        for place in store.directories { try place.directory.setRecoveryPlan("rival") }
+        disks.storage = .cloud
+        #expect(try disks.start().store.closedCaches(of: TwoDisks.id).isEmpty)
+        #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0.ID-stray"])
+        #expect(!disks.disk.files(under: "/").contains { $0.hasSuffix("/apus-deletable") })
+    }
+
+    @Test(
+        "is not taken for deleted after a crash if the metadata has leapt without a lineage", arguments: [false, true])
+    func leapWithoutLineage(hasLeapt: Bool) throws {
+        let place = try TwoDisks().start().store.directories[0]
+        var image = MetadataImage()
+        try image.apply(.noOp(NoOpRecord()), at: Offset(hasLeapt ? MetadataLeap.offsets : 9), epoch: 1)
+        #expect(place.mayHaveLostMetadata(image, isOnlyVoter: false) == hasLeapt)
+    }
+
     @Test("has its copy set aside if it has left the broker meanwhile")
     func reassigned() throws {
         let disks = try TwoDisks()

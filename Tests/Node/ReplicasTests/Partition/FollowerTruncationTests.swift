@@ -26,12 +26,9 @@ struct FollowerTruncationTests {
         func diskReturns(_ bytes: UnsafeMutableRawBufferPointer, at offset: Int, of path: String) {}
     }
 
-    @Test(
-        "does not hold the partition's lock while it uses the disk",
-        arguments: [(.truncate(to: 1), 1), (.restart(at: 9), 9)] as [(FollowerTruncation, Offset)])
-    func withoutLock(truncation: FollowerTruncation, end: Offset) throws {
-        let bystander = Bystander()
-        let partition = try Partition.leader(on: SimulatedFileSystem(observer: bystander), time: 0, replicas: [1, 2])
+    /// A former leader with three records.
+    private static func follower(on disk: SimulatedFileSystem, in epoch: LeaderEpoch) throws -> Partition {
+        let partition = try Partition.leader(on: disk, time: 0, replicas: [1, 2])
         let now = Instant(nanoseconds: 0)
         for _ in 0..<3 {
             var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
@@ -42,8 +39,18 @@ struct FollowerTruncationTests {
             )
         }
         try partition.flush()
-        let assignment = PartitionAssignment(leader: 2, leaderEpoch: 2, partitionEpoch: 2, replicas: [1, 2], isr: [2])
+        let assignment = PartitionAssignment(
+            leader: 2, leaderEpoch: epoch, partitionEpoch: 2, replicas: [1, 2], isr: [2])
         _ = partition.apply(assignment, brokers: [], now: now)
+        return partition
+    }
+
+    @Test(
+        "does not hold the partition's lock while it uses the disk",
+        arguments: [(.truncate(to: 1), 1), (.restart(at: 9), 9)] as [(FollowerTruncation, Offset)])
+    func withoutLock(truncation: FollowerTruncation, end: Offset) throws {
+        let bystander = Bystander()
+        let partition = try Self.follower(on: SimulatedFileSystem(observer: bystander), in: 2)
         bystander.partition.withLock { $0 = partition }
         let progress = partition.truncate(truncation, endOffset: 3, leaderEpoch: 2)
         bystander.partition.withLock { $0 = nil }
@@ -51,5 +58,14 @@ struct FollowerTruncationTests {
         #expect(progress.log.endOffset == end)
         let waits = bystander.waits.load(ordering: .relaxed)
         #expect(waits > 0)
+    }
+
+    @Test("sets a log from before a recovery aside when it restarts", arguments: [2, 100_002] as [LeaderEpoch])
+    func restartAfterLeap(epoch: LeaderEpoch) throws {
+        let disk = SimulatedFileSystem()
+        let partition = try Self.follower(on: disk, in: epoch)
+        #expect(partition.truncate(.restart(at: 9), endOffset: 3, leaderEpoch: epoch).error == .noError)
+        let isKept = disk.files(under: "/").contains { $0.hasSuffix(".set-aside") }
+        #expect(isKept == (epoch > 2))
     }
 }

@@ -164,6 +164,26 @@ struct QuorumRecoveryScenarios {
         try site.finish(plan)
     }
 
+    @Test("A voter that has served ends the old voters that start before it, and does not begin its plan twice")
+    func servedVoter() throws {
+        var shape = ClusterShape.combined(3)
+        shape.voterPlan = VoterPlan(initialVoters: [1, 2, 3], pause: .seconds(1))
+        let site = try Site(shape, seed: 1)
+        defer { site.close() }
+        site.stop()
+        let plan = try site.recover([1])
+        try site.wait("the voter leads the partition") { site.state?.leader == 1 }
+        let voter = site.cluster.node(1)
+        voter.kill()
+        for id: NodeID in [2, 3] { site.cluster.node(id).start() }
+        site.world.run(for: .seconds(5))
+        voter.start()
+        try site.wait("the old voters have stopped") { site.cluster.running.map(\.id) == [voter.id] }
+        voter.kill()
+        try voter.disk.removeTree("/metadata/__cluster_metadata-0")
+        #expect(throws: RecoveryError.self) { try site.stopped(1).apply(plan) }
+    }
+
     @Test("An old voter that turns up stops until it has the plan")
     func lateVoters() throws {
         let site = try Site(.combined(3), seed: 1)
