@@ -14,6 +14,10 @@ final class StoreCheck: Check {
     private var takenOver: [TopicIDPartition: [LeaderEpoch: Offset]] = [:]
     /// The highest log start offset of each replica. After a crash, its log starts at that of the last checkpoint.
     private var logStarts: [NodeID: [TopicIDPartition: Offset]] = [:]
+    /// The local records of each replica when it was last seen.
+    private var held: [NodeID: [TopicIDPartition: (start: Offset, end: Offset)]] = [:]
+    /// The local start of each replica before a leader went on with an older store.
+    private var earlierStarts: [NodeID: [TopicIDPartition: Offset]] = [:]
 
     init(_ store: ObservedStore) {
         self.store = store
@@ -24,9 +28,14 @@ final class StoreCheck: Check {
         case .committed(let id, let from, _): try self.checkDurable(id, since: from, memory)
         case .replica(let node, let was, let now):
             self.logStarts[node, default: [:]][now.id] = self.logStart(of: now, on: node)
+            self.held[node, default: [:]][now.id] = (start: now.localStartOffset, end: now.logEndOffset)
             if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now) }
-        case .emptied(let node): self.logStarts[node] = nil
-        case .removed(let node, let id): self.logStarts[node]?[id] = nil
+        case .emptied(let node):
+            self.logStarts[node] = nil
+            self.held[node] = nil
+        case .removed(let node, let id):
+            self.logStarts[node]?[id] = nil
+            self.held[node]?[id] = nil
         case .started, .ended, .quorum, .partition, .deleted, .served, .located, .acknowledged: break
         }
     }
@@ -94,7 +103,17 @@ final class StoreCheck: Check {
     private func checkDropped(by node: NodeID, _ now: PartitionFigures) throws(Violation) {
         let start = self.logStart(of: now, on: node)
         let end = self.current[now.id]?.endOffset ?? 0
-        guard now.localStartOffset > max(start, end), !self.store.isOutdated(now.id) else { return }
+        let isOutdated = self.store.isOutdated(now.id)
+        if !self.store.wasReverted || isOutdated {
+            self.earlierStarts[node, default: [:]][now.id] = now.localStartOffset
+        }
+        let gapStart = max(start, end)
+        guard now.localStartOffset > gapStart, !isOutdated else { return }
+        // The store had these records when they were deleted, and another replica can upload them again.
+        if self.store.wasReverted, let earlier = self.earlierStarts[node]?[now.id], now.localStartOffset <= earlier {
+            let logs = self.held.values.compactMap { $0[now.id] }
+            if logs.contains(where: { $0.start <= gapStart && $0.end >= now.localStartOffset }) { return }
+        }
         throw Violation(
             .justifiedDeletion,
             "\(now.name) on node \(node) has deleted its segments below \(now.localStartOffset), but the log starts at "

@@ -34,6 +34,9 @@ final class ObservedStore {
     /// Whether an object was put after a later manifest, or may have been copied back.
     func isLatecomer(_ key: String) -> Bool { self.latecomers.contains(key) || self.conditions.newer[key] != nil }
 
+    /// Whether an older copy has ever replaced the store.
+    var wasReverted: Bool { !self.conditions.newer.isEmpty }
+
     /// Whether an older copy has replaced the store, and no leader of the partition has written a manifest since.
     func isOutdated(_ id: TopicIDPartition) -> Bool {
         let folder = ObjectKeys.folder(.manifest, of: id)
