@@ -30,11 +30,15 @@ package final class ContractTrials: @unchecked Sendable {
     private var waiting: [@Sendable () -> Void] = []
     /// Those of the running trials.
     private var tokens: Set<KafkaUUID> = []
+    /// Those of the latest trials that have ended, whose puts may take effect late.
+    private var endedTokens: [KafkaUUID] = []
     private var sweep = CancellationScope()
+    private var hasSwept = false
 
     /// How long a step of a peer may take. A peer that hangs must not hold a failover back for long.
     private static let timeout = Interval.seconds(10)
     private static let awaitedTimeout = Interval.seconds(2)
+    private static let endedTokensMax = 256
 
     init(objects: RetryingStore, loop: EventLoop, problems: TierProblems, seeds: SeedSource, localID: NodeID) {
         self.objects = objects
@@ -93,7 +97,8 @@ package final class ContractTrials: @unchecked Sendable {
             return self.problems.report(
                 "the store \(self.objects.name) is not consistent: \(breach). A failover could lose records, so this "
                     + "broker confirms no write to it. Give all brokers the same store, without a gateway, cache or "
-                    + "replica that serves stale listings or reads", of: .contract)
+                    + "replica that serves stale listings or reads. If one of these brokers is gone for good, unregister it",
+                of: .contract)
         }
         self.problems.report(nil, of: .contract)
         guard self.state == .kept else { return }
@@ -119,6 +124,8 @@ package final class ContractTrials: @unchecked Sendable {
                 self.contract.trialEnded(
                     with: trial.peer, flawed.first { $0 != .unanswered } ?? flawed.first ?? .passed)
                 self.tokens.remove(token)
+                self.endedTokens.append(token)
+                if self.endedTokens.count > Self.endedTokensMax { self.endedTokens.removeFirst() }
                 self.perform([])
                 if all.contains(where: { $0 != .unanswered }) { self.deleteObjects() }
             }
@@ -180,14 +187,17 @@ package final class ContractTrials: @unchecked Sendable {
         }
     }
 
-    /// The listing also finds what late puts and earlier processes have left.
+    /// Only the first sweep deletes what other processes have left: later, it could be the running trial of a successor.
     private func deleteObjects() {
         let scope = CancellationScope()
         self.sweep.cancel()
         self.sweep = scope
         self.objects.list(prefix: TrialStep.folder(of: self.localID), for: scope) { entries in
-            let ended = entries.map(\.key).filter { TrialStep.token(of: $0).map(self.tokens.contains) == false }
-            self.objects.delete(ended, for: scope) {}
+            let ended = entries.map(\.key).filter { key in
+                guard let token = TrialStep.token(of: key) else { return false }
+                return self.hasSwept ? self.endedTokens.contains(token) : !self.tokens.contains(token)
+            }
+            self.objects.delete(ended, for: scope) { self.hasSwept = true }
         }
     }
 }

@@ -104,7 +104,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
                 guard self.informed != nil, !self.tier.lifetime.isCancelled else { return }
                 let report = Self.report(in: answer)
                 if let report { self.owners?.received(report, from: broker) }
-                self.follow(isToldByPeer: report?.isInformed == true)
+                self.follow()
                 // A broker that has answered may change its mind about the store.
                 let isAwaited = self.owners?.awaited.contains(broker) == true
                 self.tier.objects.after(isAwaited ? Self.retryPause : self.tier.checkInterval, for: self.tier.lifetime)
@@ -116,7 +116,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
     }
 
     /// Reports what the machine knows now, and lets the takeovers begin if it is informed.
-    private func follow(isToldByPeer: Bool = false) {
+    private func follow() {
         guard let owners = self.owners else { return }
         if owners.isStoreOlder, !self.hasSeenOlderStore {
             self.hasSeenOlderStore = true
@@ -125,9 +125,10 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
                 ["store": LogValue(self.tier.objects.name)])
         }
         let absent = owners.awaited.sorted().map(\.description).joined(separator: ",")
-        self.tier.problems.report(owners.doubted.min().map { self.problem(of: $0, absent: absent) }, of: .olderStore)
+        let doubt = owners.doubted.min().map { self.problem(of: $0, absent: absent) }
+        self.tier.problems.report(self.rollback ?? doubt, of: .olderStore)
         guard owners.isInformed, let informed = self.informed.take() else { return }
-        if !absent.isEmpty, !isToldByPeer {
+        if !absent.isEmpty, !owners.hasInformedPeer {
             self.tier.services.log.warn(
                 "taking cloud partitions over without the brokers that have not started; only their logs could show that "
                     + "the object store lacks its latest objects", ["brokers": LogValue(absent)])
@@ -136,14 +137,23 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         informed()
     }
 
+    /// The problem of a store that has become older under this process; nil if it has not.
+    var rollback: String? {
+        guard self.owners?.isRolledBack == true else { return nil }
+        return
+            "the store \(self.tier.objects.name) has lost its newest objects while this broker ran, so a failover could "
+            + "lose records. Restart all brokers to upload what their logs have, or copy the newer objects back, stamps/ last"
+    }
+
     private func problem(of id: TopicIDPartition, absent: String) -> String {
         let name = "\(self.tier.image.topic(id: id.topicID)?.name ?? "\(id.topicID)")-\(id.partition)"
         let remedy =
             absent.isEmpty
-            ? "No broker has a log that shows where \(name) ended. Copy the newer objects back, or set "
+            ? "No broker has a log that shows where \(name) ended. Copy the newer objects back, stamps/ last, or set "
                 + "unclean.leader.election.enable=true on the topic to go on with what the store has"
             : "Only the logs of all brokers show what it lacks. Start the brokers that have not answered (\(absent)), "
-                + "unregister those that are lost, or copy the newer objects back"
+                + "restart those that ran when it was replaced, "
+                + "unregister those that are lost, or copy the newer objects back, stamps/ last"
         return "the store \(self.tier.objects.name) is an older copy, so no cloud partition is taken over. \(remedy)"
     }
 

@@ -84,6 +84,12 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func readManifest(of takeover: Takeover) {
         guard !takeover.isCancelled else { return self.endStep() }
+        if let problem = self.inquiry.rollback,
+            !self.tier.allowsUncleanElection(of: takeover.partition.topicPartition.topic)
+        {
+            self.finish(takeover, problem: problem)
+            return self.endStep()
+        }
         self.tier.readManifest(of: takeover.term.partition, lane: .writeAhead, for: self.scope) { result in
             switch result {
             case .failure(let damage) where self.isInterruptedUpload(damage, of: takeover.term.partition):
@@ -240,8 +246,11 @@ final class TakeoverGroup: @unchecked Sendable {
                 "going on without acknowledged records, because of unclean.leader.election.enable",
                 ["partition": LogValue(takeover.partition.topicPartition), "cause": LogValue(loss)])
             self.tier.offLoop(for: self.scope) {
-                // A log whose mark proves nothing may have the records too.
-                for cache in self.store.closedCaches(of: id) { self.store.settle(cache, .keep, id: .zero) }
+                for (cache, _) in lacking { self.store.settle(cache, .keep, id: .zero) }
+                // A log whose mark proves nothing may have the records too. The others keep their marks until the upload.
+                for cache in self.store.closedCaches(of: id) where cache.mark.epoch < 0 {
+                    self.store.settle(cache, .keep, id: .zero)
+                }
             } then: {
                 self.finish(takeover, problem: nil)
             }

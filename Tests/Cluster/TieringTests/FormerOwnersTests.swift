@@ -52,6 +52,33 @@ struct FormerOwnersTests {
         #expect(owners.isInformed)
     }
 
+    @Test("A store that becomes older under a broker is not stamped, and others wait for that broker's restart")
+    func rollback() {
+        var running = self.examined(brokers: [1])
+        for _ in 0..<2 { running.storeExamined(isOlder: true, guarded: [], brokers: [1]) }
+        #expect(running.isRolledBack && !running.mayStamp)
+        var started = self.examined(brokers: [1, 2], isOlder: true)
+        started.received(running.report, from: 2)
+        started.waitEnded()
+        #expect(!started.isInformed)
+        running.storeExamined(isOlder: false, guarded: [], brokers: [1])
+        #expect(!running.isStoreOlder && running.mayStamp)
+    }
+
+    @Test("An informed peer speaks for absent brokers only if it knows that the store is older")
+    func ignorantPeer() {
+        var owners = FormerOwners(localID: 1, own: [], brokers: [1, 2, 3])
+        var report = self.report(nil, isInformed: true)
+        owners.received(report, from: 2)
+        owners.storeExamined(isOlder: true, guarded: [self.id], brokers: [1, 2, 3])
+        #expect(!owners.isInformed)
+        var answered = owners
+        answered.received(self.report(nil), from: 3)
+        report.storeAge = .older
+        owners.received(report, from: 2)
+        #expect(answered.isInformed && owners.isInformed)
+    }
+
     @Test("A broker without a stamp believes that of another")
     func witness() {
         var owners = self.examined(brokers: [1, 2, 3])

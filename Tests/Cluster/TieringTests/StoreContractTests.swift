@@ -30,6 +30,19 @@ struct StoreContractTests {
         #expect(contract.state == .kept)
     }
 
+    @Test("A new process gets its own first trial, which is repeated without a wait until it is answered")
+    func unansweredFirstTrial() {
+        var contract = self.kept()
+        let restarted: [NodeID: BrokerEpoch] = [1: 11, 2: 20, 3: 30]
+        _ = contract.timerFired()
+        #expect(contract.brokersChanged(registered: restarted, fenced: []) == [])
+        contract.trialEnded(with: 1, .unanswered)
+        #expect(contract.brokersChanged(registered: restarted, fenced: []).map(\.peer) == [1])
+        contract.trialEnded(with: 1, .unanswered)
+        #expect(contract.timerFired().map(\.peer) == [3, 1])
+        #expect(contract.state == .kept)
+    }
+
     @Test("The peers take turns, and nothing waits for these trials")
     func turns() {
         var contract = self.kept()

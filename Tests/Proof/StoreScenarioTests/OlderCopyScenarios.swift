@@ -162,7 +162,7 @@ struct OlderCopyScenarios {
     func formerOwnerIsLate() throws {
         try Scenario.run(self.pair) { s in
             let events = try self.electedWithOlderStore(isClean: false, age: .seconds(2), s)
-            try self.waitForProblem(on: 2, ending: "or copy the newer objects back", s)
+            try self.waitForProblem(on: 2, ending: "or copy the newer objects back, stamps/ last", s)
             try s.restart(2)
             try s.pass(.seconds(10))
             #expect(try s.result(of: s.beginWrite(to: events, at: 2)) != .noError)

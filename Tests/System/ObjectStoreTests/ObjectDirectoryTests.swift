@@ -119,6 +119,20 @@ struct ObjectDirectoryTests {
         #expect(accepted.isEmpty)
     }
 
+    @Test("a tiny put does not show that a full store has room again")
+    func tinyPut() {
+        var status = ObjectStoreStatus()
+        let now = Instant(nanoseconds: 0)
+        func put(_ bytes: Int, _ code: ObjectStoreError.Code?) -> Bool {
+            status.began(at: now)
+            let error = code.map { ObjectStoreError($0, key: "a", "full") }
+            status.completed(.put, error: error, requests: 1, bytes: bytes, at: now)
+            return status.refusesPuts
+        }
+        let refusals = [put(1000, .refused), put(40, nil), put(500, nil), put(40, .refused), put(0, nil)]
+        #expect(refusals == [true, true, false, true, false])
+    }
+
     @Test("a store has a problem when one operation keeps failing or when it hangs, but not after one failure")
     func status() {
         var status = ObjectStoreStatus()

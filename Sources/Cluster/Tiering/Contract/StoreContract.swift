@@ -44,6 +44,8 @@ package struct StoreContract: Sendable {
     private var ring: [NodeID] = []
     /// The processes whose first trial has begun.
     private var tried: [NodeID: BrokerEpoch] = [:]
+    /// The neighbours whose process has answered no trial yet.
+    private var unproven: Set<NodeID> = []
     private var running: [NodeID: Trial] = [:]
     private var breaches: [NodeID: (breach: ContractBreach, passesLeft: Int)] = [:]
     private var passesNeeded = Self.passes.lowerBound
@@ -73,21 +75,24 @@ package struct StoreContract: Sendable {
         self.breaches = self.breaches.filter { registered[$0.key] != nil }
         self.tried = self.tried.filter { registered[$0.key] != nil }
         let new = self.ring.prefix(1 + Self.neighboursMax).filter { self.tried[$0] != registered[$0] }
-        for peer in new { self.tried[peer] = registered[peer] }
+        self.unproven = self.unproven.union(new).filter { registered[$0] != nil }
+        for peer in new where self.running[peer] == nil { self.tried[peer] = registered[peer] }
         return self.begin(new, isAwaited: true)
     }
 
-    /// The peers take turns. Those with a breach are tried each time.
+    /// The peers take turns. Those with a breach or without a first result are tried each time.
     package mutating func timerFired() -> [Trial] {
         let peers = self.ring.count > 1 ? Array(self.ring.dropFirst()) : self.ring
         guard !peers.isEmpty else { return [] }
         self.turn = (self.turn + 1) % peers.count
-        return self.begin(self.ring.filter { $0 == peers[self.turn] || self.breaches[$0] != nil }, isAwaited: false)
+        let due = self.unproven.union(self.breaches.keys).union([peers[self.turn]])
+        return self.begin(self.ring.filter { due.contains($0) }, isAwaited: false)
     }
 
     package mutating func trialEnded(with peer: NodeID, _ outcome: Outcome) {
         precondition(self.running[peer] != nil, "a trial ends once")
         self.running[peer] = nil
+        if outcome != .unanswered { self.unproven.remove(peer) }
         switch outcome {
         case .unanswered:
             break

@@ -27,6 +27,8 @@ package struct FormerOwners: Sendable {
         case current = 0
         case older = 1
         case unexamined = 2
+        /// It has become older since the broker was informed. The logs that it serves make claims only after a restart.
+        case rolledBack = 3
     }
 
     /// What one broker tells another.
@@ -48,6 +50,8 @@ package struct FormerOwners: Sendable {
     /// The cloud partitions whose topics allow no unclean election.
     private var guarded: [TopicIDPartition] = []
     private var hasWaited = false
+    /// What the stamps of the informed peers have shown.
+    private var informants: Set<StoreAge> = []
 
     /// The controller may move a partition again before its former owner has uploaded it.
     package static let returnsMax = 8
@@ -65,10 +69,17 @@ package struct FormerOwners: Sendable {
     package var isInformed: Bool { self.report.isInformed }
 
     /// Whether a stamp shows that the store is an older copy.
-    package var isStoreOlder: Bool { self.report.storeAge == .older || !self.witnesses.isEmpty }
+    package var isStoreOlder: Bool { self.report.storeAge == .older || self.isRolledBack || !self.witnesses.isEmpty }
+
+    /// Whether the store has lost this broker's stamp since it was informed. That ends when the stamp is back.
+    package var isRolledBack: Bool { self.report.storeAge == .rolledBack }
+
+    package var hasInformedPeer: Bool { !self.informants.isEmpty }
 
     /// A new stamp would hide an older store from the next start, so it waits until the store has the claimed records again.
-    package var mayStamp: Bool { self.report.storeAge == .current || self.isInformed && self.report.claims.isEmpty }
+    package var mayStamp: Bool {
+        self.report.storeAge == .current || !self.isRolledBack && self.isInformed && self.report.claims.isEmpty
+    }
 
     /// The partitions of which an older store may lack records that no known log shows.
     package var doubted: [TopicIDPartition] {
@@ -78,10 +89,15 @@ package struct FormerOwners: Sendable {
 
     package mutating func received(_ report: Report, from broker: NodeID) {
         for (id, claim) in report.claims { self.add(claim, of: id) }
+        guard report.storeAge != .rolledBack else {
+            self.awaited.insert(broker)
+            self.witnesses.insert(broker)
+            return
+        }
         if report.storeAge != .unexamined { self.awaited.remove(broker) }
         if report.storeAge == .older { self.witnesses.insert(broker) }
         if report.storeAge == .current { self.witnesses.remove(broker) }
-        if report.isInformed { self.report.isInformed = true }
+        if report.isInformed { self.informants.insert(report.storeAge) }
         self.conclude()
     }
 
@@ -94,7 +110,8 @@ package struct FormerOwners: Sendable {
         if !isOlder, self.report.storeAge == .older || self.isInformed && self.report.claims.isEmpty {
             self.witnesses = []
         }
-        self.report.storeAge = isOlder ? .older : .current
+        let older: StoreAge = self.isInformed && self.report.storeAge != .older ? .rolledBack : .older
+        self.report.storeAge = isOlder ? older : .current
         self.guarded = guarded
         self.awaited.formIntersection(brokers)
         self.conclude()
@@ -134,8 +151,11 @@ package struct FormerOwners: Sendable {
     }
 
     private mutating func conclude() {
-        guard self.report.storeAge != .unexamined, self.doubted.isEmpty else { return }
-        if self.hasWaited || self.awaited.isEmpty { self.report.isInformed = true }
+        guard self.report.storeAge != .unexamined else { return }
+        // A peer that misses no stamp may only have waited. It cannot speak for absent brokers, but it may have settled claims.
+        let isVouchedFor = self.informants.contains(.older) || self.hasInformedPeer && self.awaited.isEmpty
+        guard isVouchedFor || self.doubted.isEmpty else { return }
+        if self.hasInformedPeer || self.hasWaited || self.awaited.isEmpty { self.report.isInformed = true }
     }
 
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {

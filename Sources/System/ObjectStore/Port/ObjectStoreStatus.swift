@@ -17,6 +17,8 @@ package struct ObjectStoreStatus: Sendable {
         let first: Instant
         var last: Instant
         var error: ObjectStoreError
+        /// The size of the last request.
+        var bytes: Int
     }
 
     /// Single failures are normal in a cloud, so only those that go on for this long are a problem.
@@ -25,6 +27,8 @@ package struct ObjectStoreStatus: Sendable {
     private static let failureAgeMax = Interval.seconds(30)
     /// A store that makes no progress for this long hangs.
     private static let silenceMax = Interval.seconds(10)
+    /// A full store may still take objects of this size, such as those with which brokers test it.
+    private static let tinyBytesMax = 64
 
     /// Requests that have begun and not completed.
     package private(set) var pendingCount = 0
@@ -73,12 +77,13 @@ package struct ObjectStoreStatus: Sendable {
         self.totals[operation, default: Totals()].requests += requests
         guard let error, error.code != .missing else {
             self.totals[operation, default: Totals()].bytes += bytes
-            self.failures[operation] = nil
+            let refusedBytes = operation == .put && self.refusesPuts ? self.failures[.put]?.bytes ?? 0 : 0
+            if bytes > Self.tinyBytesMax || refusedBytes <= Self.tinyBytesMax { self.failures[operation] = nil }
             self.lastProgress = now
             return
         }
         self.totals[operation, default: Totals()].failures += 1
         let earlier = self.failures[operation].flatMap { now - $0.last < Self.failureAgeMax ? $0.first : nil }
-        self.failures[operation] = FailureRun(first: earlier ?? now, last: now, error: error)
+        self.failures[operation] = FailureRun(first: earlier ?? now, last: now, error: error, bytes: bytes)
     }
 }
