@@ -710,7 +710,12 @@ let targets: [Target] =
                     "ClusterMetadata", "TestSupport",
                 ]),
             tests("Transactions", ["ApusCore", "KafkaPrimitives", "StateMachine", "TestSupport"]),
-            tests("Shares", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "StateMachine"]),
+            tests(
+                "Shares",
+                [
+                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "LossReports",
+                    "StateMachine",
+                ]),
             tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
             tests(

@@ -39,6 +39,21 @@ def test_a_relative_log_directory_has_both_of_its_names(apus, tmp_path, monkeypa
             shell(node).run("log-dirs uncordon --broker 1", path)
 
 
+def test_relative_log_directories_with_the_same_end_are_told_apart(apus, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with serving(Node(apus, tmp_path, free_port(), ["log.dirs=one,more/one", f"cordoned.log.dirs={tmp_path}/one"])) as node:
+        shell(node).run("topics create -t orders --partitions 1")
+        wait_until((tmp_path / "more/one/orders-0").exists, 20, "the replica avoids the cordoned directory")
+
+        def is_in(path):
+            plan = json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1], "log_dirs": [path]}]})
+            return shell(node).run("reassign verify -f -", input=plan, code=None).returncode == 0
+        wait_until(lambda: is_in("more/one"), 20, "it is verified")
+        assert not is_in("one")
+        shell(node).run("log-dirs uncordon --broker 1 one")
+        shell(node).run("log-dirs cordon --broker 1 one")
+
+
 def test_a_hang_up_reads_the_certificate_of_a_config_provider(apus, tmp_path):
     def renew():
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key",

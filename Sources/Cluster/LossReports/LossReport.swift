@@ -153,11 +153,23 @@ package struct LossReport: Hashable, Sendable {
         return divergence < answer.endOffset
     }
 
+    /// The first offset at which the leader is known to have other records than the earlier leaders, or none.
+    private var firstReusedOffset: Offset? {
+        let ends: [Offset?] = [self.isTiered ? nil : self.endOffset, self.certain?.lowerBound]
+        return ends.compactMap(\.self).min()
+    }
+
+    /// From where a reader must read again to skip no new record. It is 0 if an alarming report knows no offset.
+    package var rereadOffset: Offset? {
+        let starts: [Offset?] = [self.firstReusedOffset, self.possible?.firstOffset]
+        if let first = starts.compactMap(\.self).filter({ $0 >= 0 }).min() { return first }
+        return self.isAlarming ? Offset(0) : nil
+    }
+
     /// Whether a group had read beyond the leader's log, and has not committed since. It skips new records at those
     /// offsets unless its consumers notice the truncation.
     package func isOverrun(byCommit offset: Offset, at time: Timestamp) -> Bool {
-        let ends = self.isTiered ? [] : [self.endOffset].compactMap(\.self)
-        guard let end = (ends + [self.certain?.lowerBound].compactMap(\.self)).min() else { return false }
+        guard let end = self.firstReusedOffset else { return false }
         return offset > end && time <= self.time
     }
 

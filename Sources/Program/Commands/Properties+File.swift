@@ -1,8 +1,8 @@
 import CommandLineArguments
 import Configuration
-import EventLoop
 import Glibc
 import LocalCluster
+import Serving
 
 extension Properties {
     /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.
@@ -21,7 +21,7 @@ extension Properties {
     init(_ image: ImageEnvironment, file: String?, overrides: [String]) throws(CommandFailure) {
         let file = file ?? (Self.exists(ImageEnvironment.file) ? ImageEnvironment.file : nil)
         let given = try Properties(overrides: overrides) { () throws(ConfigurationError) in
-            try image.added(to: try file.map(Self.parse) ?? Properties(), file: Self.bytes, exists: Self.exists)
+            try image.added(to: try file.map(Self.parse) ?? Properties(), file: PropertyFile.bytes, exists: Self.exists)
         }
         self = ImageEnvironment.completed(given)
         let foreign = image.foreignVariables(beside: self)
@@ -36,7 +36,7 @@ extension Properties {
         do throws(ConfigurationError) {
             var properties = try read()
             for override in overrides { try properties.override(override) }
-            let providers = ConfigProviders(file: Self.bytes, environment: { getenv($0).map { String(cString: $0) } })
+            let providers = ConfigProviders(file: PropertyFile.bytes)
             self = try providers.resolve(properties)
         } catch {
             throw CommandFailure("\(error)")
@@ -44,7 +44,7 @@ extension Properties {
     }
 
     private static func parse(_ file: String) throws(ConfigurationError) -> Properties {
-        var bytes = try Self.bytes(of: file)
+        var bytes = try PropertyFile.bytes(of: file)
         do {
             bytes = try LocalCluster.followingMove(bytes, of: file)
         } catch {
@@ -54,13 +54,4 @@ extension Properties {
     }
 
     private static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
-
-    private static func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {
-        do {
-            return try InputFile.contents(of: path, bytesMax: PropertyFile.bytesMax)
-        } catch {
-            throw ConfigurationError(
-                .unreadableFile, error.number == ENOENT ? "\(path): the file does not exist" : "\(error)")
-        }
-    }
 }

@@ -79,4 +79,26 @@ import Testing
         #expect(self.want() == self.own)
         #expect(self.advance(seconds: 2).ended == self.own)
     }
+
+    @Test("A broker that was silent to earlier claims holds up no further one, until it has answered")
+    func unreachable() {
+        var brokers = SilentBrokers()
+        let calls: [(Int64, MemberGate.Answer)] = [
+            (0, .silent), (10, .silent), (11, .idle), (12, .silent), (99, .silent),
+        ]
+        let judged = calls.map { brokers.judge($0.1, of: 2, now: self.now + Interval.seconds($0.0)) }
+        #expect(judged == [.silent, .unreachable, .idle, .silent, .silent])
+        #expect(self.want() == self.own)
+        #expect(self.answer(.unreachable).isUnconfirmed)
+        #expect(self.admitted == [.lastAttempt])
+    }
+
+    @Test("A member whose session has ended with locks stays busy for four seconds")
+    func closing() {
+        var members = ClosingMembers()
+        let member = ShareSessions.Key(group: "g", member: "m")
+        members.insert(member, now: self.now)
+        let found = [Interval.seconds(3), .seconds(4)].map { members.contains(member, now: self.now + $0) }
+        #expect(found == [true, false])
+    }
 }

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import KafkaPrimitives
 import KafkaStoredMessages
+import LossReports
 import StateMachine
 import Testing
 
@@ -13,6 +14,7 @@ private final class Harness {
     var log: [EncodedRecord] = []
     var logStart = 0
     var now = Instant(nanoseconds: 0)
+    var time: Timestamp = 7
     var image = MetadataImage()
 
     static let topicID = TopicID(KafkaUUID(high: 1, low: 2))
@@ -29,13 +31,14 @@ private final class Harness {
             (partition.topicId, partition.partitionId, partition.replicas, partition.isr) = (
                 Self.topicID, index, [1], [1]
             )
+            partition.leaderEpoch = 4
             try self.image.apply(.partition(partition), at: 1, epoch: 1)
         }
         try self.reload()
     }
 
     private var context: MachineContext {
-        MachineContext(now: self.now, time: 7, appendOffset: Offset(Int64(self.log.count)))
+        MachineContext(now: self.now, time: self.time, appendOffset: Offset(Int64(self.log.count)))
     }
 
     static func key(_ index: PartitionIndex = 0) -> SharePartitionKey {
@@ -213,5 +216,33 @@ private final class Harness {
         for text in ["", "g", ":AAAAAAAAAAEAAAAAAAAAAg:0", "g:x:0", "g:AAAAAAAAAAEAAAAAAAAAAg:x"] {
             #expect(SharePartitionKey(coordinatorKey: text) == nil)
         }
+    }
+
+    @Test("A leader waits until the coordinator knows its epoch")
+    func unknownEpoch() throws {
+        let test = try Harness()
+        try test.send(.initialize, ShareState(stateEpoch: 1))
+        #expect(try test.send(.read, ShareState(leaderEpoch: 5)).isRetriable)
+        #expect(try test.send(.read, ShareState(leaderEpoch: 4)).error == .noError)
+    }
+
+    @Test(
+        "Only an election after its initialization moves a group back, despite later snapshots",
+        arguments: [true, false])
+    func movedBack(isLater: Bool) throws {
+        let test = try Harness(updatesPerSnapshot: 0)
+        test.time = 1_000_000
+        try test.send(.initialize, ShareState(stateEpoch: 1, startOffset: 5))
+        test.time = 3_000_000
+        try test.send(.write, ShareState(stateEpoch: 1, startOffset: 9))
+        let report = LossReport(
+            partition: Harness.key().partition, topic: "t", leaderEpoch: 4, leader: 1, trigger: .config,
+            time: isLater ? 2_000_000 : 7, isTiered: true,
+            replicas: [LossReport.Replica(id: 1, wasInSync: false, answer: nil)])
+        let record = try #require(LossReportStore.record(report))
+        try test.image.apply(.config(record), at: 2, epoch: 1)
+        try test.reload()
+        let expected: Offset = isLater ? 0 : 9
+        #expect(try test.send(.read, ShareState(leaderEpoch: 4)).state.startOffset == expected)
     }
 }

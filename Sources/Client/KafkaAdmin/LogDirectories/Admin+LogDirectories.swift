@@ -17,7 +17,7 @@ extension Admin {
             let list = known.map { "\($0)" }.joined(separator: ", ")
             throw ClientError(.invalidArgument, "broker \(broker) is down or does not exist; the brokers are \(list)")
         }
-        return try await self.describeLogDirectories(of: broker)
+        return try await self.withEntries(try await self.describeLogDirectories(of: broker))
     }
 
     /// The log directories of all serving brokers, sorted by broker.
@@ -89,7 +89,8 @@ extension Admin {
         let directory = try found.directory(path)
         var paths = found.directories.filter { $0.isCordoned && $0.path != directory.path }.map(\.path)
         if isCordoned { paths.append(directory.path) }
-        paths = try await self.asConfigured(paths, on: found.broker)
+        // Kafka takes only the spelling of `log.dirs`.
+        paths = paths.map { found.entries[$0] ?? $0 }
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         (config.name, config.value) = ("cordoned.log.dirs", paths.joined(separator: ","))
         var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
@@ -104,7 +105,7 @@ extension Admin {
         }
         let deadline = self.cluster.now + self.timeout
         while true {
-            let now = try await self.describeLogDirectories(of: found.broker).directory(path)
+            let now = try await self.describeLogDirectories(of: found.broker).directory(directory.path)
             if now.isOffline || now.isCordoned == isCordoned { return }
             guard self.cluster.now < deadline else {
                 throw ClientError(.timedOut, "broker \(found.broker) has not applied cordoned.log.dirs in time")
@@ -113,16 +114,15 @@ extension Admin {
         }
     }
 
-    /// Reported paths as the broker's `log.dirs` spells them, which `cordoned.log.dirs` requires.
-    private func asConfigured(_ paths: [String], on broker: NodeID) async throws(ClientError) -> [String] {
+    /// Adds how the broker's `log.dirs` spells the paths.
+    package func withEntries(_ reported: BrokerDirectories) async throws(ClientError) -> BrokerDirectories {
         let names = ["log.dirs", "log.dir"]
-        let configs = try await self.outcomes(of: [.broker(broker)], names: names).first?.value ?? []
+        let configs = try await self.outcomes(of: [.broker(reported.broker)], names: names).first?.value ?? []
         let list = names.compactMap { name in configs.first { $0.name == name }?.value }.first ?? ""
         let entries = list.split(separator: ",").map(\.trimmed)
-        return paths.map { path in
-            entries.filter { DirectoryPath($0).mayName(path) }
-                .max { DirectoryPath($0).names.count < DirectoryPath($1).names.count } ?? path
-        }
+        var found = reported
+        found.entries = DirectoryPath.entries(entries, ofReported: reported.directories.map(\.path))
+        return found
     }
 
     /// Cordons a log directory and plans the moves that empty it. A dry run does not cordon it.

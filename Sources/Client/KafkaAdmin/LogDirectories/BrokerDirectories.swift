@@ -46,6 +46,8 @@ package struct BrokerDirectories: Hashable, Sendable {
     package let broker: NodeID
     /// Sorted by path.
     package let directories: [Directory]
+    /// The entry of `log.dirs` for each path; empty if they were not asked for, or the user may not describe them.
+    var entries: [String: String] = [:]
 
     package init(broker: NodeID, directories: [Directory]) {
         self.broker = broker
@@ -72,12 +74,18 @@ package struct BrokerDirectories: Hashable, Sendable {
         self.init(broker: broker, directories: directories)
     }
 
-    /// The directory with this path. A relative path must fit only one.
+    func find(_ path: String) -> Directory? {
+        let wanted = DirectoryPath(path)
+        let configured = self.entries.first { DirectoryPath($0.value) == wanted }?.key
+        let found = self.directories.filter { configured == nil ? wanted.mayName($0.path) : $0.path == configured }
+        return found.count == 1 && !path.isEmpty ? found[0] : nil
+    }
+
+    /// The directory with this path. A relative path must be an entry of `log.dirs`, or fit only one.
     ///
     /// - Throws: `invalidArgument` with the paths that the broker has.
     package func directory(_ path: String) throws(ClientError) -> Directory {
-        let found = self.directories.filter { DirectoryPath(path).mayName($0.path) }
-        if found.count == 1, !path.isEmpty { return found[0] }
+        if let found = self.find(path) { return found }
         let known = self.directories.map(\.path).joined(separator: ", ")
         throw ClientError(.invalidArgument, "broker \(self.broker) has no log directory '\(path)'; it has \(known)")
     }

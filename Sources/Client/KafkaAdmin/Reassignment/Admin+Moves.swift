@@ -118,12 +118,28 @@ extension Admin {
             guard let plan else { return try await self.progress(ofAll: moves, demoted: demoted) }
             let disks = try await self.disks(of: moves.map { ($0.partition, $0.replicas) } + plan.placedReplicas)
             let states = try await self.partitionStates(of: plan.topics)
-            let progress = ReassignmentProgress(plan, moves: moves, states: states, disks: disks, demoted: demoted)
+            let resolved = try await self.resolvingPaths(of: plan, on: disks.keys.sorted())
+            let progress = ReassignmentProgress(resolved, moves: moves, states: states, disks: disks, demoted: demoted)
             // A broker that has not seen the end of a move yet lists the old replicas after the new ones.
             let mayLag = progress.rows.contains { $0.state == .different && $0.replicas.starts(with: $0.target) }
             guard mayLag, self.cluster.now < deadline else { return progress }
             await self.pause()
         }
+    }
+
+    /// Replaces relative paths by those that the brokers report.
+    private func resolvingPaths(of plan: ReassignmentPlan, on brokers: [NodeID]) async throws(ClientError)
+        -> ReassignmentPlan
+    {
+        var entries = plan.entries
+        for broker in brokers where plan.entries.contains(where: { $0.directories[broker]?.hasPrefix("/") == false }) {
+            let found = try await self.withEntries(try await self.describeLogDirectories(of: broker))
+            for index in entries.indices {
+                guard let path = entries[index].directories[broker], let directory = found.find(path) else { continue }
+                entries[index].directories[broker] = directory.path
+            }
+        }
+        return ReassignmentPlan(entries)
     }
 
     /// Empty if the user may not describe the configs of the cluster, which moves do not otherwise need.

@@ -20,6 +20,8 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     private var links: [NodeID: ShareLink] = [:]
     private var linkCount = 0
     private var fetchCount = 0
+    /// The brokers with a failed request. They may only be slow, and each further short timeout would cost a delivery.
+    private var failed: Set<NodeID> = []
     /// How many more records the handler takes; nil for any number. It lowers this before it proceeds. The fetches to all
     /// brokers together ask for no more, because a record that is acquired in vain loses one of its deliveries.
     package var recordsLeft: Int?
@@ -32,6 +34,8 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     private static let retryPause = Interval.milliseconds(50)
     /// How long a broker without records keeps a part of `recordsLeft` from the others.
     private static let turnMax = Interval.milliseconds(50)
+    /// The same for a broker that does not answer.
+    private static let turnTimeout = Interval.seconds(2)
     private static let closeMax = Interval.seconds(5)
     private static let statelessMax = Interval.seconds(10)
 
@@ -142,6 +146,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         guard fetch.recordCountMax > 0 || wanted.isEmpty || self.links[node]?.hasUnsent == true else { return }
         guard let channel = self.cluster.channel(to: node) else { return self.drop(node) }
         if self.links[node] == nil { self.links[node] = self.makeLink() }
+        let acknowledges = self.links[node]?.hasUnsent == true
         guard let step = self.links[node]?.next(wanted, fetch, member: self.member.id) else {
             return self.drop(node)
         }
@@ -151,7 +156,11 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             self.fetchCount += 1
             self.links[node]?.turn = self.fetchCount
             self.links[node]?.reserved = Int(request.maxRecords)
-            self.send(request, channel) { consumer, response in consumer.take(response, from: node, requestedAt: now) }
+            let isRationed = fetch.waitMax < self.configuration.waitMax
+            let isBrief = isRationed && !acknowledges && !self.failed.contains(node)
+            self.send(request, channel, isBrief: isBrief) { consumer, response in
+                consumer.take(response, from: node, requestedAt: now)
+            }
         case .acknowledge(let request):
             self.send(request, channel) { consumer, response in
                 consumer.report(response.responses.entries(\.errorCode), of: node)
@@ -167,10 +176,12 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     }
 
     private func send<Message: KafkaRequest>(
-        _ message: Message, _ channel: RequestChannel, _ take: @escaping (ShareConsumer, Message.Response) -> Void
+        _ message: Message, _ channel: RequestChannel, isBrief: Bool = false,
+        _ take: @escaping (ShareConsumer, Message.Response) -> Void
     ) where Message.Response: ShareResponse {
         let node = channel.peer
-        let timeout = self.configuration.waitMax + self.cluster.configuration.requestTimeout
+        let timeout =
+            isBrief ? Self.turnTimeout : self.configuration.waitMax + self.cluster.configuration.requestTimeout
         channel.send(message, timeout: timeout) { [weak self] result in
             guard let self, !self.isLeaving else { return }
             switch result {
@@ -186,6 +197,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             }
             self.report([], of: node)
             self.drop(node)
+            self.failed.insert(node)
             self.links[node] = self.makeLink()
             self.links[node]?.turn = self.fetchCount
             self.links[node]?.retryAt = self.cluster.loop.now + Self.retryPause

@@ -27,4 +27,19 @@ package struct DirectoryPath: Hashable, Sendable {
         guard !self.isAbsolute, other.isAbsolute else { return self == other }
         return other.components.suffix(self.names.count) == self.names
     }
+
+    /// The entry of `log.dirs` for each path that a broker has reported.
+    package static func entries(_ entries: [String], ofReported paths: [String]) -> [String: String] {
+        // `data` also fits the directory of `more/data`, so the more specific entry chooses first.
+        func rank(_ text: String) -> (Int, Int, Int) {
+            let path = DirectoryPath(text)
+            return (path.isAbsolute ? 1 : 0, path.names.count, -path.components.count)
+        }
+        var found: [String: String] = [:]
+        for entry in entries.sorted(by: { rank($0) > rank($1) }) {
+            let fitting = paths.filter { found[$0] == nil && DirectoryPath(entry).mayName($0) }
+            if let path = fitting.max(by: { rank($0) < rank($1) }) { found[path] = entry }
+        }
+        return found
+    }
 }

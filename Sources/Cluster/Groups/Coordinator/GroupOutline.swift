@@ -54,6 +54,7 @@ extension GroupCoordinator {
     }
 
     private func leftTopics(of group: Group, _ offsets: GroupOffsets, _ image: MetadataImage) -> [String] {
+        if case .classic = group, group.protocolType != ClassicGroup.consumerProtocolType { return [] }
         var names = offsets.sortedTopics.map { topic, _ in self.topics[topic] }
         if case .share(let queue) = group { names = queue.topics.all.compactMap { image.topic(id: $0)?.name }.sorted() }
         return names.filter { !group.isSubscribed(to: $0) }

@@ -36,7 +36,10 @@ package struct MemberGate: Sendable {
 
     /// The answer to a claim. The greatest one is that of a round.
     package enum Answer: Comparable, Sendable {
-        case idle, silent, busy
+        case idle
+        /// Silent for `patience`, also to earlier claims.
+        case unreachable
+        case silent, busy
     }
 
     package struct Effects: Equatable, Sendable {
@@ -80,12 +83,12 @@ package struct MemberGate: Sendable {
     /// How long a round waits for a broker.
     package static let timeout = Interval.seconds(1)
     /// How long the claim of a broker that has died holds up its member.
-    private static let lease = Interval.seconds(4)
+    static let lease = Interval.seconds(4)
     /// How long the answers of a round, and the wish of a fetch, count.
     private static let validity = Interval.seconds(2)
     private static let renewal = Interval.milliseconds(500)
     /// A broker that is down is fenced sooner, and is then no longer asked.
-    private static let patience = Interval.seconds(10)
+    static let patience = Interval.seconds(10)
 
     package init() {}
 
@@ -154,7 +157,7 @@ package struct MemberGate: Sendable {
         guard var attempt = self.attempt, attempt.claim == claim else { return }
         let age = now - attempt.begunAt
         if attempt.phase != .delivered {
-            effects.isUnconfirmed = answer == .silent && age >= Self.patience
+            effects.isUnconfirmed = answer == .unreachable || answer == .silent && age >= Self.patience
             let isClear = answer == .idle || effects.isUnconfirmed
             attempt.phase = isClear ? .cleared(until: attempt.askedAt + Self.validity) : .asking
             effects.woken = self.waiter

@@ -45,7 +45,7 @@ package struct ShareSessions: Sendable {
 
     /// A session whose records must be released.
     package struct Ended: Hashable, Sendable {
-        package let group: ExactText
+        package let key: Key
         package let holder: ShareHolder
     }
 
@@ -168,6 +168,6 @@ package struct ShareSessions: Sendable {
         self.keys[session.connection]?.removeAll { $0 == key }
         if self.keys[session.connection]?.isEmpty == true { self.keys[session.connection] = nil }
         self.counts[session.account] = self.counts[session.account].flatMap { $0 > 1 ? $0 - 1 : nil }
-        return Ended(group: key.group, holder: session.holder)
+        return Ended(key: key, holder: session.holder)
     }
 }

@@ -6,6 +6,8 @@ import LossReports
 extension ShareCoordinator {
     /// Limits the lookups for a state that no leader has read for a long time.
     private static let epochsMax: Int32 = 1000
+    /// How far the clocks of a controller and a coordinator may differ.
+    private static let skewMillisecondsMax: Int64 = 60_000
 
     /// The unclean elections of a partition after `epoch`, the oldest first.
     func elections(of partition: TopicIDPartition, after epoch: LeaderEpoch) -> [LossReport] {
@@ -17,11 +19,14 @@ extension ShareCoordinator {
         }
     }
 
-    /// The first offset that the log has lost between the leaders of two epochs; nil if none is known.
-    func firstLostOffset(of partition: TopicIDPartition, after old: LeaderEpoch, through new: LeaderEpoch) -> Offset? {
-        self.elections(of: partition, after: old).filter { $0.leaderEpoch <= new }
-            .flatMap { [$0.isTiered ? nil : $0.endOffset, $0.certain?.lowerBound] }
-            .compactMap(\.self).filter { $0 >= 0 }.min()
+    /// The first offset that the log may have lost between the leader of a state and that of `epoch`.
+    func firstLostOffset(of partition: TopicIDPartition, since stored: ShareSnapshot, through epoch: LeaderEpoch)
+        -> Offset?
+    {
+        // Kafka and earlier releases store an old leader epoch for a group that is created or reset after an election.
+        let oldest = stored.createdAt.rawValue.addingClamped(-Self.skewMillisecondsMax)
+        return self.elections(of: partition, after: stored.state.leaderEpoch)
+            .filter { $0.leaderEpoch <= epoch && $0.time.rawValue >= oldest }.compactMap(\.rereadOffset).min()
     }
 }
 

@@ -70,7 +70,7 @@ package struct ShareCoordinator: CoordinatorMachine {
             return ShareAnswer(
                 .invalidRequest, "the group id must not be empty, and the partition must not be negative")
         }
-        guard self.image.partition(key.partition) != nil else {
+        guard let partition = self.image.partition(key.partition) else {
             return ShareAnswer(.unknownTopicOrPartition, "the share coordinator does not know the partition")
         }
         let isOfLeader = operation == .read || operation == .write
@@ -79,6 +79,10 @@ package struct ShareCoordinator: CoordinatorMachine {
         }
         if isOfLeader, argument.leaderEpoch != .unknown, argument.leaderEpoch < stored.leaderEpoch {
             return ShareAnswer(.fencedLeaderEpoch, "the partition has a leader in epoch \(stored.leaderEpoch)")
+        }
+        // The loss report of that epoch would come too late.
+        if operation == .read, argument.leaderEpoch > max(partition.leaderEpoch, stored.leaderEpoch) {
+            return ShareAnswer(.coordinatorLoadInProgress, "the share coordinator does not know the leader epoch yet")
         }
         // A write with a higher epoch is from a deleted group of the same name.
         let isFenced =
@@ -106,13 +110,13 @@ package struct ShareCoordinator: CoordinatorMachine {
             let state = ShareState(
                 stateEpoch: argument.stateEpoch, leaderEpoch: leaderEpoch,
                 startOffset: max(argument.startOffset, .unknown), finishedCount: argument.startOffset < 0 ? -1 : 0)
-            records.append(Self.snapshot(key, state, after: entry, context))
+            records.append(Self.snapshot(key, state, after: entry, isNew: true, context))
         case .read:
             guard let entry else { break }
             var state = entry.current.state
             if argument.leaderEpoch > state.leaderEpoch {
                 let lost = self.firstLostOffset(
-                    of: key.partition, after: state.leaderEpoch, through: argument.leaderEpoch)
+                    of: key.partition, since: entry.current, through: argument.leaderEpoch)
                 if let lost, state.truncate(to: lost) { notices.append(.movedBack(key, to: lost)) }
                 state.leaderEpoch = argument.leaderEpoch
                 records.append(Self.snapshot(key, state, after: entry, context))
@@ -147,12 +151,15 @@ package struct ShareCoordinator: CoordinatorMachine {
         return Self.snapshot(key, state, after: entry, context)
     }
 
+    /// - Parameter isNew: false keeps the time of the initialization, which decides what loss reports apply.
     static func snapshot(
-        _ key: SharePartitionKey, _ state: ShareState, after entry: Entry?, _ context: MachineContext
+        _ key: SharePartitionKey, _ state: ShareState, after entry: Entry?, isNew: Bool = false,
+        _ context: MachineContext
     ) -> ShareRecord {
         let epoch = entry.map { $0.current.epoch.addingClamped(1) } ?? 0
+        let createdAt = isNew ? context.time : entry?.current.createdAt ?? context.time
         return .snapshot(
-            key, ShareSnapshot(epoch: epoch, state: state, createdAt: context.time, writtenAt: context.time))
+            key, ShareSnapshot(epoch: epoch, state: state, createdAt: createdAt, writtenAt: context.time))
     }
 
     // MARK: - The log

@@ -101,7 +101,7 @@ struct BrokerConfigurationCheck {
                 "log.cleaner.min.compaction.lag.ms", "it must not be greater than log.cleaner.max.compaction.lag.ms")
         }
         let directories = self.settings.list(self.settings["log.dirs"] == .null ? "log.dir" : "log.dirs")
-        if !self.settings.list("cordoned.log.dirs").allSatisfy({ $0 == "*" || directories.contains($0) }) {
+        if !self.settings.list("cordoned.log.dirs").allSatisfy({ NodeConfigRules.mayCordon($0, among: directories) }) {
             throw self.conflict("cordoned.log.dirs", "all directories must be in log.dirs; * means all of them")
         }
         for name in ["socket.send.buffer.bytes", "socket.receive.buffer.bytes"] {

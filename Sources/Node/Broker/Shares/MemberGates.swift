@@ -15,6 +15,7 @@ import Telemetry
 final class MemberGates: Sendable {
     private let gates = Mutex<[ShareSessions.Key: MemberGate]>([:])
     fileprivate let claimCount = Atomic<Int64>(0)
+    fileprivate let silent = Mutex(SilentBrokers())
 
     func withGate<Result: Sendable>(of member: ShareSessions.Key, _ body: (inout MemberGate) -> Result) -> Result {
         self.gates.withLock { gates in
@@ -110,12 +111,12 @@ extension ShareLeader {
         }
         // The gate closes first, so that no fetch acquires after the locks were counted.
         let isGranted = self.changeGate(of: call.member) { $0.grant(call.claim, now: $1, effects: &$2) }
-        return !isGranted || self.hasLocks(of: call.member)
+        return !isGranted || self.isBusy(call.member)
     }
 
     private func ask(_ claim: MemberGate.Claim, of member: ShareSessions.Key) {
         self.send(ClaimCall(member: member, claim: claim, hasEnded: false)) { others in
-            let answer = self.hasLocks(of: member) ? MemberGate.Answer.busy : others
+            let answer = self.isBusy(member) ? MemberGate.Answer.busy : others
             self.changeGate(of: member) { $0.answered(answer, to: claim, now: $1, effects: &$2) }
         }
     }
@@ -128,12 +129,15 @@ extension ShareLeader {
         let answers = CollectedParts<MemberGate.Answer>(count: brokers.count) { completion($0.max() ?? .idle) }
         for (index, broker) in brokers.enumerated() {
             self.calls.call(ClaimCall.kind, call.payload, to: broker, timeout: MemberGate.timeout) { result in
+                let answer: MemberGate.Answer
                 switch result {
-                case .success(let payload): answers.add(payload.isEmpty ? .idle : .busy, at: index)
+                case .success(let payload): answer = payload.isEmpty ? .idle : .busy
                 // Kafka and earlier releases hold nothing back, however long this broker waits.
-                case .failure(.unsupported): answers.add(.idle, at: index)
-                case .failure: answers.add(.silent, at: index)
+                case .failure(.unsupported): answer = .idle
+                case .failure: answer = .silent
                 }
+                let now = self.services.clock.monotonic
+                answers.add(self.gates.silent.withLock { $0.judge(answer, of: broker, now: now) }, at: index)
             }
         }
     }

@@ -22,6 +22,14 @@ package final class ShareLeader: NodeComponent {
         /// The groups that the log has warned of, until `warningsEnd`.
         var warned: Set<ExactText> = []
         var warningsEnd = Instant(nanoseconds: 0)
+        var closing = ClosingMembers()
+
+        /// Called in the step that removes a session, so that no claim finds its member idle in between.
+        mutating func noteEnd(of member: ShareSessions.Key, _ holder: ShareHolder, now: Instant) {
+            let queues = self.queues[member.group, default: [:]].values
+            let hasLocks = queues.contains { queue in queue.withMachine { $0.hasLocks(of: holder) } }
+            if hasLocks { self.closing.insert(member, now: now) }
+        }
     }
 
     let services: BrokerServices
@@ -117,13 +125,19 @@ package final class ShareLeader: NodeComponent {
 
     /// Applies a request to its session.
     func begin(_ request: ShareSessions.Request, on connection: Connection) throws(ShareRefusal) -> ShareSessions.Turn {
-        let turn = try self.state.withLock { (state) throws(ShareRefusal) in try state.sessions.handle(request) }
+        let now = self.services.clock.monotonic
+        let turn = try self.state.withLock { (state) throws(ShareRefusal) -> ShareSessions.Turn in
+            let turn = try state.sessions.handle(request)
+            if request.epoch == ShareSessions.openingEpoch { state.closing.remove(request.key) }
+            if request.epoch == ShareSessions.closingEpoch { state.noteEnd(of: request.key, turn.holder, now: now) }
+            if let evicted = turn.evicted { state.noteEnd(of: evicted.key, evicted.holder, now: now) }
+            return turn
+        }
         if request.epoch == ShareSessions.openingEpoch {
             connection.endSessionsWhenClosed { [weak self] in self?.connectionClosed(request.connection) }
         }
         if let evicted = turn.evicted {
-            let now = self.services.clock.monotonic
-            for queue in self.queues(of: evicted.group) {
+            for queue in self.queues(of: evicted.key.group) {
                 queue.change { $0.evict(evicted.holder, now: now, effects: &$1) }
             }
         }
@@ -131,9 +145,13 @@ package final class ShareLeader: NodeComponent {
     }
 
     private func connectionClosed(_ connection: UInt64) {
-        for ended in self.state.withLock({ $0.sessions.connectionClosed(connection) }) {
-            self.release(ended.holder, of: ended.group)
+        let now = self.services.clock.monotonic
+        let sessions = self.state.withLock { state -> [ShareSessions.Ended] in
+            let sessions = state.sessions.connectionClosed(connection)
+            for ended in sessions { state.noteEnd(of: ended.key, ended.holder, now: now) }
+            return sessions
         }
+        for ended in sessions { self.release(ended.holder, of: ended.key.group) }
     }
 
     /// Releases the records of a session that has ended, also in partitions that it had forgotten.
@@ -152,6 +170,13 @@ package final class ShareLeader: NodeComponent {
     func hasLocks(of member: ShareSessions.Key) -> Bool {
         guard let holder = self.state.withLock({ $0.sessions.holder(of: member) }) else { return false }
         return self.queues(of: member.group).contains { queue in queue.withMachine { $0.hasLocks(of: holder) } }
+    }
+
+    /// Whether a record of this broker may still end the member.
+    func isBusy(_ member: ShareSessions.Key) -> Bool {
+        if self.hasLocks(of: member) { return true }
+        let now = self.services.clock.monotonic
+        return self.state.withLock { $0.closing.contains(member, now: now) }
     }
 
     // MARK: - Share partitions

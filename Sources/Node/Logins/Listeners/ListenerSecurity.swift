@@ -2,7 +2,6 @@ package import ApusCore
 import ClusterMetadata
 package import Configuration
 import EventLoop
-import Glibc
 package import Networking
 package import Serving
 import Synchronization
@@ -93,7 +92,7 @@ extension ListenerSecurity {
 
     /// Returns false if a TLS config keeps its value, because its provider fails.
     private func resolveVariables() -> Bool {
-        let providers = ConfigProviders(file: Self.bytes, environment: { getenv($0).map { String(cString: $0) } })
+        let providers = ConfigProviders(file: PropertyFile.bytes)
         var entries = self.state.withLock { $0.layers.properties.entries }
         var isComplete = true
         for index in entries.indices where self.reads(entries[index].key) {
@@ -108,14 +107,6 @@ extension ListenerSecurity {
         }
         self.state.withLock { [entries] in $0.layers.properties = Properties(entries) }
         return isComplete
-    }
-
-    private static func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {
-        do {
-            return try InputFile.contents(of: path, bytesMax: PropertyFile.bytesMax)
-        } catch {
-            throw ConfigurationError(.unreadableFile, "\(error)")
-        }
     }
 
     /// Logs that the reload was rejected because the queue for blocking work is full.

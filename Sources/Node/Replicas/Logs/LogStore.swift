@@ -244,9 +244,17 @@ package final class LogStore: Sendable {
 
     /// Sets the log directories that accept no new replicas; `*` means all of them.
     func cordon(_ paths: [String]) {
-        let cordoned = self.directories.indices.filter { index in
-            paths.contains("*") || paths.contains(self.directories[index].directory.path)
+        let all = self.directories.map(\.directory.path) + self.offlinePaths
+        var found: [Int] = []
+        for path in paths {
+            let named = all.indices.filter { path == "*" || path == all[$0] || path == self.absolute(all[$0]) }
+            if named.isEmpty {
+                self.log.warn(
+                    "cordoned.log.dirs has a path that is not in log.dirs; correct it", ["directory": LogValue(path)])
+            }
+            found += named
         }
+        let cordoned = found.filter { $0 < self.directories.count }
         self.cordoned.withLock { $0 = Set(cordoned) }
     }
 

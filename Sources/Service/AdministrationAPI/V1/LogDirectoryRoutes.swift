@@ -52,7 +52,10 @@ enum LogDirectoryRoutes {
     private static func declareBroker(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> BrokerDirectories
     {
         let broker = r.path("broker", .node)
-        return { call in try await call.impatient.describeLogDirectories(of: try call.runningBroker(call[broker])) }
+        return { call in
+            let found = try await call.impatient.describeLogDirectories(of: try call.runningBroker(call[broker]))
+            return try await call.impatient.withEntries(found)
+        }
     }
 
     private static let list = V1.route(.get, "/log-dirs", id: "listLogDirs", tag: "Brokers", "List log directories.") {

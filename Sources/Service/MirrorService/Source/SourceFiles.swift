@@ -3,12 +3,12 @@ import ClientFiles
 import Configuration
 import EventLoop
 import FileSystem
-import Glibc
 import KafkaClient
 import KafkaPrimitives
 import MirrorMetadata
 import Mirroring
 import Networking
+import Serving
 
 /// The client file of a link, as it was read last.
 struct SourceFile: Sendable {
@@ -42,7 +42,7 @@ struct SourceFiles: Sendable {
 
     private func read(_ name: String, known: SourceFile?) throws -> SourceFile {
         guard MirrorLink.isName(name) else { throw MirrorProblem("'\(name)' is not the name of a file") }
-        let providers = ConfigProviders(file: self.bytes, environment: { getenv($0).map { String(cString: $0) } })
+        let providers = ConfigProviders(file: self.bytes)
         let resolved = try providers.resolve(
             try PropertyFile.parse(try self.bytes(of: "\(self.directory)/\(name)"), file: name))
         var values = resolved.values

@@ -24,6 +24,7 @@ struct ShareScenarios {
             }
             let queue = s.start { ShareWorkload($0, topics: topics, memberCount: 1, forcesPoison: true) }
             try s.wait(until: "poison is given up, and all else is done") { queue.givenUpCount > 0 && queue.isQuiet }
+            #expect(queue.healthyGivenUpCount == 0)
         }
     }
 }

@@ -36,6 +36,8 @@ final class PoisonJobs {
 
     var givenUpCount: Int { self.givenUp.count }
 
+    var healthyGivenUpCount: Int { self.givenUp.count { self.verdicts[$0] != true } }
+
     func isGivenUp(_ offset: Offset, of partition: TopicPartition) -> Bool {
         self.givenUp.contains(Job(partition: "\(partition)", offset: "\(offset)"))
     }

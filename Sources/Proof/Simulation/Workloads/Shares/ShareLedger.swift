@@ -20,7 +20,7 @@ struct ShareLedger {
         /// Whether a member has sent an acknowledgement that finishes it.
         var isHandled = false
         /// When the acknowledgement of a member that still had the lock was answered.
-        var finishedAt: Instant?
+        var finished: (at: Instant, epoch: LeaderEpoch)?
     }
 
     static let lockDuration = Interval.seconds(1)
@@ -35,10 +35,14 @@ struct ShareLedger {
     /// Whether a member has sent an acknowledgement that finishes an offset.
     func isHandled(_ offset: Offset) -> Bool { self.offsets[offset]?.isHandled == true }
 
-    mutating func received(_ lock: Lock) throws(Violation) {
+    /// The highest delivery count that a member has seen.
+    func deliveryCount(of offset: Offset) -> Int16 { self.offsets[offset]?.locks.map(\.deliveryCount).max() ?? 0 }
+
+    /// - Parameter isMovedBack: whether a report has moved the group before the offset since a leader epoch.
+    mutating func received(_ lock: Lock, isMovedBack: (LeaderEpoch) -> Bool) throws(Violation) {
         defer { self.offsets[lock.offset, default: History()].locks.append(lock) }
         guard let epoch = lock.epoch, let history = self.offsets[lock.offset] else { return }
-        if let finishedAt = history.finishedAt, finishedAt < lock.requestedAt {
+        if let finished = history.finished, finished.at < lock.requestedAt, !isMovedBack(finished.epoch) {
             throw Violation(.keptAcknowledgements, "\(self.name) delivers \(lock.offset) after its acknowledgement")
         }
         if history.locks.contains(where: { $0.epoch == epoch && $0.deliveryCount == lock.deliveryCount }) {
@@ -56,8 +60,8 @@ struct ShareLedger {
         _ kind: ShareAcknowledgement.Kind, for lock: Lock, sentAt: Instant, error: ErrorCode, now: Instant
     ) throws(Violation) {
         guard let epoch = lock.epoch, let history = self.offsets[lock.offset] else { return }
-        if error == .noError, kind != .release, kind != .renew {
-            self.offsets[lock.offset]?.finishedAt = history.finishedAt ?? now
+        if error == .noError, kind != .release, kind != .renew, epoch > history.finished?.epoch ?? LeaderEpoch.unknown {
+            self.offsets[lock.offset]?.finished = (now, epoch)
         }
         // Half of the duration allows for clocks that run at other speeds.
         let heldUntil = min(sentAt, lock.requestedAt + Interval(nanoseconds: Self.lockDuration.nanoseconds / 2))

@@ -23,6 +23,8 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     private var jobs: HeldJobs?
     private var life = 0
     private var isHurried = false
+    /// It closes in good order because of poison, and acknowledges nothing more.
+    private var isDying = false
     var isWinding = false
 
     init(_ client: SimulatedClient, of group: SharingGroup, random: SeededRandom) {
@@ -52,6 +54,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     private func join() {
         for cluster in self.clusters { cluster.close() }
         self.sent = [:]
+        self.isDying = false
         var configuration = ShareConsumerConfiguration(group: self.group.id, topics: self.group.topics.map(\.name))
         configuration.recordCountMax = [1, 5, 500][Int.random(in: 0..<3, using: &self.random)]
         if self.isHurried { configuration.recordCountMax = 500 }
@@ -85,27 +88,37 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         let pause = Interval.milliseconds(pauses[Int.random(in: pauses.indices, using: &self.random)])
         _ = self.client.loop.schedule(after: pause) { [weak self, weak consumer = self.consumer] in
             guard let self, let consumer, consumer === self.consumer else { return }
+            guard !self.isDying else { return consumer.proceed(at: node) }
             if !self.isWinding, jobs.contains(where: { self.group.poison.isPoison($0.lock.offset, of: $0.partition) }) {
-                return self.die()
+                return self.die(at: node)
             }
             self.jobs?.finished(node)
             for (delivery, locks) in held {
-                for lock in locks { if let kind = self.chooseKind() { self.send(kind, for: lock, of: delivery) } }
+                for lock in locks {
+                    if let kind = self.chooseKind(for: lock) { self.send(kind, for: lock, of: delivery) }
+                }
             }
             consumer.proceed(at: node)
         }
     }
 
-    private func die() {
+    private func die(at node: NodeID) {
+        if Bool.random(using: &self.random) {
+            self.isDying = true
+            self.consumer?.leave()
+            self.consumer?.proceed(at: node)
+            return
+        }
         self.group.context.world.schedule(after: .zero, .client, label: "a worker dies of poison") {
             [weak self, life = self.life] in
             if self?.life == life { self?.start() }
         }
     }
 
-    private func chooseKind() -> ShareAcknowledgement.Kind? {
-        switch self.isWinding || self.group.hasPoison ? -1 : Int.random(in: 0..<40, using: &self.random) {
-        case 0: nil
+    private func chooseKind(for lock: ShareLedger.Lock) -> ShareAcknowledgement.Kind? {
+        if self.isWinding || lock.deliveryCount == self.group.deliveryCountMax { return .accept }
+        return switch Int.random(in: 0..<40, using: &self.random) {
+        case 0 where !self.group.failsOnlyOfPoison: nil
         case 1...4: .release
         case 5, 6: .reject
         case 7: .renew
@@ -116,7 +129,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     private func send(_ kind: ShareAcknowledgement.Kind, for lock: ShareLedger.Lock, of delivery: ShareDelivery) {
         // A request cannot acknowledge two deliveries of an offset.
         guard self.sent[delivery.partition]?.contains(where: { $0.lock.offset == lock.offset }) != true else { return }
-        self.group.note(delivery.partition) { $0.sent(kind, for: lock) }
+        self.group.note(lock.offset, of: delivery.partition) { $0.sent(kind, for: lock) }
         self.sent[delivery.partition, default: []].append(
             Sent(lock: lock, delivery: delivery, sentAt: self.group.context.world.now))
         self.consumer?.acknowledge([ShareAcknowledgement(lock.offset, lock.offset, kind)], of: delivery)
@@ -128,7 +141,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
                 let index = self.sent[partition]?.firstIndex(where: { $0.lock.offset == acknowledgement.firstOffset }),
                 let sent = self.sent[partition]?.remove(at: index), let error
             else { continue }
-            self.group.note(partition) { ledger throws(Violation) in
+            self.group.note(sent.lock.offset, of: partition) { ledger throws(Violation) in
                 try ledger.answered(
                     acknowledgement.kind, for: sent.lock, sentAt: sent.sentAt, error: error,
                     now: self.group.context.world.now)

@@ -22,7 +22,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
 
     private static let resetKey = "share.auto.offset.reset"
 
-    /// - Parameter forcesPoison: false lets the seed decide whether there are poison jobs.
+    /// - Parameter forcesPoison: true makes poison the only cause of death; false lets the seed decide whether there is any.
     package init(_ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int, forcesPoison: Bool = false) {
         self.context = context
         self.random = context.random("shares")
@@ -71,7 +71,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
             }
             self.hasBegun = true
             for worker in self.workers { worker.start() }
-            self.scheduleRestart()
+            if !self.group.failsOnlyOfPoison { self.scheduleRestart() }
             self.watchLeaders()
         }
     }
@@ -106,6 +106,13 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
 
     /// The records that the brokers have reported as given up.
     package var givenUpCount: Int { self.group.poison.givenUpCount }
+
+    /// Those of them that are not poison.
+    package var healthyGivenUpCount: Int { self.group.poison.healthyGivenUpCount }
+
+    package var blindSpots: Set<Invariant> {
+        self.group.hasLostState ? [.oneHolder, .keptAcknowledgements, .onlyPoison] : []
+    }
 
     package var isQuiet: Bool { !self.hasBegun || self.group.unhandled == nil }
 

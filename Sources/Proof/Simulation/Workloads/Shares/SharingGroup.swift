@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import KafkaClient
 import KafkaRecords
+import LossReports
 import Replicas
 import Shares
 
@@ -11,6 +12,8 @@ final class SharingGroup {
     let topics: [WorkloadTopic]
     let readsCommitted: Bool
     let hasPoison: Bool
+    /// Whether nothing but poison ends a worker or lets a lock run out.
+    let failsOnlyOfPoison: Bool
     let deliveryCountMax: Int16
     let poison: PoisonJobs
     let context: WorkloadContext
@@ -24,6 +27,7 @@ final class SharingGroup {
         self.topics = topics
         self.readsCommitted = readsCommitted
         self.context = context
+        self.failsOnlyOfPoison = forcesPoison
         var random = context.random("poison jobs")
         // A ceiling charges a whole batch for each last attempt, and the group would not finish in time.
         self.hasPoison = forcesPoison || Bool.random(using: &random) && !context.cluster.shape.hasCeilings
@@ -36,21 +40,40 @@ final class SharingGroup {
 
     private var memory: ClusterMemory { self.context.watch.memory }
 
-    /// Whether nothing can be expected of a partition, because a log that it depends on may have lost records.
-    private func isExcused(_ partition: TopicPartition) -> Bool {
-        [partition.topic, InternalTopic.shares, InternalTopic.offsets].contains(where: self.mayHaveLost)
+    /// Whether nothing can be expected of the group, because a log of its coordinators has lost records.
+    var hasLostState: Bool {
+        [InternalTopic.shares, InternalTopic.offsets].contains { self.memory.hasLostRecords(of: $0) }
     }
 
-    private func mayHaveLost(_ topic: String) -> Bool {
-        self.context.doomed.contains(topic) || self.context.mayHaveForgotten(topic)
+    /// Whether an unclean election has lost the record at an offset, or its topic is being deleted.
+    private func isLost(_ offset: Offset, of partition: TopicPartition) -> Bool {
+        if self.context.doomed.contains(partition.topic) { return true }
+        guard let id = self.memory.id(of: partition) else { return false }
+        return self.memory.hasLost(offset..<(offset + 1), of: id)
+    }
+
+    /// Whether the report of an election between `epoch` and a delivery begins at or before its offset.
+    private func isMovedBack(_ lock: ShareLedger.Lock, of id: TopicIDPartition, since epoch: LeaderEpoch) -> Bool {
+        LossReportStore.all(in: self.memory.metadata).contains { report in
+            guard report.partition == id, epoch < report.leaderEpoch, report.leaderEpoch <= lock.epoch ?? epoch else {
+                return false
+            }
+            // The coordinator may have read it before any replica returned.
+            var first = report
+            for index in first.replicas.indices {
+                first.replicas[index].hasReturned = false
+                first.replicas[index].tail = nil
+            }
+            return [first, report].compactMap(\.rereadOffset).contains { $0 <= lock.offset }
+        }
     }
 
     /// Updates the ledger of a partition, and reports a violation.
-    func note(_ partition: TopicPartition, _ change: (inout ShareLedger) throws(Violation) -> Void) {
+    func note(_ offset: Offset, of partition: TopicPartition, _ change: (inout ShareLedger) throws(Violation) -> Void) {
         do throws(Violation) {
             try change(&self.ledgers[partition, default: ShareLedger("\(partition)")])
         } catch {
-            if !self.isExcused(partition) { self.context.watch.report(error) }
+            if !self.hasLostState, !self.isLost(offset, of: partition) { self.context.watch.report(error) }
         }
     }
 
@@ -76,19 +99,22 @@ final class SharingGroup {
         // The log of a halted or damaged leader is not observed, and may have the marker.
         let mayLackMarkers = self.memory.claimed[id] ?? 0 > self.memory.committedEnd(id)
         let undue = locks.first { lock in
+            guard !self.isLost(lock.offset, of: delivery.partition) else { return false }
             let isSent = delivery.batches.contains {
                 ($0.header.baseOffset...$0.header.lastOffset).contains(lock.offset)
             }
             guard let batch = self.memory.committed[id]?.batch(at: lock.offset) else { return !isSent }
             return !isSent || !(self.isDue(batch, of: id) ?? mayLackMarkers)
         }
-        if let undue, !self.mayHaveLost(delivery.partition.topic) {
+        if let undue {
             self.context.watch.report(
                 Violation(
                     .servedCommitted, "\(delivery.partition) delivers \(undue.offset), which has no record to deliver"))
         }
-        self.note(delivery.partition) { ledger throws(Violation) in
-            for lock in locks { try ledger.received(lock) }
+        for lock in locks {
+            self.note(lock.offset, of: delivery.partition) { ledger throws(Violation) in
+                try ledger.received(lock) { self.isMovedBack(lock, of: id, since: $0) }
+            }
         }
         return locks
     }
@@ -128,11 +154,13 @@ final class SharingGroup {
 
     /// A committed record that no member has handled; nil if there is none, or if the group cannot work.
     var unhandled: String? {
-        guard ![InternalTopic.shares, InternalTopic.offsets].contains(where: self.context.isOutOfService) else {
+        guard !self.hasLostState,
+            ![InternalTopic.shares, InternalTopic.offsets].contains(where: self.context.isOutOfService)
+        else {
             return nil
         }
         for topic in self.topics where !self.context.isOutOfService(topic.name) {
-            for partition in topic.partitions where !self.isExcused(partition) {
+            for partition in topic.partitions where !self.context.doomed.contains(topic.name) {
                 if let offset = self.firstUnhandled(of: partition) {
                     return "the share group lacks \(offset) of \(partition)"
                 }
@@ -142,7 +170,11 @@ final class SharingGroup {
     }
 
     private func isFinished(_ offset: Offset, of partition: TopicPartition) -> Bool {
-        self.ledgers[partition]?.isHandled(offset) == true || self.poison.isGivenUp(offset, of: partition)
+        if self.ledgers[partition]?.isHandled(offset) == true || self.isLost(offset, of: partition) { return true }
+        guard self.poison.isGivenUp(offset, of: partition) else { return false }
+        // Deliveries whose response was lost also count towards the limit, and can use up the low one of poison.
+        let seen = self.ledgers[partition]?.deliveryCount(of: offset) ?? 0
+        return self.hasPoison || seen > self.deliveryCountMax / 2
     }
 
     private func firstUnhandled(of partition: TopicPartition) -> Offset? {
