@@ -119,7 +119,9 @@ package struct LossReport: Hashable, Sendable {
         func uncertain(from offset: Offset) -> Offset {
             certain.flatMap { $0.contains(offset) ? $0.upperBound : nil } ?? offset
         }
-        let known = self.surpluses.map(\.offsets).filter { uncertain(from: $0.lowerBound) < $0.upperBound }
+        let known = (self.surpluses.map(\.offsets) + [self.unconfirmed].compactMap(\.self)).filter {
+            uncertain(from: $0.lowerBound) < $0.upperBound
+        }
         let starts = known.map { uncertain(from: $0.lowerBound) }
         guard !self.replicas.contains(where: self.mayHaveHadMore) else {
             let ends = [self.agreedEnd.map(uncertain) ?? certain?.upperBound].compactMap(\.self)
@@ -190,6 +192,14 @@ package struct LossReport: Hashable, Sendable {
         // One epoch had no leader. In any other, a leader may have acknowledged other records above the high watermark.
         let hasMissedEpochs = Int64(log.lastEpoch.rawValue) + 2 < Int64(self.leaderEpoch.rawValue)
         return hasMissedEpochs && !leader.wasInSync ? log.highWatermark : log.endOffset
+    }
+
+    /// The leader's last offsets, if a replica that may have had other records there has removed them before its return.
+    private var unconfirmed: Range<Offset>? {
+        guard let start = self.agreedEnd, let end = self.endOffset, start < end,
+            self.replicas.contains(where: { $0.answer == nil && $0.tail?.firstOffset ?? end > end })
+        else { return nil }
+        return start..<end
     }
 
     /// For each replica with records that the leader lacks, their offsets and how far they are known to be acknowledged.

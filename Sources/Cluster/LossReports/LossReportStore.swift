@@ -16,6 +16,8 @@ package enum LossReportStore {
     private static let prefix = "apus.loss."
     /// A report that is older than 30 days makes room for any new one.
     private static let protectedMilliseconds: Int64 = 30 * 86_400_000
+    /// Limits the lookups for an epoch that is long past.
+    private static let epochsMax: Int32 = 1000
     /// The longest value of a config in the metadata log.
     private static let valueBytesMax = Int(Int16.max)
 
@@ -30,6 +32,24 @@ package enum LossReportStore {
         of partition: TopicIDPartition, leaderEpoch: LeaderEpoch, in image: MetadataImage
     ) -> LossReport? {
         image.configurations[self.resource]?[self.key(partition, leaderEpoch)].flatMap(LossReport.init(hexadecimal:))
+    }
+
+    /// The reports of a partition's elections after `epoch`, in ascending order.
+    package static func reports(of partition: TopicIDPartition, after epoch: LeaderEpoch, in image: MetadataImage)
+        -> [LossReport]
+    {
+        guard image.configurations[self.resource] != nil, let current = image.partition(partition)?.leaderEpoch,
+            current > epoch, current >= 0
+        else { return [] }
+        return (max(epoch.rawValue + 1, current.rawValue - self.epochsMax)...current.rawValue).compactMap {
+            self.report(of: partition, leaderEpoch: LeaderEpoch($0), in: image)
+        }
+    }
+
+    /// Whether a partition has no report, and none can have been dropped for lack of room.
+    package static func provesNoElection(of partition: TopicIDPartition, in image: MetadataImage) -> Bool {
+        image.configurations[self.resource]?.count ?? 0 < self.countMax
+            && self.lastElections(in: image)[partition] == nil
     }
 
     /// The record that stores a report, or replaces it; nil if it has too many replicas for a record.

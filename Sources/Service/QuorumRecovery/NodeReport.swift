@@ -15,6 +15,8 @@ package struct NodeReport: Equatable, Sendable {
         package var end: OffsetAndEpoch
         /// The last plan of the quorum under which it was written. Since version 2.
         package var plan: String?
+        /// That of the last checkpoint. Since version 2.
+        package var highWatermark: Offset = 0
     }
 
     package var clusterID: String
@@ -69,7 +71,9 @@ package struct NodeReport: Equatable, Sendable {
             writer.writeUUID(log.topicID.uuid)
             writer.writeUUID(log.directoryID)
             writer.write(log.end)
-            if self.version >= 2 { writer.writeNullableText(log.plan, compact: true) }
+            guard self.version >= 2 else { return }
+            writer.writeNullableText(log.plan, compact: true)
+            writer.writeInt64(log.highWatermark.rawValue)
         }
         if self.version >= 2 { writer.writeList(self.controllers) { $0.writeString($1, compact: true) } }
         let body = writer.finish()
@@ -126,7 +130,8 @@ extension NodeReport {
                 name: TopicPartition(
                     topic: try $0.readString(compact: true), partition: PartitionIndex(try $0.readInt32())),
                 topicID: TopicID(try $0.readUUID()), directoryID: try $0.readUUID(), end: try $0.readEnd(),
-                plan: version < 2 ? nil : try $0.readNullableString(compact: true))
+                plan: version < 2 ? nil : try $0.readNullableString(compact: true),
+                highWatermark: version < 2 ? 0 : Offset(try $0.readInt64()))
         }
         if version >= 2 { self.controllers = try reader.readList { try $0.readString(compact: true) } }
     }

@@ -306,7 +306,8 @@ package struct RecoveryPlan: Sendable {
         guard let topicID = self.image.topicIDs[name.topic], state.replicas.count > 1 else { return }
         func log(_ replica: Replica) -> ReplicaLog {
             ReplicaLog(
-                epochs: [.init(replica.log.end.epoch, at: 0)], endOffset: replica.log.end.offset, highWatermark: 0)
+                epochs: [.init(replica.log.end.epoch, at: 0)], endOffset: replica.log.end.offset,
+                highWatermark: replica.log.highWatermark)
         }
         let replicas = state.replicas.map { node in
             let answer = Self.best(of: found.filter { $0.node == node }, in: state).map { own in

@@ -98,7 +98,8 @@ package struct StoppedNode {
             for directory in self.logDirectories {
                 let isClean = try directory.files.cleanShutdownMark() != nil
                 let plan = try directory.files.recoveryPlan()
-                let points = try self.recoveryPoints(in: directory.files)
+                let points = try self.offsets(.recoveryPoint, in: directory.files)
+                let highWatermarks = try self.offsets(.highWatermark, in: directory.files)
                 for folder in try directory.files.partitionFolders() where folder.state == .current {
                     guard case .log(let topicID)? = try directory.files.content(of: folder) else { continue }
                     let end = try LogFiles(folder: directory.files.path(of: folder), fileSystem: self.fileSystem)
@@ -107,18 +108,21 @@ package struct StoppedNode {
                     report.logs.append(
                         NodeReport.Log(
                             name: folder.partition, topicID: topicID, directoryID: directory.id,
-                            end: OffsetAndEpoch(offset: end.offset, epoch: end.epoch), plan: plan))
+                            end: OffsetAndEpoch(offset: end.offset, epoch: end.epoch), plan: plan,
+                            highWatermark: highWatermarks[folder.partition] ?? 0))
                 }
             }
             return report
         }
     }
 
-    private func recoveryPoints(in directory: LogDirectory) throws(LogError) -> [TopicPartition: Offset] {
+    private func offsets(_ checkpoint: OffsetCheckpoint, in directory: LogDirectory) throws(LogError)
+        -> [TopicPartition: Offset]
+    {
         do {
-            return try directory.offsets(.recoveryPoint)
+            return try directory.offsets(checkpoint)
         } catch {
-            // As at a start, the logs are then verified from their beginning.
+            // As at a start, the offsets then count as 0.
             guard error.code == .corruptFile else { throw error }
             return [:]
         }

@@ -115,10 +115,11 @@ struct LossReportTests {
 
     @Test("Offsets that the returning replica has compacted away are lost too")
     func compactedTail() {
-        var report = report([self.short, nil])
+        var report = report([log([0: 0], end: 5, highWatermark: 3), nil])
         _ = report.complete(
             by: 1, tail: LostTail(firstOffset: 8, endOffset: 10, lastEpoch: 0, highWatermark: 10), at: 2000)
         #expect(report.certain == 5..<10)
+        #expect(report.possible == LossReport.Span(firstOffset: 3, endOffset: 5))
     }
 
     @Test("A returning replica completes the report once")

@@ -151,7 +151,8 @@ struct RecoveryPlanTests {
         }
         #expect(try losses(Sample.inSync, [1: (5, 9), 2: (5, 8), 3: (5, 9)]).isEmpty)
         let report = try #require(try losses(Sample.inSync, [1: (5, 9), 2: (4, 12)]).first)
-        #expect(report.possible == LossReport.Span(firstOffset: 9, endOffset: nil))
+        // Above its high watermark, a later leader may have acknowledged other records.
+        #expect(report.possible == LossReport.Span(firstOffset: 0, endOffset: nil))
         #expect(report.replicas.filter(report.awaits).map(\.id) == [2, 3])
         #expect(try losses(Sample.state(isr: [1], leader: 1), [2: (5, 9)]).map(\.leader) == [NodeID.none])
     }

@@ -190,6 +190,11 @@ extension Controller {
             var replica = LossReport.Replica(
                 id: id, wasInSync: inSync.contains(id), answer: log.map { LossReport.Answer($0, leader: leaderLog) })
             replica.hasLostLog = log?.isBlank == true && before.lastKnownEligibleLeaders.contains(id)
+            if id == after.leader, let log {
+                // If it has missed an earlier unclean election, what that has given up is no longer committed.
+                let missed = LossReportStore.reports(of: change.id, after: log.lastEpoch, in: self.image)
+                replica.answer?.highWatermark = missed.compactMap(\.rereadOffset).reduce(log.highWatermark, min)
+            }
             return replica
         }
         draft.lossReports.append(
@@ -216,7 +221,7 @@ extension Controller {
         // A log that has skipped to its leader's start has no epoch. All earlier records are deleted, so a log that ends before
         // it would only use offsets again, unless an unclean election has done that already.
         for replica in answered where replica.log.epochs.isEmpty && replica.log.endOffset > best.log.endOffset {
-            if choice.lastLeader == nil, LossReportStore.lastElections(in: self.image)[change.id] == nil {
+            if choice.lastLeader == nil, LossReportStore.provesNoElection(of: change.id, in: self.image) {
                 best = replica
             }
         }

@@ -106,7 +106,8 @@ package struct ShareCoordinator: CoordinatorMachine {
             if argument.startOffset < 0, entry?.current.state.stateEpoch == argument.stateEpoch { break }
             // Earlier elections say nothing about the new start offset.
             let known = entry?.current.state.leaderEpoch ?? 0
-            let leaderEpoch = self.elections(of: key.partition, after: known).last?.leaderEpoch ?? known
+            let leaderEpoch =
+                LossReportStore.reports(of: key.partition, after: known, in: self.image).last?.leaderEpoch ?? known
             let state = ShareState(
                 stateEpoch: argument.stateEpoch, leaderEpoch: leaderEpoch,
                 startOffset: max(argument.startOffset, .unknown), finishedCount: argument.startOffset < 0 ? -1 : 0)

@@ -27,8 +27,9 @@ final class LossCheck: Check {
 
     private func check(_ id: TopicIDPartition, _ memory: ClusterMemory) throws(Violation) {
         guard let committed = memory.committed[id] else { return }
-        let reports = LossReportStore.all(in: memory.metadata).filter { $0.partition == id }
+        let all = LossReportStore.all(in: memory.metadata).filter { $0.partition == id }
         for fork in memory.forks[id] ?? [] {
+            let reports = all.filter { $0.leaderEpoch >= fork.epoch }
             // The store or a later election can bring records back, and deleted ones are not missed.
             let missing = (fork.lost.lowerBound.rawValue..<fork.end.rawValue).map { Offset($0) }.filter {
                 committed.batch(at: $0).map(fork.givesUp) != true && $0 >= memory.claimedStarts[id] ?? 0
@@ -37,7 +38,7 @@ final class LossCheck: Check {
             if let offset = missing.first(where: { offset in !reports.contains { $0.names(offset) } }) {
                 throw Violation(.reportedLoss, "\(loss), but no report names offset \(offset): \(reports)")
             }
-            guard !missing.isEmpty, reports.allSatisfy({ $0.trigger == .lastLeader }),
+            guard !missing.isEmpty, !fork.isAllowed, !reports.contains(where: { $0.trigger == .request }),
                 self.faults.everDamaged.isDisjoint(with: reports.flatMap { $0.replicas.map(\.id) })
             else { continue }
             throw Violation(.completeLeader, "\(loss), although it was not allowed and no disk has lost records")

@@ -37,6 +37,9 @@ package struct KeyedLog {
 
     package init() {}
 
+    /// Whether the newest record of each key is known, which a gap ends until all are written again.
+    var knowsAllKeys: Bool { self.gaps.isEmpty || self.newest.count == self.decidedAt.count }
+
     /// Adds stored batches from the end of this log on.
     package mutating func append(_ batches: ByteSlice) throws(RecordError) {
         var scanner = LogEntryScanner(batches)

@@ -6,6 +6,8 @@ import Replicas
 struct LogFork {
     /// The leader epoch that the election began.
     let epoch: LeaderEpoch
+    /// Whether the topic had `unclean.leader.election.enable`.
+    let isAllowed: Bool
     /// The end of what the new leader has kept; nil until it is seen to lead.
     private(set) var start: Offset?
     /// The end of what earlier leaders have committed. One that has not heard of the election can still raise it.
@@ -13,7 +15,9 @@ struct LogFork {
     /// The epoch of the last record that the new leader has kept.
     private var keptEpoch = LeaderEpoch.unknown
 
-    init(epoch: LeaderEpoch, committedEnd: Offset) { (self.epoch, self.end) = (epoch, committedEnd) }
+    init(epoch: LeaderEpoch, isAllowed: Bool, committedEnd: Offset) {
+        (self.epoch, self.isAllowed, self.end) = (epoch, isAllowed, committedEnd)
+    }
 
     /// The offsets of the committed records that are given up.
     var lost: Range<Offset> { min(self.start ?? self.end, self.end)..<self.end }

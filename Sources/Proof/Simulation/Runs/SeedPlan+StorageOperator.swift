@@ -62,6 +62,7 @@ extension SeedPlan {
             added = steps(count: 1) { _ in .olderStore } + steps(count: diskCount) { .olderDisk($0) }
             if Int.random(in: 0..<3, using: &random) == 0 { self.drawSwitches(&random) }
             // Brokers need seconds to stamp the store, and must live that long.
+            self.durationMin = .seconds(6)
             if kind == .olderSharedStore {
                 self.writerPause = max(self.writerPause, .milliseconds(60))
                 self.plan.steps.removeAll { $0.time > .seconds(1) && $0.time < .seconds(3) }

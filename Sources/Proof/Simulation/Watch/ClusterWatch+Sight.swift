@@ -12,7 +12,8 @@ extension ClusterWatch {
                 ])
             }
             if self.memory.forks[id]?.contains(where: { $0.start == nil }) == true { spots.insert(.reportedLoss) }
-            if self.memory.isCompacted(id), self.memory.keyed[id]?.endOffset ?? 0 < log.endOffset {
+            let keyed = self.memory.keyed[id] ?? KeyedLog()
+            if self.memory.isCompacted(id), keyed.endOffset < log.endOffset || !keyed.knowsAllKeys {
                 spots.insert(.keptNewest)
             }
             if zip([0] + log.batches.map(\.endOffset), log.batches).contains(where: { $0 != $1.baseOffset }) {

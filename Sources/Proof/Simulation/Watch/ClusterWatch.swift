@@ -175,7 +175,10 @@ package final class ClusterWatch {
             if state.hasLeader, state.leaderRecoveryState == .recovering, !self.memory.isCloud(id),
                 !(before.isr + before.eligibleLeaders).contains(state.leader)
             {
-                let fork = LogFork(epoch: state.leaderEpoch, committedEnd: self.memory.claimedEnd(id))
+                let setting = self.memory.metadata.dynamicValue(
+                    topic: self.memory.topicNames[id.topicID] ?? "", key: "unclean.leader.election.enable")
+                let fork = LogFork(
+                    epoch: state.leaderEpoch, isAllowed: setting == "true", committedEnd: self.memory.claimedEnd(id))
                 self.memory.forks[id, default: []].append(fork)
             }
         case .deleted(let topic, _):

@@ -161,7 +161,7 @@ final class ReadingClient: ConsumerHandler, @unchecked Sendable {
             !self.context.doomed.contains(key.topic), self.positions[key] != nil || self.knowsLeader(of: key)
         else { return }
         let losses = self.context.watch.memory.losses(of: id)
-        if losses.contains(where: { $0.lowerBound < self.positions[key] ?? $0.upperBound }) { return }
+        if losses.contains(where: { $0.contains((self.positions[key] ?? $0.upperBound) - 1) }) { return }
         self.context.watch.report(Violation(.servedCommitted, "a reader of \(key) was sent \(event)"))
     }
 

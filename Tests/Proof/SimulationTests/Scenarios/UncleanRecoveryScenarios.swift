@@ -23,15 +23,6 @@ struct UncleanRecoveryScenarios {
         try s.pass(.seconds(1))
     }
 
-    /// Lets all records of a replica expire, and no later ones.
-    private func empty(_ events: TopicPartition, on id: NodeID, _ s: Scenario) throws {
-        try s.configure(events, ["retention.ms": "1"])
-        try s.wait(until: "the records have expired") {
-            s.replica(of: events, on: id).map { $0.logStartOffset == $0.logEndOffset } ?? false
-        }
-        try s.configure(events, ["retention.ms": "-1"])
-    }
-
     /// Lets the followers run without a way to the leader, and then kills the leader.
     private func failLeader(_ s: Scenario) throws {
         try s.inflict(.cut(1, 2), .cut(1, 3))
@@ -75,6 +66,23 @@ struct UncleanRecoveryScenarios {
             try s.undo(.kill(1))
             try s.wait(forISR: [1], of: events)
             #expect(s.lossReports(of: events).map(\.possible?.firstOffset) == [2])
+        }
+    }
+
+    @Test("A leader that has missed an unclean election reports the records of that election's leader")
+    func missedElection() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2], Self.lossy)
+            try s.write(2, to: events)
+            try s.inflict(.kill(2))
+            for (leader, next): (NodeID, NodeID) in [(1, 2), (2, 1)] {
+                try s.write(3, to: events)
+                try s.pass(.milliseconds(300))
+                try s.inflict(.kill(leader))
+                try s.undo(.kill(next))
+                try s.wait(forISR: [next], of: events)
+            }
+            #expect(s.lossReports(of: events).map(\.possible?.firstOffset) == [2, 2])
         }
     }
 
@@ -160,7 +168,8 @@ struct UncleanRecoveryScenarios {
             try s.inflict(.kill(1))
             try s.wait(forISR: [2], of: events)
             try s.write(3, to: events)
-            try self.empty(events, on: 2, s)
+            #expect(try s.deleteRecords(of: events, before: 5) == .noError)
+            try s.pass(.seconds(1))
             try s.inflict(.kill(2))
             try s.undo(.kill(1))
             try s.wait(until: "broker 1 serves") { s.node(1).node?.health.isServing == true }

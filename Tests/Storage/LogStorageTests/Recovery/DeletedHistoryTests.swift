@@ -64,7 +64,7 @@ struct DeletedHistoryTests {
         try self.disk.replaceContents(of: "\(fixture.folder)/spare-producers", with: [0])
         #expect(throws: LogError(.corruptFile, "")) { try fixture.open() }
         try self.disk.remove("\(fixture.folder)/spare-producers")
-        _ = try fixture.open(reportingTo: self.notices)
+        for _ in 0..<2 { _ = try fixture.open(reportingTo: self.notices) }
         #expect(self.notices.warnings.map(\.names) == [[SegmentFileName.name(1, .producerSnapshot)]])
     }
 
