@@ -173,6 +173,32 @@ def test_a_group_follows_the_source_backwards_until_it_commits_here(mirror):
     assert f"group {moved}: its offset in {topic}-0 is 90 here and 10 at the source" in mirror.run("failover").stdout
 
 
+def test_a_failover_names_a_group_that_the_source_has_deleted(mirror):
+    topic, group = begin(mirror), f"{mirror.name}-deleted"
+    mirror.source.write(topic, numbered("record", 100))
+    mirror.await_ends(topic)
+    mirror.source.commit(group, TopicPartition(topic, 0, 90))
+    mirror.run("sync")
+    admin = AdminClient(mirror.source.client)
+    admin.delete_consumer_groups([group])[group].result()
+
+    assert ("group", "all") in omitted(mirror.json("failover", "--dry-run"))
+    assert "90 here, and the source shows none" in omitted(mirror.json("failover"))["group", group]
+
+
+def test_an_old_schemas_topic_is_ignored_beside_a_registry_in_use(mirror):
+    mirror.source.registry.register("live-value", SHIPPED)
+    mirror.source.shell.run("topics create --topic _schemas")
+    version = {"subject": "old-value", "version": 1}
+    mirror.source.write("_schemas", [{"key": json.dumps(version | {"keytype": "SCHEMA"}), "value": json.dumps(version | PAID | {"id": 7})}])
+    topic = begin(mirror, "--schemas")
+
+    mirror.source.write(topic, [framed(7)])
+
+    mirror.await_ends(topic)
+    assert "old-value" not in mirror.target.registry.get("/subjects")
+
+
 def test_a_promotion_waits_for_a_source_that_is_a_mirror_and_behind(site):
     first = Mirror(site("a"), site("b"))
     second = Mirror(first.target, site("c"))
@@ -187,7 +213,7 @@ def test_a_promotion_waits_for_a_source_that_is_a_mirror_and_behind(site):
 
     assert "its source is itself a mirror, and behind" in second.run("promote", "--verify", "all", "--wait", 3, code=1).stdout
 
-    assert ("topic", topic) in omitted(second.json("failover", "--dry-run"))
+    wait_until(lambda: ("topic", topic) in omitted(second.json("failover", "--dry-run")), 20, "a round has seen it", pause=0.5)
     first.run("resume")
     assert second.json("promote", "--verify", "all")["step"] == "promoted"
     assert second.target.offsets(topic) == [120]

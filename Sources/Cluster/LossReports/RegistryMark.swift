@@ -16,6 +16,9 @@ package struct RegistryMark: Equatable, Sendable {
     package var highestID: Int32
 
     package static let key = "apus.schemas.mark"
+    /// A config beside the mark, set for good when a mirror is deleted: its records stay, and the registry may start later.
+    /// Its value is its version.
+    package static let mirroredKey = "apus.schemas.mirrored"
 
     package init(floorID: Int32, endOffset: Offset, highestID: Int32) {
         (self.floorID, self.endOffset, self.highestID) = (floorID, endOffset, highestID)

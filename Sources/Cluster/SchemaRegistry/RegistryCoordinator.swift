@@ -32,7 +32,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
     /// The stored mark, if the log ended before it at the activation.
     private var missedMark: RegistryMark?
     private var isLossReported = false
-    /// Nil unless the cluster has had a mirror since this machine was loaded.
+    /// Nil unless the cluster has had a mirror.
     private var lane: Int64?
     private var retryAt = Instant(nanoseconds: 0)
 
@@ -52,7 +52,8 @@ package struct RegistryCoordinator: CoordinatorMachine {
         self.lossEpoch = max(self.lossEpoch, LossReportStore.lastElections(in: image)[id] ?? .unknown)
         self.isRestored = image.firstRestoredProducerID != nil
         self.storedMark = RegistryMark(in: image)
-        guard self.lane != nil || !image.configuration(of: MirrorLink.resource).isEmpty else { return }
+        let hasMirrored = image.configuration(of: LossReportStore.resource)[RegistryMark.mirroredKey] != nil
+        guard self.lane != nil || hasMirrored || !image.configuration(of: MirrorLink.resource).isEmpty else { return }
         // An unclean election changes the lane, because the lost records may have used it in any million.
         var random = SeededRandom(seed: topic.id.uuid.low ^ UInt64(truncatingIfNeeded: self.lossEpoch.rawValue))
         self.lane = Self.lanes.lowerBound + Int64(random.next() % UInt64(Self.lanes.count))

@@ -291,7 +291,7 @@ package final class MirrorRoutes: Sendable {
                 try Self.requireMatch(call[patterns], of: link, call)
                 let before = await self.mirrors.status(of: link)
                 let omissions = await self.cutovers.omissions(
-                    atFailoverOf: Cutovers.topics(call[patterns], in: before), in: before)
+                    atFailoverOf: Cutovers.topics(call[patterns], in: before), in: before, isDryRun: call[isDryRun])
                 let topics = Cutovers.topics(call[patterns], in: await self.mirrors.status(of: link))
                 guard !call[isDryRun] else { return (topics, omissions, false) }
                 try await call.audit("mirror:\(link.name)") {

@@ -27,6 +27,11 @@ extension RegistryCall {
         return log
     }
 
+    /// Whether the registry shows no version.
+    package func isEmpty() async throws -> Bool {
+        (try await self.json("GET", "/schemas?deleted=true&limit=1").elements ?? []).isEmpty
+    }
+
     /// A schema under one of its subjects, after all versions that it refers to.
     package func versions(for name: SchemaFrame.Name) async throws -> [VersionDocument] {
         let segment =

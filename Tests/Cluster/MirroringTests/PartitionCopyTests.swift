@@ -183,6 +183,7 @@ struct PartitionCopyTests {
         copier.answer(try batch(4, "b"), end: 5)
         copier.copy.keepsTombstones(for: 100, insteadOf: nil, time: time)
         #expect(copier.copy.cause == (time == 10_000 ? .missedTombstones : nil))
+        #expect(copier.copy.hasFailedLate == (time == 10_000))
     }
 
     @Test("records wait for each new schema, and an id that the source lacks is asked for again later")

@@ -4,6 +4,7 @@ import BrokerReports
 import ClusterMetadata
 import KafkaProtocol
 package import KafkaStoredMessages
+import LossReports
 package import MirrorMetadata
 package import StateMachine
 
@@ -90,6 +91,7 @@ extension Controller {
         for (topic, _) in MirrorTopic.all(of: link.name, in: draft.image) {
             draft.set(MirrorTopic.key, to: nil, of: .topic(topic.name))
         }
+        draft.set(RegistryMark.mirroredKey, to: "00", of: LossReportStore.resource)
         draft.set(link.key, to: nil, of: MirrorLink.resource)
     }
 

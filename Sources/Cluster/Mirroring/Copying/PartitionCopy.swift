@@ -50,6 +50,8 @@ package struct PartitionCopy: Sendable {
     package private(set) var phase = Phase.preparing
     /// Of a failure.
     package private(set) var cause: MirrorCause?
+    /// Whether the failure is about holes that our log has already, so that a new copy would not find it again.
+    package private(set) var hasFailedLate = false
     /// The end of our log.
     package private(set) var endOffset: Offset = 0
     /// The offset of the next fetch. It is beyond `endOffset` if the source has deleted the records between them.
@@ -106,6 +108,7 @@ package struct PartitionCopy: Sendable {
     package mutating func keepsTombstones(for new: Int64?, insteadOf old: Int64?, time: Timestamp) {
         self.currency.safeSince = MirrorTopic.safeSince(self.currency.safeSince, keeping: old, then: new)
         if let new, new < old ?? .max, let behind = self.behindAtRecentHoles(time), behind >= new {
+            self.hasFailedLate = true
             self.failForTombstones()
         }
     }

@@ -11,6 +11,8 @@ struct CopyVerdict: Equatable, Sendable {
     let name: TopicPartition
     let reason: String
     let cause: MirrorCause?
+    /// See `PartitionCopy.hasFailedLate`. No other leader refutes such a verdict.
+    let isLate: Bool
     let leader: NodeID
     let leaderEpoch: LeaderEpoch
 
@@ -18,7 +20,7 @@ struct CopyVerdict: Equatable, Sendable {
     init?(_ copy: CopiedPartition) {
         guard let reason = copy.failure, copy.mirror.isFollowing, let route = copy.answeringRoute else { return nil }
         (self.id, self.name, self.reason) = (copy.partition.id, copy.name, reason)
-        self.cause = copy.machine.cause
+        (self.cause, self.isLate) = (copy.machine.cause, copy.machine.hasFailedLate)
         (self.leader, self.leaderEpoch) = (route.leader, route.leaderEpoch)
     }
 }
@@ -32,7 +34,9 @@ extension Mirrors {
         var (moves, refuted): ([MovedTopic], [CopyVerdict]) = ([], [])
         for verdict in verdicts {
             let states = views.map { $0.partition(verdict.name.topic, verdict.name.partition) }
-            if !states.allSatisfy({ $0?.leader == verdict.leader && $0?.leaderEpoch == verdict.leaderEpoch }) {
+            if !verdict.isLate,
+                !states.allSatisfy({ $0?.leader == verdict.leader && $0?.leaderEpoch == verdict.leaderEpoch })
+            {
                 refuted.append(verdict)
             } else if moves.last?.id != verdict.id.topicID {
                 let reason = "partition \(verdict.id.partition): \(verdict.reason)"

@@ -47,10 +47,13 @@ package final class Cutovers: Sendable {
     }
 
     /// What a failover of these topics leaves behind, apart from their lag. If the source still answers, offsets and schemas are
-    /// copied once more first.
-    package func omissions(atFailoverOf topics: [MirrorStatus.Topic], in status: MirrorStatus) async -> [Omission] {
+    /// copied once more first, except in a dry run.
+    package func omissions(atFailoverOf topics: [MirrorStatus.Topic], in status: MirrorStatus, isDryRun: Bool) async
+        -> [Omission]
+    {
         let isAnswered = topics.contains { $0.lag.records != nil }
-        let last = isAnswered && status.link.state == .active ? await self.partingRound(of: status.link) : nil
+        let last =
+            !isDryRun && isAnswered && status.link.state == .active ? await self.partingRound(of: status.link) : nil
         let mirrored = Set(status.topics.map(\.name))
         var omissions = status.round?.omissions ?? []
         if let last, last.problem == nil {

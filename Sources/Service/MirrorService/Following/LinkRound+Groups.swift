@@ -17,7 +17,7 @@ extension LinkRound {
         let states: Set<MirrorTopic.State> = self.kind == .periodic ? [.mirroring] : [.mirroring, .promoting]
         for topic in status.topics
         where states.contains(topic.mirror.state) && self.promoted?.contains(topic.name) != false {
-            if self.kind == .whole, !topic.partitions.allSatisfy({ $0?.isVerified == true }) {
+            if self.kind == .whole || self.kind == .parting, !topic.partitions.allSatisfy({ $0?.isVerified == true }) {
                 let reason = "it is not compared with the source yet, so the offsets of groups wait"
                 self.report.omissions.append(Omission(.topic, topic.name, reason, isFault: true))
             }
@@ -34,6 +34,10 @@ extension LinkRound {
         let copier = GroupCopier(
             clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil)
         let groups = await self.listGroups(on: source.brokers.keys.sorted())
+        if self.kind == .parting {
+            let own = await self.findOwnGroups(besides: Set(groups.map(\.listed.id)), copier)
+            self.report.omissions += own
+        }
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
             let part = groups[start...].prefix(Self.groupsAtOnce)
             let outcomes = await part.concurrentMap { [kind] in await copier.copy($0, kind: kind) }
@@ -46,6 +50,25 @@ extension LinkRound {
                 }
             }
         }
+    }
+
+    /// Our groups that the source does not list. It may have deleted them, so that they read again.
+    private func findOwnGroups(besides listed: Set<String>, _ copier: GroupCopier) async -> [Omission] {
+        let (admin, image) = (self.clients.ours, self.mirrors.image)
+        let brokers: [NodeID] = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
+        let outcomes = await admin.onEach(of: brokers) { node throws(ClientError) in try await admin.groups(on: node) }
+        let isChosen = Self.matcher(self.link.groups)
+        var omissions: [Omission] = []
+        for outcome in outcomes {
+            if let error = outcome.error {
+                omissions.append(
+                    Omission(.group, "those of our broker \(outcome.subject)", error.message, isFault: true))
+            }
+            for group in outcome.value ?? [] where isChosen(group.id) && !listed.contains(group.id) {
+                if let omission = await copier.leftover(of: group.id, source: [:]) { omissions.append(omission) }
+            }
+        }
+        return omissions
     }
 
     private mutating func listGroups(on brokers: [NodeID]) async -> [SourceGroup] {
@@ -114,6 +137,9 @@ private struct GroupCopier: Sendable {
         do throws(ClientError) {
             let source = try await self.positions(of: found)
             guard source.contains(where: { self.ends[$0.key] != nil && $0.value.offset >= 0 }) else {
+                if kind == .parting, let left = await self.leftover(of: group.id, source: source) {
+                    return .omitted(left)
+                }
                 return .unrelated
             }
             guard kind != .dryRun else { return .equal }
@@ -158,9 +184,26 @@ private struct GroupCopier: Sendable {
                     "its offset in \(name) is \(offset) here and \(theirs.offset) at the source, \(cause)",
                     isFault: !found.isUndisputed)
             }
+            if kind == .parting, let left = await self.leftover(of: group.id, source: source) { return .omitted(left) }
             return .equal
         } catch {
             return omitted("\(side): \(error)", isFault: true)
+        }
+    }
+
+    /// Names an offset in a mirrored partition that only we have.
+    func leftover(of group: String, source: [TopicPartition: GroupPosition]) async -> Omission? {
+        do throws(ClientError) {
+            let ours = try await self.ownPositions(of: group)
+            for (name, position) in ours.sorted(by: { $0.key < $1.key }) where self.ends[name] != nil {
+                let theirs: Offset = source[name]?.offset ?? .unknown
+                guard position.offset >= 0, theirs < 0 else { continue }
+                return Omission(
+                    .group, group, "its offset in \(name) is \(position.offset) here, and the source shows none")
+            }
+            return nil
+        } catch {
+            return Omission(.group, group, "this cluster: \(error)", isFault: true)
         }
     }
 

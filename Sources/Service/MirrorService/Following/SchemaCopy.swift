@@ -67,14 +67,21 @@ struct SchemaCopy: Sendable {
     mutating func copy(_ name: SchemaFrame.Name, _ source: ClientMetadata, _ clients: LinkClients) async throws -> Bool
     {
         var documents: [VersionDocument] = []
+        var usesTopic = source.topics[ForeignLog.topic] != nil
         do {
             documents = try await RegistryCall(admin: clients.source).versions(for: name)
         } catch let refusal as RegistryCall.Refusal where [403, 404].contains(refusal.status) {
-            // The topic may have it.
+            if refusal.status == 403, case .id(let id) = name {
+                let ours = await clients.registry()
+                guard ours[SchemaKey(id, in: Subject.defaultContext)] == nil else {
+                    throw MirrorProblem("the source's user may not read it, and its id may mean another schema here")
+                }
+            }
+            if usesTopic { usesTopic = try await Self.hasNoSchemas(clients.source) }
         } catch is CommandFailure {
             // The source is not Apus, or has no registry.
         }
-        if documents.isEmpty, source.topics[ForeignLog.topic] != nil {
+        if documents.isEmpty, usesTopic {
             documents = try await self.readTopic(clients.source).documents {
                 name == .guid($0.schema.guid)
                     || name == .id($0.version.id) && $0.key.subject.context == Subject.defaultContext
@@ -85,6 +92,15 @@ struct SchemaCopy: Sendable {
         let placed = Self.place(documents, in: ours).log
         if !Self.has(placed, ours) { _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false) }
         return true
+    }
+
+    /// Whether the source's registry of Apus is off or empty.
+    private static func hasNoSchemas(_ source: Admin) async throws -> Bool {
+        do {
+            return try await RegistryCall(admin: source).isEmpty()
+        } catch let refusal as RegistryCall.Refusal where [403, 404].contains(refusal.status) {
+            return refusal.status == 404
+        }
     }
 
     /// Whether our registry has these versions with the same schemas.
