@@ -201,6 +201,20 @@ struct PartitionCopyTests {
         #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [needs[1]])
     }
 
+    @Test("a first copy takes old holes at any retention, but no new ones", arguments: ["none", "copied", "ahead"])
+    func firstCopy(removed: String) throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = 0
+        let (a, b, c) = (try batch(0, "a"), try batch(4, "b"), try batch(8, "c"))
+        for bytes in [a, b, c] { copier.answer(bytes, end: 9) }
+        #expect(copier.copy.position == 0)
+        copier.answer(removed == "copied" ? b : a + b, end: 9)
+        #expect(copier.copy.position == 1)
+        copier.answer(removed == "ahead" ? c : b + c, end: 9)
+        #expect(copier.failure.isEmpty == (removed == "none"))
+        #expect(copier.log.count == (removed == "none" ? 3 : 1))
+    }
+
     @Test("a higher delete.retention.ms brings no tombstone back")
     func raisedRetention() throws {
         var copier = Copier()

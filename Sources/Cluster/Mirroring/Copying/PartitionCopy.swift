@@ -74,6 +74,8 @@ package struct PartitionCopy: Sendable {
     private var isVerified = false
     /// When the copy has last taken holes, and the most that it was behind with recent ones.
     private var holes: (at: Timestamp, behind: Int64)?
+    /// Nil unless this is a first copy, all of it from one broker.
+    private var check: HoleCheck?
 
     private static let gapPatience = Interval.seconds(10)
     /// A config of the source may take this long to come here.
@@ -94,6 +96,7 @@ package struct PartitionCopy: Sendable {
     package mutating func restart() {
         if case .failed = self.phase { return }
         (self.emptySince, self.isVerified) = (nil, false)
+        self.check?.reset()
         self.phase = self.tail == nil ? .preparing : .verifying
         self.position = self.tail?.first?.offset ?? self.endOffset
     }
@@ -114,7 +117,11 @@ package struct PartitionCopy: Sendable {
     }
 
     /// Another broker answers than before, or the first one. Its predecessor may have been cut off, and told an old end.
-    package mutating func sourceLeaderChanged() { self.currency.doubt() }
+    package mutating func sourceLeaderChanged() {
+        if self.check?.isReading == true { self.restart() }
+        self.check = nil
+        self.currency.doubt()
+    }
 
     private func behindAtRecentHoles(_ time: Timestamp) -> Int64? {
         self.holes.flatMap { time - $0.at <= Self.configDelayMilliseconds ? $0.behind : nil }
@@ -130,7 +137,12 @@ package struct PartitionCopy: Sendable {
     package mutating func fail(_ reason: String) { self.phase = .failed(reason: reason) }
 
     package mutating func appended(_ batches: MirroredBatches, time: Timestamp) {
-        if self.endOffset == 0 { self.currency.began(at: time) }
+        if self.endOffset == 0 {
+            self.currency.began(at: time)
+            self.check = HoleCheck(start: self.position, end: self.sourceEnd ?? 0)
+        }
+        self.check?.copiedCount += Int64(batches.recordCount)
+        if let end = self.check?.end, batches.endOffset >= end { self.check = nil }
         self.endOffset = batches.endOffset
         self.position = max(self.position, batches.endOffset)
         self.tail = nil
@@ -149,7 +161,7 @@ package struct PartitionCopy: Sendable {
     ) -> Action {
         guard self.wantsFetch else { return .none }
         guard answer.error != .offsetOutOfRange else {
-            self.phase = .locating
+            if self.check?.isReading == true { self.failForTombstones() } else { self.phase = .locating }
             return .none
         }
         guard answer.error == .noError, answer.highWatermark >= 0 else { return .reroute(answer.error) }
@@ -166,6 +178,9 @@ package struct PartitionCopy: Sendable {
         return self.attempt(rules, time: time) { (copy) throws(RecordError) in
             if copy.phase == .verifying { try copy.verify(answer.records, rules, scratch: scratch) }
             guard copy.phase == .copying else { return nil }
+            if let check = copy.check, check.isReading {
+                return try MirroredBatches(answer, after: check.cursor, rules, scratch: scratch)
+            }
             // The log is empty at a higher offset than our end.
             if answer.records.isEmpty, answer.highWatermark == copy.position, copy.position > copy.endOffset {
                 return try MirroredBatches(gap: copy.endOffset..<copy.position, rules)
@@ -182,8 +197,10 @@ package struct PartitionCopy: Sendable {
         else { return .none }
         (self.phase, self.isVerified, self.emptySince) = (.copying, true, nil)
         self.position = max(self.position, self.endOffset)
-        return self.attempt(rules, time: time) { (copy) throws(RecordError) in
-            end > copy.endOffset ? try MirroredBatches(gap: copy.endOffset..<end, rules) : nil
+        var start = self.endOffset
+        if let check = self.check, check.isReading { start = check.cursor }
+        return self.attempt(rules, time: time) { (_) throws(RecordError) in
+            end > start ? try MirroredBatches(gap: start..<end, rules) : nil
         }
     }
 
@@ -249,13 +266,27 @@ package struct PartitionCopy: Sendable {
         if self.position >= self.endOffset { (self.phase, self.isVerified) = (.copying, true) }
     }
 
+    private mutating func checked(_ batches: MirroredBatches) -> Action {
+        self.check?.read(batches)
+        self.position = self.check?.position ?? self.endOffset
+        if self.check?.step == .refuted { self.failForTombstones() }
+        return .none
+    }
+
     private mutating func attempt(
         _ rules: CopyRules, time: Timestamp, _ take: (inout PartitionCopy) throws(RecordError) -> MirroredBatches?
     ) -> Action {
         do {
             guard let batches = try take(&self), !batches.bytes.isEmpty else { return .none }
+            if self.check?.isReading == true { return self.checked(batches) }
             guard batches.hasHoles, self.endOffset > 0, self.position == self.endOffset else { return .append(batches) }
+            if self.check?.covers(batches) == true { return .append(batches) }
             let behind = self.currency.longestLag(at: time)
+            if let kept = rules.tombstoneMilliseconds, behind >= kept, self.check?.step == .unused {
+                let end = self.endOffset
+                self.check?.begin(after: end)
+                return self.checked(batches)
+            }
             self.holes = (time, max(behind, self.behindAtRecentHoles(time) ?? 0))
             guard let kept = rules.tombstoneMilliseconds, behind >= kept else { return .append(batches) }
             self.failForTombstones()
