@@ -183,6 +183,7 @@ struct PartitionCopyTests {
         copier.answer(try batch(4, "b"), end: 5)
         copier.copy.keepsTombstones(for: 100, insteadOf: nil, time: time)
         #expect(copier.copy.cause == (time == 10_000 ? .missedTombstones : nil))
+        #expect(copier.copy.hasFailedLate == (time == 10_000))
     }
 
     @Test("records wait for each new schema, and an id that the source lacks is asked for again later")
@@ -198,6 +199,20 @@ struct PartitionCopyTests {
         #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [])
         watch.tick(now: now + .seconds(60))
         #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [needs[1]])
+    }
+
+    @Test("a first copy takes old holes at any retention, but no new ones", arguments: ["none", "copied", "ahead"])
+    func firstCopy(removed: String) throws {
+        var copier = Copier()
+        copier.rules.tombstoneMilliseconds = 0
+        let (a, b, c) = (try batch(0, "a"), try batch(4, "b"), try batch(8, "c"))
+        for bytes in [a, b, c] { copier.answer(bytes, end: 9) }
+        #expect(copier.copy.position == 0)
+        copier.answer(removed == "copied" ? b : a + b, end: 9)
+        #expect(copier.copy.position == 1)
+        copier.answer(removed == "ahead" ? c : b + c, end: 9)
+        #expect(copier.failure.isEmpty == (removed == "none"))
+        #expect(copier.log.count == (removed == "none" ? 3 : 1))
     }
 
     @Test("a higher delete.retention.ms brings no tombstone back")
