@@ -161,11 +161,11 @@ package struct LossReport: Hashable, Sendable {
         return ends.compactMap(\.self).min()
     }
 
-    /// From where a reader must read again to skip no new record. It is 0 if an alarming report knows no offset.
+    /// From where a reader must read again to skip no new record. It is 0 if an alarming election knows no offset.
     package var rereadOffset: Offset? {
         let starts: [Offset?] = [self.firstReusedOffset, self.possible?.firstOffset]
         if let first = starts.compactMap(\.self).filter({ $0 >= 0 }).min() { return first }
-        return self.isAlarming ? Offset(0) : nil
+        return self.isAlarming && self.leader != .none ? Offset(0) : nil
     }
 
     /// Whether a group had read beyond the leader's log, and has not committed since. It skips new records at those

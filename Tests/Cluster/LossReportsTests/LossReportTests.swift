@@ -87,6 +87,16 @@ struct ReplicaLogTests {
 }
 
 struct LossReportTests {
+    @Test("A report without a leader and without offsets sends no reader back")
+    func rereadWithoutLeader() {
+        var silent = LossReport(
+            partition: id(0), topic: "t", leaderEpoch: 9, leader: 0, trigger: .request, time: 1000, isTiered: false,
+            replicas: [LossReport.Replica(id: 0, wasInSync: true, answer: nil)])
+        #expect(silent.rereadOffset == Offset(0))
+        silent.leader = .none
+        #expect(silent.rereadOffset == nil)
+    }
+
     private let short = log([0: 0], end: 5, highWatermark: 5)
     private let long = log([0: 0], end: 10, highWatermark: 8)
 
