@@ -52,10 +52,8 @@ package struct QuorumStanding: Equatable, Sendable {
     }
 
     /// A node whose quorum keeps this voter from beginning, because it has a leader or can elect one.
-    ///
-    /// - Parameter hasServed: whether the voter has begun before. It then ends the quorums that it has replaced.
-    package func obstacle(among others: [QuorumStanding], hasServed: Bool = false) -> QuorumStanding? {
-        let competitors = others.filter { self.competes(with: $0) && !(hasServed && self.canEnd(ancestor: $0)) }
+    package func obstacle(among others: [QuorumStanding]) -> QuorumStanding? {
+        let competitors = others.filter { self.competes(with: $0) }
         return competitors.first { other in
             switch other.phase {
             case .serving: return true
@@ -78,11 +76,6 @@ package struct QuorumStanding: Equatable, Sendable {
         guard self.phase == .serving else { return !self.isVoter || self.voterCount <= other.voterCount }
         guard self.voterCount == other.voterCount else { return self.voterCount < other.voterCount }
         return self.precedence < other.precedence
-    }
-
-    private func canEnd(ancestor other: QuorumStanding) -> Bool {
-        self.plans.starts(with: other.plans) && other.endOffset != Self.unknownEnd
-            && MetadataLeap.separates(other.endOffset, from: self.endOffset)
     }
 
     private var precedence: (Int, String) { (self.plans.count, self.plans.last ?? "") }

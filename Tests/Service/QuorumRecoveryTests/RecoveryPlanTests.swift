@@ -198,16 +198,15 @@ struct RecoveryPlanTests {
         #expect(!behind.isReplaced(by: ascending[1]))
     }
 
-    @Test("A voter that has served yields only to quorums that it cannot end")
+    @Test("A voter that has served yields to every quorum that serves")
     func restartedVoter() {
         let leap = Offset(MetadataLeap.offsets)
         let own = QuorumStanding(clusterID: "one", node: 1, plans: ["a"], phase: .waiting, endOffset: leap)
-        func yields(to plans: [String], at end: Offset, hasServed: Bool = true) -> Bool {
+        func yields(to plans: [String], at end: Offset) -> Bool {
             let other = QuorumStanding(clusterID: "one", node: 2, plans: plans, phase: .serving, endOffset: end)
-            return own.obstacle(among: [other], hasServed: hasServed) != nil
+            return own.obstacle(among: [other]) != nil
         }
-        #expect(!yields(to: [], at: 9))
-        #expect(yields(to: [], at: 9, hasServed: false))
+        #expect(yields(to: [], at: 9))
         #expect(yields(to: [], at: QuorumStanding.unknownEnd))
         #expect(yields(to: [], at: MetadataLeap.raised(leap)))
         #expect(yields(to: ["b"], at: leap))
@@ -216,7 +215,7 @@ struct RecoveryPlanTests {
     @Test("A report of version 1 is read, and gives the plan of its release")
     func firstVersion() throws {
         var report = Sample.report(1, log: (5, 9))
-        let body = Array(report.encoded().dropFirst(5).dropLast(2))
+        let body = Array(report.encoded().dropFirst(5).dropLast(10))
         var header = ByteWriter()
         header.writeInt8(1)
         header.writeUInt32(body.withUnsafeBytes { CRC32C.checksum(of: $0) })

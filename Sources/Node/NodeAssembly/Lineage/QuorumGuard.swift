@@ -69,16 +69,20 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
         StandingCall.survey(self.addresses, from: self.origin, telling: own) { answers in
             guard !self.isStopped else { return }
             let others = answers + self.callers.sorted { $0.key < $1.key }.map(\.value)
+            guard let other = own.obstacle(among: others) else { return self.quorum.begin() }
             let hasServed = own.endOffset > self.quorum.lineage.startOffset
-            guard let other = own.obstacle(among: others, hasServed: hasServed) else { return self.quorum.begin() }
+            let join = "replace the metadata directory of this node like a lost disk"
+            let remedy =
+                hasServed
+                ? "this node has served since its recovery, and may have the only copy of newer records. To keep them, "
+                    + "first stop the old nodes, then start this one. Only if the recovery was a mistake, \(join)"
+                : "to join the running quorum, \(join); to replace that quorum, stop its nodes first"
             self.log.error(
                 "shutting down because this node would begin a second quorum of the cluster",
                 [
                     "own": LogValue(own.quorumName), "running": LogValue(other.quorumName),
                     "node": LogValue(other.node),
-                    "remedy": LogValue(
-                        "to join the running quorum, replace the metadata directory of this node like a lost disk; to "
-                            + "replace that quorum, stop its nodes first"),
+                    "remedy": LogValue(remedy),
                 ])
             self.platform.halt()
         }

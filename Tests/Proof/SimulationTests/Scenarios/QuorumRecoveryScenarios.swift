@@ -164,7 +164,7 @@ struct QuorumRecoveryScenarios {
         try site.finish(plan)
     }
 
-    @Test("A voter that has served ends the old voters that start before it, and does not begin its plan twice")
+    @Test("A voter that has served yields to old voters that start before it, and does not begin its plan twice")
     func servedVoter() throws {
         var shape = ClusterShape.combined(3)
         shape.voterPlan = VoterPlan(initialVoters: [1, 2, 3], pause: .seconds(1))
@@ -178,7 +178,12 @@ struct QuorumRecoveryScenarios {
         for id: NodeID in [2, 3] { site.cluster.node(id).start() }
         site.world.run(for: .seconds(5))
         voter.start()
-        try site.wait("the old voters have stopped") { site.cluster.running.map(\.id) == [voter.id] }
+        try site.wait("the voter has stopped") { !voter.isRunning }
+        #expect(site.cluster.running.count == 2)
+        for id: NodeID in [2, 3] { site.cluster.node(id).kill() }
+        voter.start()
+        site.world.run(for: .seconds(5))
+        #expect(voter.isRunning)
         voter.kill()
         try voter.disk.removeTree("/metadata/__cluster_metadata-0")
         #expect(throws: RecoveryError.self) { try site.stopped(1).apply(plan) }
