@@ -42,8 +42,6 @@ struct CacheCollector: Sendable {
         self.inquiry.settle(id, by: manifest)
         let identity = self.tier.storeID
         let isUnclean = manifest.map { self.tier.allowsUncleanElection(of: $0.topic) } ?? false
-        // Only a takeover on this broker has read the records that a crash has left beyond a claim.
-        let isOwner = self.tier.image.partition(id)?.leader == self.tier.services.configuration.nodeID
         let hasSeenOlderStore = self.inquiry.hasSeenOlderStore
         let seed = self.tier.services.seeds.next()
         self.tier.offLoop(for: self.tier.lifetime) {
@@ -65,8 +63,10 @@ struct CacheCollector: Sendable {
                         problem = Self.problem(of: cache, missing: missing)
                         continue
                     }
-                    let mayHaveMore = isLacking || hasSeenOlderStore && (!isOwner || cache.mark.epoch < 0)
-                    disposition = missing == nil && cache.claim.isFinal ? .delete : mayHaveMore ? .keep : .expire
+                    // An owner that ran during a rollback writes manifests that list lost segments. The next start
+                    // cannot tell that from any other older store.
+                    let isStored = missing == nil && cache.claim.isFinal
+                    disposition = hasSeenOlderStore ? .keep : isStored ? .delete : isLacking ? .keep : .expire
                 case _?:
                     continue
                 }

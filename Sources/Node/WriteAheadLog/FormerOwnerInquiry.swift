@@ -142,7 +142,8 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         guard self.owners?.isRolledBack == true else { return nil }
         return
             "the store \(self.tier.objects.name) has lost its newest objects while this broker ran, so a failover could "
-            + "lose records. Restart all brokers to upload what their logs have, or copy the newer objects back, stamps/ last"
+            + "lose records. Stop all brokers, then start them, so that they keep and upload their logs, "
+            + "or copy the newer objects back, stamps/ last"
     }
 
     private func problem(of id: TopicIDPartition, absent: String) -> String {
@@ -152,7 +153,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
             ? "No broker has a log that shows where \(name) ended. Copy the newer objects back, stamps/ last, or set "
                 + "unclean.leader.election.enable=true on the topic to go on with what the store has"
             : "Only the logs of all brokers show what it lacks. Start the brokers that have not answered (\(absent)), "
-                + "restart those that ran when it was replaced, "
+                + "stop all brokers and then start them if some ran when it was replaced, "
                 + "unregister those that are lost, or copy the newer objects back, stamps/ last"
         return "the store \(self.tier.objects.name) is an older copy, so no cloud partition is taken over. \(remedy)"
     }

@@ -35,6 +35,8 @@ struct OlderCopyScenarios {
             try s.leader(of: events)
             try s.inflict(.olderStore)
             try s.write(40 - copiedCount, to: events)
+            // The copy lacks a stamp after this.
+            try s.pass(.seconds(2))
             if isClean {
                 try s.inflict(.shutDown(1))
                 try s.wait(until: "it has stopped") { !s.node(1).isRunning }
@@ -42,7 +44,8 @@ struct OlderCopyScenarios {
             try s.heal()
             try s.leader(of: events)
             #expect(s.manifest(of: events)?.endOffset == 40)
-            try s.wait(until: "the closed log is deleted") { self.strayFiles(on: 1, s).isEmpty }
+            try s.pass(.seconds(2))
+            #expect(!self.strayFiles(on: 1, s).isEmpty)
         }
     }
 
@@ -84,7 +87,7 @@ struct OlderCopyScenarios {
             }
             #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == (isGivenUp ? 5 : 40))
             try s.pass(.seconds(2))
-            #expect(self.strayFiles(on: 1, s).isEmpty != isGivenUp)
+            if isGivenUp { #expect(!self.strayFiles(on: 1, s).isEmpty) }
             #expect(s.node(1).node?.storeProblem == nil)
         }
     }
