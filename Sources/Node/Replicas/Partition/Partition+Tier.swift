@@ -188,7 +188,11 @@ extension Partition {
         return try self.truncating.withLock { (_) throws(LogError) -> Bool in
             let work = self.withState { state -> LogTruncation? in
                 guard isAllowed(state) else { return nil }
-                let tail = state.hold == nil ? state.tailMarkAfterLeap : nil
+                // Two logs with the same leader epoch at an offset have the same records up to it.
+                let end = state.log.logEndOffset
+                let stored = end <= manifest.endOffset ? manifest.epochs.epoch(before: end) : nil
+                let isPrefix = stored != nil && stored == state.localLog.epochs.epoch(before: end)
+                let tail = state.hold == nil && !isPrefix ? state.tailMarkAfterLeap : nil
                 return state.log.prepareTruncation(.beginning(beginning), keeping: tail)
             }
             guard let outcome = work?.perform() else { return false }
