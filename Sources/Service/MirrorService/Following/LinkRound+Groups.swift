@@ -34,10 +34,6 @@ extension LinkRound {
         let copier = GroupCopier(
             clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil)
         let groups = await self.listGroups(on: source.brokers.keys.sorted())
-        if self.kind == .parting {
-            let own = await self.findOwnGroups(besides: Set(groups.map(\.listed.id)), copier)
-            self.report.omissions += own
-        }
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
             let part = groups[start...].prefix(Self.groupsAtOnce)
             let outcomes = await part.concurrentMap { [kind] in await copier.copy($0, kind: kind) }
@@ -49,6 +45,11 @@ extension LinkRound {
                 case .omitted(let omission): self.report.omissions.append(omission)
                 }
             }
+        }
+        // A failover has little time, so the offsets come first.
+        if self.kind == .parting {
+            let own = await self.findOwnGroups(besides: Set(groups.map(\.listed.id)), copier)
+            self.report.omissions += own
         }
     }
 

@@ -74,7 +74,9 @@ struct SchemaCopy: Sendable {
             if refusal.status == 403, case .id(let id) = name {
                 let ours = await clients.registry()
                 guard ours[SchemaKey(id, in: Subject.defaultContext)] == nil else {
-                    throw MirrorProblem("the source's user may not read it, and its id may mean another schema here")
+                    throw MirrorProblem(
+                        "the source's user may not read it, and its id may mean another schema here; at the source, "
+                            + "give that user an ACL with Describe on the topic of one of the schema's subjects")
                 }
             }
             if usesTopic { usesTopic = try await Self.hasNoSchemas(clients.source) }
