@@ -16,7 +16,7 @@ final class StoreCheck: Check {
     private var logStarts: [NodeID: [TopicIDPartition: Offset]] = [:]
     /// The local records of each replica when it was last seen.
     private var held: [NodeID: [TopicIDPartition: (start: Offset, end: Offset)]] = [:]
-    /// The local start of each replica before a leader went on with an older store.
+    /// The local start of each replica before an older copy replaced the store.
     private var earlierStarts: [NodeID: [TopicIDPartition: Offset]] = [:]
 
     init(_ store: ObservedStore) {
@@ -104,7 +104,7 @@ final class StoreCheck: Check {
         let start = self.logStart(of: now, on: node)
         let end = self.current[now.id]?.endOffset ?? 0
         let isOutdated = self.store.isOutdated(now.id)
-        if !self.store.wasReverted || isOutdated {
+        if !self.store.wasReverted {
             self.earlierStarts[node, default: [:]][now.id] = now.localStartOffset
         }
         let gapStart = max(start, end)
