@@ -101,7 +101,7 @@ struct BrokerConfigurationCheck {
                 "log.cleaner.min.compaction.lag.ms", "it must not be greater than log.cleaner.max.compaction.lag.ms")
         }
         let directories = self.settings.list(self.settings["log.dirs"] == .null ? "log.dir" : "log.dirs")
-        if !self.settings.list("cordoned.log.dirs").allSatisfy({ NodeConfigRules.mayCordon($0, among: directories) }) {
+        if !self.settings.list("cordoned.log.dirs").allSatisfy({ Self.mayCordon($0, among: directories) }) {
             throw self.conflict("cordoned.log.dirs", "all directories must be in log.dirs; * means all of them")
         }
         for name in ["socket.send.buffer.bytes", "socket.receive.buffer.bytes"] {
@@ -173,5 +173,16 @@ struct BrokerConfigurationCheck {
     private func unsupported(_ key: String, _ reason: String) -> ConfigurationError {
         let value = self.settings[key].text ?? ""
         return ConfigurationError(.unsupported, "\(self.layers.origin(key)): \(key)=\(value): \(reason)")
+    }
+
+    /// Whether a path is `*`, an entry of `log.dirs`, or can be the absolute path that the broker reports for a relative one.
+    static func mayCordon(_ path: String, among directories: [String]) -> Bool {
+        if path == "*" || directories.contains(path) { return true }
+        let names: [Substring] = path.split(separator: "/")
+        return directories.contains { entry in
+            guard path.hasPrefix("/"), !entry.hasPrefix("/") else { return false }
+            let own: [Substring] = entry.split(separator: "/").filter { $0 != "." }
+            return names.reversed().starts(with: own.reversed().prefix { $0 != ".." })
+        }
     }
 }

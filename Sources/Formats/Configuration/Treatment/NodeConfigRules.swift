@@ -102,21 +102,10 @@ package struct NodeConfigRules: Sendable {
                 "\(BrokerConfigValidator.cleanerMemoryRule) It is \(cleaner.dedupeBufferBytes) for \(threads) threads.")
     }
 
-    /// Whether a path is `*`, an entry of `log.dirs`, or can be the absolute path that the broker reports for a relative one.
-    static func mayCordon(_ path: String, among directories: [String]) -> Bool {
-        if path == "*" || directories.contains(path) { return true }
-        let names: [Substring] = path.split(separator: "/")
-        return directories.contains { entry in
-            guard path.hasPrefix("/"), !entry.hasPrefix("/") else { return false }
-            let own: [Substring] = entry.split(separator: "/").filter { $0 != "." }
-            return names.reversed().starts(with: own.reversed().prefix { $0 != ".." })
-        }
-    }
-
     private var cordonConflict: Conflict? {
         let directories = ConfigValue.entries(self.layers.text("log.dirs") ?? self.value("log.dir").text)
         let missing = Set(ConfigValue.entries(self.layers.text("cordoned.log.dirs"))).filter {
-            !Self.mayCordon($0, among: directories)
+            !BrokerConfigurationCheck.mayCordon($0, among: directories)
         }
         guard !missing.isEmpty else { return nil }
         return Conflict(

@@ -256,8 +256,8 @@ struct ValueAnomalyTests {
         let builder = history {
             $0.send(1, at: 0)
             $0.poll([(0, 1)], by: 100)
-            $0.poll([(0, 2), (1, 1)], by: 101)
             $0.send(2, .info, by: 1)
+            $0.poll([(0, 2), (1, 1)], by: 101)
             $0.noteLoss(of: 0..<1)
         }
         #expect(builder.classes() == [.lossAfterUncleanElection])

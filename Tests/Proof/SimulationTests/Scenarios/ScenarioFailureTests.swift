@@ -16,7 +16,7 @@ struct ScenarioFailureTests {
             try s.inflict(.kill(1))
             s.node(1).disk.corrupt("/logs/events-0/00000000000000000000.log", at: 100)
         }
-        #expect(invariant == .completeLeader || invariant == .completeISR)
+        #expect(invariant == .reportedLoss)
     }
 
     @Test("A condition that never holds fails a scenario")
