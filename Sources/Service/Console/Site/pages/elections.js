@@ -37,7 +37,10 @@ function replica({ answered, returned, last_epoch, end_offset, high_watermark, s
 function report(one) {
   /** @type {[string, Child][]} */
   const lines = [
-    ["Leader", one.leader < 0 ? "None at the recovery of the quorum" : `Broker ${one.leader}, after ${triggers[one.trigger]}`],
+    [
+      "Leader",
+      one.leader < 0 ? "None at the recovery of the quorum" : `Broker ${one.leader}, after ${triggers[one.trigger]}`,
+    ],
     ["Certainly lost", one.certainly_lost && offsets(one.certainly_lost)],
     ["Possibly lost", one.possibly_lost && offsets(one.possibly_lost)],
     ["Record times", one.first_record_at && `${dateTime(one.first_record_at)} to ${dateTime(one.last_record_at)}`],
