@@ -55,7 +55,7 @@ extension ClusterMemory {
             // Its last records may not have been observed.
             if let former = self.lastCommitters[id] { fork.noteCommit(by: former) }
             self.forks[id]?[place] = fork
-            let end = fork.lost.lowerBound
+            guard let end = fork.start else { continue }
             self.committed[id]?.truncate(to: end)
             self.keyed[id]?.truncate(to: end)
             self.claimed[id] = self.claimed[id].map { min($0, end) }

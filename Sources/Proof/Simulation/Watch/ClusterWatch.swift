@@ -177,8 +177,11 @@ package final class ClusterWatch {
             {
                 let setting = self.memory.metadata.dynamicValue(
                     topic: self.memory.topicNames[id.topicID] ?? "", key: "unclean.leader.election.enable")
+                // If the last election's leader never led, the records were given up by that election or a later one.
+                let isPending = self.memory.forks[id]?.contains { $0.start == nil } == true
                 let fork = LogFork(
-                    epoch: state.leaderEpoch, isAllowed: setting == "true", committedEnd: self.memory.claimedEnd(id))
+                    epoch: state.leaderEpoch, isAllowed: setting == "true",
+                    committedEnd: isPending ? 0 : self.memory.claimedEnd(id))
                 self.memory.forks[id, default: []].append(fork)
             }
         case .deleted(let topic, _):
