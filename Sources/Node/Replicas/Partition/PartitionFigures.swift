@@ -33,7 +33,7 @@ package struct PartitionFigures: Equatable, Sendable {
     /// The leader's view of its followers if this replica is leader; otherwise empty.
     package let followers: [RemoteReplica]
     /// The start offsets of the leader epochs in the log.
-    package let epochs: [LeaderEpochCache.Entry]
+    package var epochs: [LeaderEpochCache.Entry]
     /// Whether an I/O error has occurred in the log. The state on disk is then unknown, and the log rejects all
     /// changes.
     package let isLogFailed: Bool

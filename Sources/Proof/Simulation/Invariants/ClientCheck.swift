@@ -60,7 +60,8 @@ package final class ClientCheck: Check {
         guard write.baseOffset >= 0, let committed = memory.committed[write.partition] else { return }
         let end = write.baseOffset + Int64(write.recordCount)
         if self.cannotBeCompared(end, write.partition, memory) { return }
-        if memory.hasLost(write.baseOffset..<end, of: write.partition) { return }
+        let forks = memory.forks[write.partition] ?? []
+        if forks.contains(where: { $0.mayHaveLost(batch: write.baseOffset..<end) }) { return }
         guard let known = committed.batch(at: write.baseOffset), known.baseOffset == write.baseOffset,
             known.endOffset == end
         else {

@@ -25,6 +25,7 @@ package final class ClusterMemory {
     var topicNames: [TopicID: String] = [:]
     /// The unclean elections of each partition, in ascending order.
     var forks: [TopicIDPartition: [LogFork]] = [:]
+    private var epochHistories: [TopicIDPartition: EpochHistory] = [:]
     /// The leader that has last raised `claimed`.
     var lastCommitters: [TopicIDPartition: PartitionFigures] = [:]
     /// The end of the current manifest of each partition.
@@ -108,6 +109,10 @@ package final class ClusterMemory {
     /// Records the high watermark and the start if the replica is leader or was leader during the event.
     package func claim(_ now: PartitionFigures, of node: NodeID, after was: PartitionFigures?) {
         guard let epoch = self.epochLed(by: node, now, since: was) else { return }
+        var now = now
+        if self.isCompacted(now.id) {
+            now.epochs = self.epochHistories[now.id, default: EpochHistory()].correct(now.epochs)
+        }
         if now.role == .leader { self.settleElections(by: now) }
         for (place, fork) in (self.forks[now.id] ?? []).enumerated() where epoch < fork.epoch || fork.start == nil {
             self.forks[now.id]?[place].noteCommit(by: now)

@@ -14,6 +14,8 @@ struct LogFork {
     private(set) var end: Offset
     /// The epoch of the last record that the new leader has kept.
     private var keptEpoch = LeaderEpoch.unknown
+    /// The offsets of each batch that is given up and was observed.
+    private var lostBatches: [Range<Offset>] = []
 
     init(epoch: LeaderEpoch, isAllowed: Bool, committedEnd: Offset) {
         (self.epoch, self.isAllowed, self.end) = (epoch, isAllowed, committedEnd)
@@ -24,6 +26,11 @@ struct LogFork {
 
     func givesUp(_ batch: BatchDigest) -> Bool {
         batch.epoch < self.epoch && self.start.map { batch.endOffset > $0 } == true
+    }
+
+    /// Whether a batch with exactly these offsets can be among the lost ones.
+    func mayHaveLost(batch offsets: Range<Offset>) -> Bool {
+        self.lost.overlaps(offsets) && self.lostBatches.allSatisfy { $0 == offsets || !$0.overlaps(offsets) }
     }
 
     /// Finds the start from the epochs of the new leader, because its records may be unreadable. Logs that have the same
@@ -40,6 +47,7 @@ struct LogFork {
         let next = committed.batches[committed.index(after: sharedEnd)...].first?.baseOffset ?? ownEnd
         let start = max(min(next, ownEnd), storedEnd)
         self.start = start
+        self.lostBatches = committed.batches[committed.index(after: start)...].map { $0.baseOffset..<$0.endOffset }
         self.keptEpoch = committed.batch(at: start - 1)?.epoch ?? leader.epoch(at: start - 1) ?? self.epoch
     }
 
