@@ -1,5 +1,7 @@
 """An unclean election with real nodes: its choice, its report, and the records that are set aside."""
 
+import re
+import shutil
 import subprocess
 from typing import Any
 
@@ -43,3 +45,48 @@ def test_an_unclean_election_reports_what_is_lost(own_cluster: Cluster) -> None:
                           text=True, check=True).stdout
     assert dump.count("lost") == 3 and "kept" not in dump, dump
     wait_until(lambda: "offsets 2 to 4 are lost" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
+
+
+@pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
+@pytest.mark.parametrize("disk", ["older", "replaced"])
+def test_the_only_replica_reports_a_lost_disk_but_no_crash(own_cluster: Cluster, disk: str) -> None:
+    shell, data = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}"), own_cluster.folder / "1" / "data"
+    shell.run("topics create -t orders --replica-assignment 1 -c min.insync.replicas=1")
+    own_cluster.await_topic("orders")
+
+    def losses() -> list[str]:
+        own_cluster.start(1)
+        shell.run("produce -t orders", input="record\n")
+        return [report["loss"] for report in shell.json("leaders losses -t orders")["data"]]
+
+    own_cluster.kill(1)
+    assert losses() == []
+    assert own_cluster.leave(1) == 0
+    copy = shutil.copytree(data, data.with_name("copy"), ignore=shutil.ignore_patterns("__cluster_metadata-0"))
+    assert losses() == []
+    assert own_cluster.leave(1) == 0
+    shutil.rmtree(data / "orders-0")
+    if disk == "older":
+        shutil.copytree(copy, data, dirs_exist_ok=True)
+    else:
+        meta = data / "meta.properties"
+        meta.write_text(re.sub("directory.id=.*", "directory.id=bmV3LWRpc2stb2Ytb25lMQ", meta.read_text()))
+    assert losses() == ["possible"]
+
+
+@pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
+def test_a_removed_replica_keeps_the_log_that_a_report_waits_for(own_cluster: Cluster) -> None:
+    shell, data = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}"), own_cluster.folder / "1" / "data"
+    shell.run("topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c unclean.leader.election.enable=true")
+    own_cluster.await_topic("orders")
+    assert own_cluster.leave(2) == 0
+    shell.run("produce -t orders", input="lost\n")
+    own_cluster.kill(1)
+    own_cluster.start(2)
+    wait_until(lambda: shell.partitions("orders", "leader") == [2], 30, "broker 2 leads", pause=0.3)
+    shell.run("reassign execute --topic orders:0 --replicas 2,0")
+    wait_until(lambda: shell.partitions("orders", "replicas") == [[2, 0]], 30, "the replica has moved", pause=0.3)
+    own_cluster.start(1)
+    wait_until(lambda: list(data.glob("orders-0.*-stray")), 30, "the directory is renamed")
+    [report] = shell.json("leaders losses -t orders")["data"]
+    assert (report["waiting_for"], list(data.glob("orders-0.*/apus-deletable"))) == ([], [])

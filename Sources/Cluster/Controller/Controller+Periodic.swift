@@ -78,6 +78,8 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, Response> {
         // A replica that sees an unclean election must see its report too, so that it keeps what it truncates.
         let hasReports = draft.storeLossReports() && draft.records.count <= RecordDraft.userRecordsMax
+        let (endOffset, dropped) = (draft.nextOffset, draft.lossReports)
+        for report in dropped { self.droppedReports.append((endOffset: endOffset, report: report)) }
         if !draft.records.isEmpty { self.schedule.wrote(now: now) }
         return draft.result(response, isAtomic: isAtomic || hasReports)
     }

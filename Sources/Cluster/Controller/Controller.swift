@@ -2,6 +2,7 @@ package import ApusCore
 package import ClusterMetadata
 package import KafkaStoredMessages
 import Liveness
+import LossReports
 package import Quotas
 import StateMachine
 
@@ -31,6 +32,8 @@ package struct Controller: ReplicatedStateMachine {
     private(set) var suspected: Set<NodeID>
     var schedule: Schedule
     var answers = ReplicaAnswers()
+    /// The reports that the metadata has no room for, until their elections are committed. Not replicated.
+    var droppedReports: [(endOffset: Offset, report: LossReport)] = []
     var random: SeededRandom
     let rules: any ConfigurationRules
     /// Topic names by collision key, for names with characters that can collide.

@@ -43,7 +43,7 @@ package struct LossReport: Hashable, Sendable {
         package var wasInSync: Bool
         /// Nil if it did not answer before the election.
         package var answer: Answer?
-        /// Whether it was the last leader, and has come back with a new log.
+        /// Whether it was the last leader, and has come back with a new log or an older copy.
         package var hasLostLog = false
         /// Whether it has been in sync since the election.
         package var hasReturned = false
@@ -165,6 +165,8 @@ package struct LossReport: Hashable, Sendable {
     package var rereadOffset: Offset? {
         let starts: [Offset?] = [self.firstReusedOffset, self.possible?.firstOffset]
         if let first = starts.compactMap(\.self).filter({ $0 >= 0 }).min() { return first }
+        // An operator may have copied the only log to its new disk, so that readers would repeat all of it for nothing.
+        if self.replicas.count == 1, self.replicas[0].hasLostLog { return nil }
         return self.isAlarming && self.leader != .none ? Offset(0) : nil
     }
 
@@ -209,6 +211,7 @@ package struct LossReport: Hashable, Sendable {
                 // The replica may have compacted or deleted the first records that the leader lacks.
                 let lacking = self.isTiered ? nil : replica.answer?.divergence ?? self.endOffset
                 let first = min(tail.firstOffset, lacking ?? tail.firstOffset)
+                guard tail.highWatermark >= 0 else { return (first..<tail.endOffset, 0) }
                 return (first..<tail.endOffset, max(tail.highWatermark, replica.answer?.highWatermark ?? 0))
             }
             guard let answer = replica.answer, let first = answer.divergence, first < answer.endOffset else {

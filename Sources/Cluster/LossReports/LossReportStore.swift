@@ -46,6 +46,13 @@ package enum LossReportStore {
         }
     }
 
+    /// Whether a report waits for a broker, whose log may then have the only copy of lost records.
+    package static func awaits(_ broker: NodeID, for partition: TopicIDPartition, in image: MetadataImage) -> Bool {
+        self.reports(of: partition, after: .unknown, in: image).contains { report in
+            report.replicas.contains { $0.id == broker && report.awaits($0) }
+        }
+    }
+
     /// Whether a partition has no report, and none can have been dropped for lack of room.
     package static func provesNoElection(of partition: TopicIDPartition, in image: MetadataImage) -> Bool {
         image.configurations[self.resource]?.count ?? 0 < self.countMax

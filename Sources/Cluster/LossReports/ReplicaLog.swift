@@ -109,7 +109,7 @@ package struct LostTail: Hashable, Sendable {
     package var endOffset: Offset
     /// The epoch of the last record.
     package var lastEpoch: LeaderEpoch
-    /// That of the replica before it removed the records.
+    /// That of the replica before it removed the records; -1 if the leader may have had some of them.
     package var highWatermark: Offset
     /// The earliest and the latest timestamp; nil if the records have none.
     package var times: ClosedRange<Timestamp>?

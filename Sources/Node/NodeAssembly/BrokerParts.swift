@@ -105,7 +105,7 @@ package struct BrokerParts: Sendable {
                 ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
             ] + Self.ofUpkeep(node, self.services, store, access)
             + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
-            + Self.statementSenders(self.services, self.calls, on: platform.largeRequests)
+            + Self.statementSenders(self.services, store, self.calls, on: platform.largeRequests)
             + Self.ofFailover(node, self.services, store, access, self.calls, channel)
             + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
     }
@@ -152,11 +152,13 @@ package struct BrokerParts: Sendable {
             login: try node.security.login(to: listener, clock: node.platform.clock))
     }
 
-    private static func statementSenders(_ services: BrokerServices, _ calls: NodeCalls, on loop: EventLoop)
+    private static func statementSenders(
+        _ services: BrokerServices, _ store: LogStore, _ calls: NodeCalls, on loop: EventLoop
+    )
         -> [any NodeComponent]
     {
         [StatementQueue.Subject.logs, .returns].map {
-            StatementSender($0, services: services, calls: calls, loop: loop)
+            StatementSender($0, services: services, store: store, calls: calls, loop: loop)
         }
     }
 

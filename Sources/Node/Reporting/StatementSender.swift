@@ -7,7 +7,7 @@ package import EventLoop
 import KafkaPrimitives
 import LogStorage
 package import LossReports
-import Replicas
+package import Replicas
 package import Serving
 import Telemetry
 
@@ -17,6 +17,7 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
 
     private let subject: StatementQueue.Subject
     private let replication: ReplicaServices
+    private let store: LogStore
     private let calls: NodeCalls
     private let loop: EventLoop
     private var queue: StatementQueue
@@ -26,9 +27,12 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
     /// A second attempt fits into the time for which the controller waits.
     private static let timeout = Interval.seconds(2)
 
-    package init(_ subject: StatementQueue.Subject, services: BrokerServices, calls: NodeCalls, loop: EventLoop) {
+    package init(
+        _ subject: StatementQueue.Subject, services: BrokerServices, store: LogStore, calls: NodeCalls, loop: EventLoop
+    ) {
         self.subject = subject
         self.replication = services.replication
+        self.store = store
         self.calls = calls
         self.loop = loop
         self.queue = StatementQueue(subject, localID: services.configuration.nodeID)
@@ -61,7 +65,7 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
         case .send(let questions, let controller) where self.subject == .logs:
             self.send(questions.compactMap(self.log), to: controller)
         case .send(let questions, let controller):
-            self.replication.storageWork.perform { self.send(questions.compactMap(self.tail), to: controller) }
+            self.replication.storageWork.perform { self.send(self.returns(questions), to: controller) }
         }
     }
 
@@ -72,10 +76,24 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
     }
 
     /// Blocks on the disk.
-    private func tail(_ question: StatementQueue.Question) -> ReplicaStatement? {
-        guard let replica = self.replication.replicas[question.partition] else { return nil }
+    private func returns(_ questions: [StatementQueue.Question]) -> [ReplicaStatement] {
+        let replicas = questions.compactMap { self.replication.replicas[$0.partition] }
         do throws(LogError) {
-            let tail = try replica.lostTail(ofElection: question.leaderEpoch)
+            let tails = try self.store.setAsideTails(of: replicas)
+            return questions.compactMap { self.tail($0, in: tails[$0.partition]) }
+        } catch {
+            self.replication.log.warn(
+                "cannot read the stray directories, so loss reports stay incomplete", ["error": LogValue(error.message)]
+            )
+            return []
+        }
+    }
+
+    /// Blocks on the disk.
+    private func tail(_ question: StatementQueue.Question, in tails: SetAsideTails?) -> ReplicaStatement? {
+        guard let tails, let replica = self.replication.replicas[question.partition] else { return nil }
+        do throws(LogError) {
+            let tail = try tails.lostTail(ofElection: question.leaderEpoch)
             return ReplicaStatement(partition: question.partition, leaderEpoch: question.leaderEpoch, .returned(tail))
         } catch {
             self.replication.log.warn(

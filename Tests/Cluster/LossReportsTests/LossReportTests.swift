@@ -132,6 +132,15 @@ struct LossReportTests {
         #expect(report.possible == LossReport.Span(firstOffset: 3, endOffset: 5))
     }
 
+    @Test("A log that could not be compared with the leader's is only possibly lost")
+    func uncomparedTail() {
+        var report = report([self.short, self.long])
+        _ = report.complete(
+            by: 1, tail: LostTail(firstOffset: 0, endOffset: 10, lastEpoch: 0, highWatermark: -1), at: 2000)
+        #expect(report.certain == nil)
+        #expect(report.possible == LossReport.Span(firstOffset: 0, endOffset: 10))
+    }
+
     @Test("A returning replica completes the report once")
     func returning() {
         var report = report([self.short, nil])

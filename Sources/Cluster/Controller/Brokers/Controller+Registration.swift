@@ -21,8 +21,9 @@ extension Controller {
             response.errorCode = error.code
             return CommandResult(records: [], response: response)
         }
-        // The records for the old process can be written separately if there are too many for one batch.
-        let isAtomic = draft.records.count <= RecordDraft.userRecordsMax
+        // The records for the old process can be written separately if there are too many for one batch. Each report
+        // may displace another.
+        let isAtomic = draft.records.count + 2 * draft.lossReports.count <= RecordDraft.userRecordsMax
         return self.finish(draft, response, now: context.now, isAtomic: isAtomic)
     }
 
@@ -48,6 +49,12 @@ extension Controller {
         } else {
             let isCleanShutdown = Self.showsCleanShutdown(request, of: existing, apiVersion: context.apiVersion)
             draft.endIncarnation(of: request.brokerId, isCleanShutdown: isCleanShutdown, policy: self.policy)
+            // Each start removes the mark of a clean shutdown, so only an older copy of the disks has an earlier one.
+            if let existing, request.previousBrokerEpoch >= 0, request.previousBrokerEpoch < existing.epoch {
+                for partition in self.image.partitions(where: { $0.replicas == [request.brokerId] }) {
+                    draft.reportLostLog(of: partition, time: context.time)
+                }
+            }
         }
         draft.append(.registerBroker(registration.record))
         return registration.epoch

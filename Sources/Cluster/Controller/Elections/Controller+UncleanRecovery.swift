@@ -155,6 +155,18 @@ extension Controller {
         return change
     }
 
+    // MARK: - Reports without room
+
+    /// Whether `takeDroppedReports` may return any.
+    package var hasDroppedReports: Bool { !self.droppedReports.isEmpty }
+
+    /// Returns once the reports that the metadata had no room for, if their elections are below `endOffset`.
+    package mutating func takeDroppedReports(upTo endOffset: Offset) -> [LossReport] {
+        let reports = self.droppedReports.prefix(while: { $0.endOffset <= endOffset }).map { $0.report }
+        self.droppedReports.removeFirst(reports.count)
+        return reports
+    }
+
     // MARK: - The choice
 
     /// Adds the record of a change to the draft. If the change needs an unclean election, also adds its report.
@@ -230,12 +242,32 @@ extension Controller {
 }
 
 extension RecordDraft {
+    /// Adds a report if the replica that has lost its log, or the end of it, is the only one of the partition.
+    mutating func reportLostLog(of partition: TopicIDPartition, time: Timestamp) {
+        guard let topic = self.image.topic(id: partition.topicID), let state = topic[partition.partition],
+            state.replicas.count == 1, !self.image.isCloudTopic(topic.name)
+        else { return }
+        var replica = LossReport.Replica(id: state.replicas[0], wasInSync: true, answer: nil)
+        replica.hasLostLog = true
+        // A fenced broker leads in the next epoch.
+        let epoch = Int32(clamping: Int64(state.leaderEpoch.rawValue) + (state.hasLeader ? 0 : 1))
+        let report = LossReport(
+            partition: partition, topic: topic.name, leaderEpoch: LeaderEpoch(epoch), leader: replica.id,
+            trigger: .lastLeader, time: time, isTiered: self.image.needsObjectStore(topic: topic.name),
+            replicas: [replica])
+        self.lossReports.append(report)
+    }
+
     /// Adds the records that store the reports of the draft's elections. Returns whether there are any.
+    /// The reports for which the metadata has no room remain in `lossReports`.
     mutating func storeLossReports() -> Bool {
         guard !self.lossReports.isEmpty else { return false }
         let records = LossReportStore.records(adding: self.lossReports, to: self.image)
-        self.lossReports = []
         for record in records { self.append(.config(record)) }
+        let image = self.image
+        self.lossReports.removeAll {
+            LossReportStore.report(of: $0.partition, leaderEpoch: $0.leaderEpoch, in: image) != nil
+        }
         return !records.isEmpty
     }
 }

@@ -35,7 +35,8 @@ extension Controller {
                     let target = TopicIDPartition(topicID: topic.topicId, partition: partition.partitionIndex)
                     var partitionAnswer = AssignReplicasToDirsResponse.PartitionData()
                     partitionAnswer.partitionIndex = partition.partitionIndex
-                    partitionAnswer.errorCode = self.assign(target, of: request.brokerId, to: directory.id, in: &draft)
+                    partitionAnswer.errorCode = self.assign(
+                        target, of: request.brokerId, to: directory.id, at: context.time, in: &draft)
                     if partitionAnswer.errorCode == .noError, !registration.hasOnlineDirectory(directory.id) {
                         offline.append(target)
                     } else if partitionAnswer.errorCode == .noError {
@@ -53,7 +54,8 @@ extension Controller {
     }
 
     private func assign(
-        _ partition: TopicIDPartition, of broker: NodeID, to directory: KafkaUUID, in draft: inout RecordDraft
+        _ partition: TopicIDPartition, of broker: NodeID, to directory: KafkaUUID, at time: Timestamp,
+        in draft: inout RecordDraft
     ) -> ErrorCode {
         guard draft.image.topic(id: partition.topicID) != nil else { return .unknownTopicID }
         guard var change = draft.change(of: partition, eligibility: draft.eligibility, policy: self.policy) else {
@@ -62,13 +64,17 @@ extension Controller {
         guard change.before.replicas.contains(broker) else { return .notLeaderOrFollower }
         change.election = .online
         change.targetDirectories = [broker: directory]
+        var hasLostLog = false
         // If the previous directory is gone, so are its records, and the broker began with an empty log.
         if let registration = draft.image.brokers[broker], let previous = change.before.directory(of: broker),
             !registration.hasOnlineDirectory(previous)
         {
             change.uncleanShutdownReplicas = [broker]
+            // A replica whose directory was unknown may have been found again.
+            hasLostLog = previous != DirectoryID.lost && registration.hasOnlineDirectory(directory)
         }
         if let record = change.record() { draft.append(.partitionChange(record)) }
+        if hasLostLog { draft.reportLostLog(of: partition, time: time) }
         return .noError
     }
 }

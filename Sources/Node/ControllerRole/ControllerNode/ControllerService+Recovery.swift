@@ -29,6 +29,23 @@ extension ControllerService {
         }
     }
 
+    /// Logs and counts the elections below `endOffset` whose reports the metadata had no room for.
+    func logDroppedReports(upTo endOffset: Offset) {
+        guard self.runtime.read({ $0.hasDroppedReports }) == true else { return }
+        var reports: [LossReport] = []
+        self.runtime.update { reports = $0.takeDroppedReports(upTo: endOffset) }
+        for report in reports {
+            self.droppedReports.increment()
+            let endOffset: Offset = report.endOffset ?? Offset(-1)
+            self.log.warn(
+                "the metadata has no room for the loss report of an unclean election",
+                [
+                    "partition": LogValue(report.name), "leader": LogValue(report.leader),
+                    "end": LogValue(endOffset), "loss": LogValue(report.verdict.rawValue),
+                ])
+        }
+    }
+
     func receive(_ statements: BrokerStatements, reply: @escaping NodeCalls.Reply) {
         self.run(apiVersion: 0) { controller, context in
             controller.receive(statements, context: context)

@@ -16,6 +16,7 @@ import Telemetry
 package final class ControllerService {
     let loop: EventLoop
     let log: Logger
+    let droppedReports: Counter
     private var configuration: ControllerConfiguration
     private let rules: any ConfigurationRules
     private let bootstrap: [MetadataRecord]
@@ -35,6 +36,8 @@ package final class ControllerService {
         self.probe = probe
         self.loop = quorum.loop
         self.log = log
+        self.droppedReports = metrics.counter(
+            "apus_loss_reports_dropped_total", "Loss reports that the active controller had no room for.")
         self.random = SeededRandom(seed: seed)
         let verdicts = VerdictLog(log: log, metrics: metrics)
         self.runtime = CoordinatorRuntime(
@@ -83,7 +86,10 @@ package final class ControllerService {
     func abandon() { self.runtime.abandon() }
 
     /// All records below `endOffset` are committed.
-    package func committed(upTo endOffset: Offset) { self.runtime.committed(upTo: endOffset) }
+    package func committed(upTo endOffset: Offset) {
+        self.runtime.committed(upTo: endOffset)
+        self.logDroppedReports(upTo: endOffset)
+    }
 
     // MARK: - Commands
 

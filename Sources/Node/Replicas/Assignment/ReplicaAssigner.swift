@@ -163,7 +163,10 @@ package final class ReplicaAssigner: Sendable {
             state.replicas.contains(self.localID)
         else {
             // In a large cluster most partitions are on other brokers, so this must not search all replicas.
-            if let partition = self.services.replicas[id] { self.remove(partition, topicRemains: true) }
+            guard let partition = self.services.replicas[id] else { return }
+            let isAwaited =
+                partition.storage != .cloud && LossReportStore.awaits(self.localID, for: id, in: round.image)
+            self.remove(partition, topicRemains: true, isAwaited: isAwaited)
             return
         }
         if state.leader == self.localID, let old = self.services.replicas[id], old.leaderEpoch < state.leaderEpoch,
@@ -289,7 +292,7 @@ package final class ReplicaAssigner: Sendable {
         round.leaders.append((partition, state.leader, state.leaderEpoch))
     }
 
-    private func remove(_ partition: Partition, topicRemains: Bool = false) {
+    private func remove(_ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false) {
         self.mover.removing(partition)
         self.fetchers.stopFetching(partition.id)
         self.services.replicas.remove(partition)
@@ -297,7 +300,8 @@ package final class ReplicaAssigner: Sendable {
         partition.stop(refusal: .notLeaderOrFollower)
         self.services.recordDeletions.wake(partition.id)
         do {
-            let log = try self.store.retire(partition, topicRemains: topicRemains, random: &self.random)
+            let log = try self.store.retire(
+                partition, topicRemains: topicRemains, isAwaited: isAwaited, random: &self.random)
             if let log { self.retired.append(log) }
         } catch {
             self.services.log.error(

@@ -20,10 +20,13 @@ extension LogStore {
     /// After a power loss, the directory may have its old name again, until `synchronize` or `delete` is called. If the
     /// topic does not exist any more, it then becomes a stray directory.
     ///
-    /// - Parameter topicRemains: if true, the log of a cloud partition that was served becomes a
-    ///   `ClosedCache`, and a directory with records that were set aside becomes a stray one.
+    /// - Parameters:
+    ///   - topicRemains: if true, the log of a cloud partition that was served becomes a `ClosedCache`, and a directory
+    ///     with records that were set aside becomes a stray one.
+    ///   - isAwaited: whether a loss report waits for the replica. Its directory then becomes a stray one too.
     package func retire(
-        _ partition: Partition, topicRemains: Bool = false, random: inout some RandomNumberGenerator
+        _ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false,
+        random: inout some RandomNumberGenerator
     ) throws(LogError) -> RetiredLog? {
         guard let index = self.removePlace(of: partition.id) else { return nil }
         self.retiredPlaces.withLock { $0[partition.id] = index }
@@ -35,10 +38,11 @@ extension LogStore {
             self.addClosedCache(closed, of: partition.id, in: index, mark: mark)
             folder = closed
         } else {
-            folder = try partition.retire(in: directory, id: id, keepsSetAside: topicRemains)
+            folder = try partition.retire(
+                in: directory, as: isAwaited ? .stray : .deleted, id: id, keepsSetAside: topicRemains)
             if folder.state == .stray {
                 self.log.warn(
-                    "keeping the directory of a removed replica until an operator deletes it; it has set-aside records",
+                    "keeping the directory of a removed replica until an operator deletes it; the leader may lack its records",
                     ["partition": LogValue(folder.partition), "path": LogValue(directory.path(of: folder))])
             }
         }

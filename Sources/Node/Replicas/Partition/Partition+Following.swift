@@ -171,7 +171,7 @@ extension Partition.State {
         case .none: return (nil, progress)
         case .truncate(let offset): return (self.log.prepareTruncation(.end(offset), keeping: tail(offset)), progress)
         case .restart(let offset):
-            let mark = tail(offset) ?? self.tailMarkAfterLeap
+            let mark = tail(offset) ?? self.tailMarkAfterLeap(divergence: nil)
             return (self.log.prepareTruncation(.restart(offset), keeping: mark), progress)
         }
     }

@@ -32,11 +32,12 @@ extension Partition {
                 endOffset: state.log.logEndOffset, highWatermark: state.replica.highWatermark, isNew: self.isNew)
         }
     }
+}
 
-    /// What this replica has set aside because of the election that began `leaderEpoch`. Blocks on the disk.
+extension SetAsideTails {
+    /// What the replica has set aside because of the election that began `leaderEpoch`. Blocks on the disk.
     package func lostTail(ofElection leaderEpoch: LeaderEpoch) throws(LogError) -> LostTail? {
-        let tails = self.withState { $0.log.setAsideTails }
-        return try tails.summary(ofElection: leaderEpoch, producersMax: LostTail.producersMax).map {
+        try self.summary(ofElection: leaderEpoch, producersMax: LostTail.producersMax).map {
             LostTail(
                 firstOffset: $0.firstOffset, endOffset: $0.endOffset, lastEpoch: $0.lastEpoch,
                 highWatermark: $0.highWatermark, times: $0.times, producers: Array($0.producers))
@@ -51,9 +52,15 @@ extension Partition.State {
         return Int(self.replica.leaderEpoch.rawValue) - Int(lastEpoch.rawValue) > MetadataLeap.epochs / 2
     }
 
-    /// The mark for a whole log from before a recovery, which a follower replaces without a comparison; nil for other logs.
-    var tailMarkAfterLeap: TailMark? {
-        self.hasLeapt ? self.tailMark(truncatingTo: self.log.localStartOffset, election: .unknown) : nil
+    /// The mark for a whole log from before a recovery, which a follower replaces; nil for other logs.
+    ///
+    /// - Parameter divergence: the first offset that the leader lacks; nil if the logs cannot be compared.
+    func tailMarkAfterLeap(divergence: Offset?) -> TailMark? {
+        guard self.hasLeapt, var mark = self.tailMark(truncatingTo: self.log.localStartOffset, election: .unknown)
+        else { return nil }
+        mark.divergence = divergence
+        if divergence == nil { mark.highWatermark = Offset(-1) }
+        return mark
     }
 
     /// The mark for the records that a truncation to `offset` removes; nil if it deletes them.
@@ -63,11 +70,15 @@ extension Partition.State {
         guard max(offset, self.log.localStartOffset) < self.log.logEndOffset else { return nil }
         let lastEpoch = self.log.epochs.latest ?? .unknown
         let highWatermark = self.replica.highWatermark
+        let isCompacted = self.log.configuration.cleanupPolicy.contains(.compact)
         let isKept = LostTail.isKept(
             from: offset, highWatermark: highWatermark, lastEpoch: lastEpoch, election: election,
-            isCompacted: self.log.configuration.cleanupPolicy.contains(.compact))
+            isCompacted: isCompacted)
         // The recovery of a quorum may have more partitions than the metadata keeps reports.
         guard isKept || self.hasLeapt else { return nil }
-        return TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
+        var mark = TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
+        // The first lost records may be compacted away, and the report does not know how far the store has brought the leader.
+        if isCompacted, self.policy.log.storage == .tiered { mark.divergence = max(offset, 0) }
+        return mark
     }
 }

@@ -190,9 +190,15 @@ extension Partition {
                 guard isAllowed(state) else { return nil }
                 // Two logs with the same leader epoch at an offset have the same records up to it.
                 let end = state.log.logEndOffset
-                let stored = end <= manifest.endOffset ? manifest.epochs.epoch(before: end) : nil
-                let isPrefix = stored != nil && stored == state.localLog.epochs.epoch(before: end)
-                let tail = state.hold == nil && !isPrefix ? state.tailMarkAfterLeap : nil
+                let own = state.localLog.epochs
+                let limit = min(end, manifest.endOffset)
+                let ends: [Offset] = (own + manifest.epochs).map { min($0.startOffset, limit) }
+                let sharedEnd = (ends + [limit]).sorted().last { offset in
+                    guard let epoch = own.epoch(before: offset) else { return false }
+                    return epoch == manifest.epochs.epoch(before: offset)
+                }
+                let isPrefix = sharedEnd == end
+                let tail = state.hold == nil && !isPrefix ? state.tailMarkAfterLeap(divergence: sharedEnd) : nil
                 return state.log.prepareTruncation(.beginning(beginning), keeping: tail)
             }
             guard let outcome = work?.perform() else { return false }

@@ -15,6 +15,8 @@ package struct RecoveryRoutes: Sendable {
     /// A report with the groups that have read beyond its leader's log.
     private struct ShownReport: Sendable {
         var report: LossReport
+        /// The brokers that can still complete it.
+        var awaited: [NodeID]
         var groups: [Commit]
         var areGroupsComplete: Bool
     }
@@ -36,8 +38,10 @@ package struct RecoveryRoutes: Sendable {
             let overrun = self.byPartition[report.name, default: []].filter {
                 isSameTopic && report.isOverrun(byCommit: $0.offset, at: $0.time)
             }
+            let replicas = image.partition(report.partition)?.replicas ?? []
+            let awaited = report.replicas.filter { report.awaits($0) && replicas.contains($0.id) }.map(\.id)
             return ShownReport(
-                report: report, groups: Array(overrun.prefix(RecoveryRoutes.groupsMax)),
+                report: report, awaited: awaited, groups: Array(overrun.prefix(RecoveryRoutes.groupsMax)),
                 areGroupsComplete: self.isComplete && overrun.count <= RecoveryRoutes.groupsMax)
         }
     }
@@ -171,7 +175,7 @@ package struct RecoveryRoutes: Sendable {
         o.field("last_record_at", .time.orNull) { $0.report.times?.upperBound }
         o.field("replicas", Self.replica.list) { $0.report.replicas }
         o.field("waiting_for", .node.list, "The replicas that complete the report when they are in sync again.") {
-            $0.report.replicas.filter($0.report.awaits).map(\.id)
+            $0.awaited
         }
         o.field("cut_producers", .int64.list, "Ids of producers whose transactions were cut; at most 10 of a replica.")
         {

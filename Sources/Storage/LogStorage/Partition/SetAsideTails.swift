@@ -5,15 +5,17 @@ import KafkaRecords
 
 /// The part of a file name that marks records which a truncation has removed after an unclean election.
 ///
-/// The files are named `N.log.tail_LASTEPOCH_LEADEREPOCH_HIGHWATERMARK.set-aside`, and have the format of a segment. Apus
-/// and Kafka ignore them, and they stay until an operator deletes them or their partition is deleted.
+/// The files are named `N.log.tail_LASTEPOCH_LEADEREPOCH_HIGHWATERMARK[_DIVERGENCE].set-aside`, and have the format of a
+/// segment. Apus and Kafka ignore them, and they stay until an operator deletes them or their partition is deleted.
 package struct TailMark: Hashable, Sendable {
     /// The latest epoch of the log before the truncation.
     package let lastEpoch: LeaderEpoch
     /// The epoch of the leader that lacks the records.
     package let leaderEpoch: LeaderEpoch
-    /// That of the replica before the truncation.
-    package let highWatermark: Offset
+    /// That of the replica before the truncation; -1 if the log could not be compared with the leader's.
+    package var highWatermark: Offset
+    /// The first offset that the leader lacks, if the files may begin at another one.
+    package var divergence: Offset?
 
     package init(lastEpoch: LeaderEpoch, leaderEpoch: LeaderEpoch, highWatermark: Offset) {
         self.lastEpoch = lastEpoch
@@ -26,16 +28,19 @@ package struct TailMark: Hashable, Sendable {
         let parts = fileName.split(separator: ".")
         guard parts.count == 4, let base = Int64(parts[0]), base >= 0 else { return nil }
         let numbers = parts[2].split(separator: "_")
-        guard numbers.count == 4, let last = Int32(numbers[1]), let leader = Int32(numbers[2]),
+        guard numbers.count >= 4, let last = Int32(numbers[1]), let leader = Int32(numbers[2]),
             let mark = Int64(numbers[3])
         else { return nil }
         self.init(lastEpoch: LeaderEpoch(last), leaderEpoch: LeaderEpoch(leader), highWatermark: Offset(mark))
+        if numbers.count == 5, let offset = Int64(numbers[4]), offset >= 0 { self.divergence = Offset(offset) }
         guard self.fileName(Offset(base)) == fileName else { return nil }
     }
 
     /// What follows the name of a segment.
     package var suffix: String {
-        ".tail_\(self.lastEpoch)_\(self.leaderEpoch)_\(self.highWatermark)\(SegmentFileName.setAsideSuffix)"
+        let divergence = self.divergence.map { "_\($0)" } ?? ""
+        return ".tail_\(self.lastEpoch)_\(self.leaderEpoch)_\(self.highWatermark)\(divergence)"
+            + SegmentFileName.setAsideSuffix
     }
 
     func fileName(_ baseOffset: Offset) -> String { SegmentFileName.name(baseOffset, .log) + self.suffix }
@@ -89,12 +94,13 @@ extension PartitionLog {
     }
 
     /// Reads the tails of this log later, without its lock.
-    package var setAsideTails: SetAsideTails { SetAsideTails(folder: self.folder, cache: self.cache) }
+    package var setAsideTails: SetAsideTails { SetAsideTails(folders: [self.folder], cache: self.cache) }
 }
 
-/// The tails in a partition directory.
+/// The tails of a replica.
 package struct SetAsideTails: Sendable {
-    let folder: String
+    /// The paths of its partition directory, and of those that it had before.
+    package var folders: [String]
     let cache: OpenFileCache
 
     /// What the batch headers of some tails show.
@@ -102,6 +108,7 @@ package struct SetAsideTails: Sendable {
         package var firstOffset = Offset(.max)
         package var endOffset: Offset = 0
         package var lastEpoch = LeaderEpoch.unknown
+        /// -1 if that of a mark is.
         package var highWatermark: Offset = 0
         /// Nil if no batch has a timestamp.
         package var times: ClosedRange<Timestamp>?
@@ -130,12 +137,19 @@ package struct SetAsideTails: Sendable {
     /// the disk. A damaged segment counts up to its damage.
     package func summary(ofElection leaderEpoch: LeaderEpoch, producersMax: Int) throws(LogError) -> Summary? {
         var summary = Summary()
-        let entries = try LogError.storage { () throws(FileSystemError) in try self.cache.fileSystem.list(self.folder) }
-        for name in entries.filter({ !$0.isDirectory }).map(\.name).sorted() {
-            guard let tail = TailMark(fileName: name), tail.lastEpoch < leaderEpoch, leaderEpoch <= tail.leaderEpoch
-            else { continue }
-            summary.highWatermark = max(summary.highWatermark, tail.highWatermark)
-            try self.scan("\(self.folder)/\(name)") { summary.add($0, producersMax: producersMax) }
+        for folder in self.folders {
+            let entries = try LogError.storage { () throws(FileSystemError) in try self.cache.fileSystem.list(folder) }
+            for name in entries.filter({ !$0.isDirectory }).map(\.name).sorted() {
+                guard let tail = TailMark(fileName: name), tail.lastEpoch < leaderEpoch, leaderEpoch <= tail.leaderEpoch
+                else { continue }
+                let isCompared = summary.highWatermark >= 0 && tail.highWatermark >= 0
+                summary.highWatermark = isCompared ? max(summary.highWatermark, tail.highWatermark) : Offset(-1)
+                if let offset = tail.divergence { summary.firstOffset = min(summary.firstOffset, offset) }
+                let first: Offset = tail.divergence ?? 0
+                try self.scan("\(folder)/\(name)") { batch in
+                    if batch.lastOffset >= first { summary.add(batch, producersMax: producersMax) }
+                }
+            }
         }
         return summary.firstOffset < summary.endOffset ? summary : nil
     }

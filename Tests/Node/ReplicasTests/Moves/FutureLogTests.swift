@@ -362,6 +362,19 @@ struct FutureLogTests {
         #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0"])
     }
 
+    @Test("finds the tails in its old directory for a loss report")
+    func tailsAfterMove() throws {
+        let disks = try TwoDisks()
+        let (store, partition, future) = try disks.moving()
+        let segment = "/a/t-0/00000000000000000000.log"
+        let bytes = try #require(disks.disk.content(of: segment))
+        try disks.disk.replaceContents(of: segment + ".tail_1_2_5.set-aside", with: bytes)
+        try disks.finish(future, in: store)
+        let tails = try store.setAsideTails(of: [partition])[TwoDisks.id]
+        let summary = try tails?.summary(ofElection: 2, producersMax: 1)
+        #expect(summary?.firstOffset == Offset(0))
+    }
+
     @Test("resumes with a topic name that does not fit into the name of its copy")
     func longName() throws {
         let disks = try TwoDisks(topic: String(repeating: "x", count: 249))

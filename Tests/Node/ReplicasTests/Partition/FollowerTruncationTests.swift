@@ -65,7 +65,7 @@ struct FollowerTruncationTests {
         let disk = SimulatedFileSystem()
         let partition = try Self.follower(on: disk, in: epoch)
         #expect(partition.truncate(.restart(at: 9), endOffset: 3, leaderEpoch: epoch).error == .noError)
-        let isKept = disk.files(under: "/").contains { $0.hasSuffix(".set-aside") }
+        let isKept = disk.files(under: "/").contains { $0.hasSuffix("_-1.set-aside") }
         #expect(isKept == (epoch > 2))
     }
 }

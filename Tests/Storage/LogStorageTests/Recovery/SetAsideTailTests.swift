@@ -57,6 +57,16 @@ struct SetAsideTailTests {
         }
     }
 
+    @Test("counts from the divergence in its mark, wherever its files begin", arguments: [2, 6] as [Offset])
+    func divergence(offset: Offset) throws {
+        let log = try Self.filled(SimulatedFileSystem())
+        var mark = Self.tail
+        mark.divergence = offset
+        try log.completeTruncation(log.prepareTruncation(.end(4), keeping: mark).perform())
+        let summary = try #require(try log.setAsideTails.summary(ofElection: 3, producersMax: 10))
+        #expect([summary.firstOffset, summary.endOffset] == [offset, 10])
+    }
+
     @Test(
         "loses no record in a crash at any disk operation", arguments: CrashTests.Ending.allCases,
         [(.end(4), 4), (.end(0), 0), (.restart(0), 0)] as [(LogTruncation.Target, Offset)])
