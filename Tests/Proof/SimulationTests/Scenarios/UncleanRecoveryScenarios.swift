@@ -86,6 +86,34 @@ struct UncleanRecoveryScenarios {
         }
     }
 
+    @Test("If an elected broker dies before it leads, the report of that election names the loss")
+    func electedButNeverLed() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
+            try s.write(2, to: events)
+            try s.inflict(.kill(2))
+            try s.write(3, to: events)
+            try s.inflict(.kill(1))
+            try s.undo(.kill(2))
+            try s.wait(until: "broker 2 serves") { s.node(2).node?.health.isServing == true }
+            try s.wait(forISR: [], of: events)
+            // Broker 2 states its log, but does not hear of its election.
+            try s.pass(.seconds(1))
+            try s.inflict(.cut(2, ClusterShape.controller))
+            try s.electUncleanly(events)
+            #expect(s.replica(of: events, on: 2)?.role != .leader)
+            try s.inflict(.kill(2))
+            try s.wait(forISR: [], of: events)
+            // The second election finds no trace of the records.
+            try s.undo(.kill(1))
+            try s.strike(.replaceDisk(1))
+            try s.wait(until: "broker 1 serves") { s.node(1).node?.health.isServing == true }
+            try s.heal()
+            try s.wait(forISR: [1, 2], of: events)
+            #expect(s.lossReports(of: events).map(\.possible?.firstOffset) == [nil, 2])
+        }
+    }
+
     @Test("A former leader forgets a lost batch, also if the records in its place are already deleted")
     func lostBeforeStart() throws {
         try Scenario.run(Self.shape) { s in
