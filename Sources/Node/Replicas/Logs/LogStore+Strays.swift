@@ -12,6 +12,7 @@ extension LogStore {
     enum StrayCause: String {
         case topicDeleted = "its topic was deleted"
         case replicaMoved = "its replica was moved to another broker"
+        case awaitedByReport = "its replica was removed, but may have records that an unclean election has lost"
         case unknownTopic = "the metadata has no topic with its id"
         case noTopicID = "its partition.metadata is missing or damaged"
         case cache = "it is a cache of a cloud topic, whose records are in the object store"
@@ -151,7 +152,10 @@ extension LogStore {
         guard topic.name == name.topic else { return .ignore }
         if let cause = origin.strayCause(topic[name.partition], localID: localID) { return .setAside(cause) }
         guard let state = topic[name.partition] else { return .ignore }
-        guard state.replicas.contains(localID) else { return .setAside(.replicaMoved) }
+        guard state.replicas.contains(localID) else {
+            let id = TopicIDPartition(topicID: topicID, partition: name.partition)
+            return .setAside(LossReportStore.awaits(localID, for: id, in: image) ? .awaitedByReport : .replicaMoved)
+        }
         let copies = self.directories.filter { $0.topicID(of: name) == topicID && !$0.redundant.contains(name) }
         let named = copies.first { $0.id == state.directory(of: localID) }
         let current = named ?? copies.first { $0.recreated.contains(name) } ?? place
