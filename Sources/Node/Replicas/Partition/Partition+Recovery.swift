@@ -77,8 +77,8 @@ extension Partition.State {
         // The recovery of a quorum may have more partitions than the metadata keeps reports.
         guard isKept || self.hasLeapt else { return nil }
         var mark = TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)
-        // The first lost records may be compacted away, and the report does not know how far the store has brought the leader.
-        if isCompacted, self.policy.log.storage == .tiered { mark.divergence = max(offset, 0) }
+        // The first lost records may be compacted away.
+        if isCompacted { mark.divergence = max(offset, 0) }
         return mark
     }
 }
