@@ -165,8 +165,6 @@ package struct LossReport: Hashable, Sendable {
     package var rereadOffset: Offset? {
         let starts: [Offset?] = [self.firstReusedOffset, self.possible?.firstOffset]
         if let first = starts.compactMap(\.self).filter({ $0 >= 0 }).min() { return first }
-        // An operator may have copied the only log to its new disk, so that readers would repeat all of it for nothing.
-        if self.replicas.count == 1, self.replicas[0].hasLostLog { return nil }
         return self.isAlarming && self.leader != .none ? Offset(0) : nil
     }
 

@@ -97,6 +97,16 @@ struct LossReportTests {
         #expect(silent.rereadOffset == nil)
     }
 
+    @Test("Readers start again if the only replica has lost its log")
+    func rereadOfOnlyReplica() {
+        var replica = LossReport.Replica(id: 0, wasInSync: true, answer: nil)
+        replica.hasLostLog = true
+        let lost = LossReport(
+            partition: id(0), topic: "t", leaderEpoch: 9, leader: 0, trigger: .lastLeader, time: 1000, isTiered: false,
+            replicas: [replica])
+        #expect(lost.rereadOffset == Offset(0))
+    }
+
     private let short = log([0: 0], end: 5, highWatermark: 5)
     private let long = log([0: 0], end: 10, highWatermark: 8)
 
