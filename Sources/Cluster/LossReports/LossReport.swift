@@ -43,7 +43,7 @@ package struct LossReport: Hashable, Sendable {
         package var wasInSync: Bool
         /// Nil if it did not answer before the election.
         package var answer: Answer?
-        /// Whether it was the last leader, and has come back with a new log.
+        /// Whether it was the last leader, and has come back with a new log or an older copy.
         package var hasLostLog = false
         /// Whether it has been in sync since the election.
         package var hasReturned = false
@@ -209,6 +209,7 @@ package struct LossReport: Hashable, Sendable {
                 // The replica may have compacted or deleted the first records that the leader lacks.
                 let lacking = self.isTiered ? nil : replica.answer?.divergence ?? self.endOffset
                 let first = min(tail.firstOffset, lacking ?? tail.firstOffset)
+                guard tail.highWatermark >= 0 else { return (first..<tail.endOffset, 0) }
                 return (first..<tail.endOffset, max(tail.highWatermark, replica.answer?.highWatermark ?? 0))
             }
             guard let answer = replica.answer, let first = answer.divergence, first < answer.endOffset else {

@@ -97,6 +97,16 @@ struct LossReportTests {
         #expect(silent.rereadOffset == nil)
     }
 
+    @Test("Readers start again if the only replica has lost its log")
+    func rereadOfOnlyReplica() {
+        var replica = LossReport.Replica(id: 0, wasInSync: true, answer: nil)
+        replica.hasLostLog = true
+        let lost = LossReport(
+            partition: id(0), topic: "t", leaderEpoch: 9, leader: 0, trigger: .lastLeader, time: 1000, isTiered: false,
+            replicas: [replica])
+        #expect(lost.rereadOffset == Offset(0))
+    }
+
     private let short = log([0: 0], end: 5, highWatermark: 5)
     private let long = log([0: 0], end: 10, highWatermark: 8)
 
@@ -130,6 +140,15 @@ struct LossReportTests {
             by: 1, tail: LostTail(firstOffset: 8, endOffset: 10, lastEpoch: 0, highWatermark: 10), at: 2000)
         #expect(report.certain == 5..<10)
         #expect(report.possible == LossReport.Span(firstOffset: 3, endOffset: 5))
+    }
+
+    @Test("A log that could not be compared with the leader's is only possibly lost")
+    func uncomparedTail() {
+        var report = report([self.short, self.long])
+        _ = report.complete(
+            by: 1, tail: LostTail(firstOffset: 0, endOffset: 10, lastEpoch: 0, highWatermark: -1), at: 2000)
+        #expect(report.certain == nil)
+        #expect(report.possible == LossReport.Span(firstOffset: 0, endOffset: 10))
     }
 
     @Test("A returning replica completes the report once")
