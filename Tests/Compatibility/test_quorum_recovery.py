@@ -46,8 +46,8 @@ def recover(site, node, *configs):
     return command
 
 
-def return_empty(site, node):
-    site.prepare(node, *CONFIGS)
+def return_empty(site, node, *configs):
+    site.prepare(node, *CONFIGS, *configs)
     shutil.rmtree(site.disk(node, 1) / "__cluster_metadata-0")
     site.start(node)
     wait_until(lambda: site.reason(node, "/health") is None, 20, f"node {node} serves")
@@ -149,3 +149,46 @@ def test_old_voters_end_although_the_leader_has_a_new_address(site):
     write(site, "orders", "later", at=0)
     again = site.attempt(f"apus server {site.file(1)}")
     assert again.returncode == 1 and "quorum-replaced" in again.stdout + again.stderr
+
+
+def test_a_topic_that_only_a_returned_node_has_is_a_finding(site):
+    def findings():
+        found = json.loads(site.attempt("apus inspect --json").stdout or "{}").get("data", [])
+        return [json.dumps(one) for one in found if one["check"] == "data-loss"]
+
+    inspection = ("apus.inspection.enable=true", "apus.inspection.interval.ms=2000")
+    site.end(0)
+    site.run("apus topics create --topic later --replica-assignment 1")
+    write(site, "later", "only-there")
+    for node in (1, 2):
+        site.end(node)
+    recover(site, 0, *inspection)
+    for node in (1, 2):
+        return_empty(site, node, *inspection)
+    wait_until(findings, 30, "the cluster is inspected", 0.5)
+    wait_until(lambda: any("later" in one for one in findings()), 20, "a finding names the topic", 0.5)
+
+
+@pytest.mark.parametrize("site", ["static"], indirect=True)
+def test_an_emptied_static_voter_reports_its_vote(site):
+    for node in (0, 1, 2):
+        site.end(node)
+    shutil.rmtree(site.disk(1, 1) / "__cluster_metadata-0")
+    site.start(0, 1)
+    wait_until(lambda: site.reason(1, "/health") is None, 20, "the two have a leader")
+    assert "committed metadata may be lost" in (site.folder / "1.log").read_text()
+
+
+def test_a_majority_that_a_mistaken_recovery_has_ended_can_go_on(site):
+    site.end(0)
+    write(site, "orders", "only-there")
+    send(site, signal.SIGSTOP, 1, 2)
+    recover(site, 0)
+    send(site, signal.SIGCONT, 1, 2)
+    wait_until(lambda: ended(site) == [1, 2], 20, "the old voters end")
+    site.end(0)
+    for node in (1, 2):
+        (site.disk(node, 1) / "__cluster_metadata-0" / "quorum-replaced").unlink()
+    site.start(1, 2)
+    write(site, "orders", "later")
+    assert site.run("apus consume --topic orders --from-beginning -n 3").split() == ["early", "only-there", "later"]

@@ -64,6 +64,9 @@ package struct QuorumLineage: Equatable, Sendable {
 
     package var isRecovered: Bool { !self.plans.isEmpty }
 
+    /// Whether a metadata log with this offset was recovered or restored. A restore and Apus 0.3.0 write no lineage.
+    package static func hasLeapt(to offset: Offset) -> Bool { MetadataLeap.separates(1, from: offset) }
+
     /// - Parameter plan: the last plan of the other side; nil if it has none.
     package func relation(of plan: String?) -> Relation {
         guard plan != self.plans.last else { return .same }

@@ -44,11 +44,17 @@ package struct QuorumStanding: Equatable, Sendable {
     }
 
     /// The quorum, in words for a message.
-    package var quorumName: String { self.plans.last.map { "the quorum of plan \($0)" } ?? "the original quorum" }
+    package var quorumName: String {
+        if let plan = self.plans.last { return "the quorum of plan \(plan)" }
+        return QuorumLineage.hasLeapt(to: self.endOffset)
+            ? "a recovered or restored quorum" : "the original quorum"
+    }
 
-    /// Whether `other` is in another quorum of this cluster.
+    /// Whether `other` is in another quorum of this cluster. Only the offsets show a recovery by Apus 0.3.0.
     package func competes(with other: QuorumStanding) -> Bool {
-        other.clusterID == self.clusterID && other.plans != self.plans && min(self.endOffset, other.endOffset) > 0
+        let lower = min(self.endOffset, other.endOffset)
+        guard other.clusterID == self.clusterID, lower > 0 else { return false }
+        return other.plans != self.plans || MetadataLeap.separates(lower, from: max(self.endOffset, other.endOffset))
     }
 
     /// A node whose quorum keeps this voter from beginning, because it has a leader or can elect one.

@@ -15,6 +15,8 @@ import Telemetry
 ///
 /// Every node answers. Only those of a recovered quorum call: its only voter before it begins, its leader the former
 /// controllers, and its brokers the fenced ones, which may still lead partitions of another quorum.
+///
+/// After a restore, or a recovery by Apus 0.3.0, the leader only asks and logs, so that an upgrade ends no running cluster.
 final class QuorumGuard: NodeComponent, @unchecked Sendable {
     // Unchecked: mutable state is accessed on the control loop only.
 
@@ -25,6 +27,8 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
     private let platform: NodePlatform
     private let log: Logger
     private var fenced: [NodeID] = []
+    /// The addresses of the registered controllers, which stand in for those of a missing lineage.
+    private var registered: [HostPort] = []
     /// The callers while this voter waits, by node.
     private var callers: [NodeID: QuorumStanding] = [:]
     /// When the next call is due; never while one is in flight.
@@ -66,6 +70,11 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
     func start() {
         let own = self.quorum.standing
         guard own.phase == .waiting else { return }
+        // In a later task, because a survey without addresses ends at once, and all components must have started by then.
+        self.platform.control.execute { self.survey(telling: own) }
+    }
+
+    private func survey(telling own: QuorumStanding) {
         StandingCall.survey(self.addresses, from: self.origin, telling: own) { answers in
             guard !self.isStopped else { return }
             let others = answers + self.callers.sorted { $0.key < $1.key }.map(\.value)
@@ -89,9 +98,17 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
     }
 
     func committed(_ publication: MetadataPublication, controller: NodeID) {
-        guard self.quorum.lineage.isRecovered else { return }
         let image = publication.image
-        self.fenced = image.brokerIDs.filter { $0 != self.configuration.nodeID && image.brokers[$0]?.isFenced == true }
+        if self.quorum.lineage.isRecovered {
+            self.fenced = image.brokerIDs.filter {
+                $0 != self.configuration.nodeID && image.brokers[$0]?.isFenced == true
+            }
+        } else {
+            guard QuorumLineage.hasLeapt(to: image.lastOffset) else { return }
+            let listener = self.configuration.listeners.controllerNames.first
+            let endpoints = image.controllers.sorted { $0.key < $1.key }.flatMap { $0.value.endpoints }
+            self.registered = endpoints.filter { $0.name == listener }.map { HostPort(host: $0.host, port: $0.port) }
+        }
         guard !self.isTicking else { return }
         self.isTicking = true
         self.platform.control.execute { self.tick() }
@@ -102,7 +119,7 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
         completion()
     }
 
-    private var addresses: [HostPort] { self.quorum.lineage.addresses(with: self.configuration) }
+    private var addresses: [HostPort] { self.quorum.lineage.addresses(with: self.configuration) + self.registered }
 
     private var origin: StandingCall.Origin {
         StandingCall.Origin(
@@ -126,7 +143,7 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
         let own = self.quorum.standing
         switch target {
         case .controller(let address):
-            let call = StandingCall(to: address, from: self.origin, telling: own)
+            let call = StandingCall(to: address, from: self.origin, telling: own.plans.isEmpty ? nil : own)
             call.run { answer in
                 self.called(target, own: own, answer: answer)
                 if call.isRefused { self.due[target] = self.platform.control.now + Self.refusalInterval }
@@ -150,7 +167,7 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
                 "a node of a replaced quorum is running; stop it unless it shuts down by itself",
                 ["node": LogValue(answer.node), "quorum": LogValue(answer.quorumName)])
         }
-        self.compare(own, with: answer)
+        if !own.plans.isEmpty { self.compare(own, with: answer) }
     }
 
     private func compare(_ own: QuorumStanding, with other: QuorumStanding) {

@@ -212,6 +212,18 @@ struct RecoveryPlanTests {
         #expect(yields(to: ["b"], at: leap))
     }
 
+    @Test("A voter that was recovered without a lineage yields to the old quorum, and not to its own")
+    func withoutLineage() throws {
+        let start = try RecoveryPlan([Sample.report(1)]).start
+        #expect(QuorumLineage.hasLeapt(to: start.offset))
+        #expect(!QuorumLineage.hasLeapt(to: 9))
+        let own = QuorumStanding(clusterID: "one", node: 1, plans: [], phase: .waiting, endOffset: start.offset)
+        let ends: [Offset] = [0, QuorumStanding.unknownEnd, 9, start.offset]
+        let others = ends.map { QuorumStanding(clusterID: "one", node: 2, plans: [], phase: .serving, endOffset: $0) }
+        let yields = others.map { own.obstacle(among: [$0]) != nil }
+        #expect(yields == [false, true, true, false])
+    }
+
     @Test("A report of version 1 is read, and gives the plan of its release")
     func firstVersion() throws {
         var report = Sample.report(1, log: (5, 9))

@@ -12,6 +12,8 @@ package struct NodeHealthChecks: Sendable {
 
     /// The most transactions that one broker reports, the hanging ones first.
     private static let transactionsMax = 20
+    /// The most stray directories that a finding names.
+    private static let unknownLogsMax = 10
     private static let day: Int64 = 86_400_000
 
     package init(broker: NodeID, pace: Pace) {
@@ -29,7 +31,8 @@ package struct NodeHealthChecks: Sendable {
         var health = BrokerHealth(time: time)
         for directory in sample.directories {
             let disk = self.disks.observation(of: directory, on: self.subject, sample, now: now, pace: self.pace)
-            health.observations += [disk, self.compaction(in: directory)].compactMap(\.self)
+            health.observations += [disk, self.compaction(in: directory), self.unknownLogs(in: directory)].compactMap(
+                \.self)
             guard let (total, usable) = directory.volume else { continue }
             health.disks.append(
                 DiskForecast(
@@ -69,6 +72,19 @@ package struct NodeHealthChecks: Sendable {
             value: "\(Wording.count(directory.uncompactableLogs, "log")) cannot be compacted",
             cause: "Their last compaction failed, so they keep growing. The broker's log names them and the error.",
             remedy: "Replace these replicas: move them to another broker with apus reassign.")
+    }
+
+    private func unknownLogs(in directory: NodeSample.Directory) -> Observation? {
+        guard !directory.unknownLogs.isEmpty else { return nil }
+        let shown = directory.unknownLogs.prefix(Self.unknownLogsMax)
+        var seen = Observation(
+            check: LossCheck.name, subject: "\(self.subject) directory \(directory.path)", severity: .warning,
+            value: "it has \(Wording.count(directory.unknownLogs.count, "log")) that the metadata lacks",
+            cause: "After a recovery or a restore, these stray directories may have the only copy of their records.",
+            remedy: "Save their records with apus dump-log. Then delete the directories, or move them away.")
+        seen.consequences = shown.map { "\(Wording.partition($0)): this log is not served" }
+        seen.topics = Set(shown.map(\.topic)).sorted()
+        return seen
     }
 
     private func limits(_ sample: NodeSample) -> [Observation] {

@@ -16,6 +16,8 @@ package struct NodeSample: Sendable {
         /// How long the disk has not answered a flush.
         package var silence = Interval.zero
         package var uncompactableLogs = 0
+        /// The partitions of the stray directories that the metadata of a recovered quorum does not explain.
+        package var unknownLogs: [TopicPartition] = []
 
         package init(path: String, volume: (total: Int64, usable: Int64)?) {
             self.path = path

@@ -28,6 +28,15 @@ extension QuorumRuntime {
         self.log.error(
             "shutting down because the quorum was recovered without this node, which has the old metadata log",
             ["serving": LogValue(quorum), "remedy": LogValue(Self.rejoinRemedy)])
+        if self.standing.phase == .serving {
+            self.log.warn(
+                "this node had a leader, so its disks may have acknowledged records that the other quorum lacks",
+                [
+                    "remedy": LogValue(
+                        "if the recovery was a mistake, stop its nodes, delete \(self.disks.directory.replacedMarkPath) "
+                            + "if it exists, and start this node")
+                ])
+        }
         do throws(LogError) {
             if self.driver.state.isVoter { try self.disks.directory.writeReplacedMark() }
         } catch {

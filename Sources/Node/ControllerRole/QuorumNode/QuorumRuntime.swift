@@ -35,6 +35,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     package private(set) var lineage = QuorumLineage()
     /// Whether this node is the only voter of a recovered quorum, and `begin` was not called yet.
     private(set) var isWaiting = false
+    /// Whether this node has started with an empty log, and has not caught up since.
+    var mayHaveForgotten = false
     private var made: QuorumDriver?
     private let peers: QuorumPeers
     private let location: ControllerLocation
@@ -89,7 +91,9 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
             throw StartError(.storage, "cannot open the metadata log in \(disks.directory.path): \(error)")
         }
         self.peers.plan = self.lineage.plans.last
-        self.isWaiting = self.lineage.isRecovered && self.driver.state.isOnlyVoter
+        let state = self.driver.state
+        self.isWaiting = state.isOnlyVoter && state.isDynamic && QuorumLineage.hasLeapt(to: self.endOffset)
+        self.mayHaveForgotten = self.endOffset == 0
         self.driver.setSilenceMax(FailoverConfiguration(self.layers).quorumSilence)
         self.publishVoters()
     }
@@ -241,7 +245,9 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
             return request.respond(quorum: refusal)
         }
         let id = self.expect { request.respond(quorum: $0) }
+        let election = self.driver.state.election
         self.driver.receive(message, id: id, listenerName: request.connection.listenerName)
+        if self.mayHaveForgotten, self.driver.state.election != election { self.noteVote(for: message) }
     }
 
     /// The id for a request to the driver, which passes its response to `completion`.
@@ -360,6 +366,7 @@ extension QuorumRuntime {
     }
 
     func committed(_ batch: MetadataBatch) throws(QuorumError) {
+        if self.mayHaveForgotten { self.noteProgress() }
         let records = batch.records.enumerated().map { index, record in
             CommittedRecord(record: record, offset: batch.baseOffset + Int64(index), epoch: batch.epoch)
         }
@@ -421,6 +428,7 @@ extension QuorumRuntime {
     }
 
     func report(_ anomaly: RaftAnomaly) {
+        if case .truncationOfCommitted(let offset, _) = anomaly { return self.reportLostMetadata(from: offset) }
         guard case .silentOwnAddress(let endpoint) = anomaly else {
             return self.log.warn("protocol violation by another replica", ["what": LogValue("\(anomaly)")])
         }

@@ -1,5 +1,6 @@
 import ApusCore
 import BrokerReports
+import ClusterMetadata
 package import Configuration
 package import EventLoop
 import KafkaPrimitives
@@ -89,11 +90,12 @@ final class StandingCall: RequestChannelObserver {
         let probe = ControllerProbe(self.endpoint, clusterID: origin.clusterID, listener: "")
         probe.run(on: origin.network, loop: origin.loop) { finding in
             guard case .controller(let answer) = finding, answer.leader != .none else { return self.end(nil) }
-            let plans = answer.epoch < origin.lineage.startEpoch ? [] : origin.lineage.plans
+            let isOld = answer.epoch.rawValue < max(origin.lineage.startEpoch.rawValue, MetadataLeap.epochs)
+            let plans = isOld ? [] : origin.lineage.plans
             self.end(
                 QuorumStanding(
                     clusterID: origin.clusterID, node: answer.leader, plans: plans, phase: .serving,
-                    endOffset: QuorumStanding.unknownEnd))
+                    endOffset: isOld ? QuorumStanding.unknownEnd : 0))
         }
     }
 

@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
 import LogStorage
 import LossReports
@@ -68,6 +68,7 @@ extension LogStore {
         let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         self.withheld.withLock { $0.formUnion(undecided) }
         self.noteRecoveryPlan(QuorumLineage(image).plans.last)
+        if QuorumLineage.hasLeapt(to: image.lastOffset) { self.findUnknownLogs(image, localID: localID) }
         let missing = self.missingReplicas(image, localID: localID)
         let online = self.directories.map(\.id)
         guard self.offlinePaths.isEmpty else {
@@ -82,6 +83,44 @@ extension LogStore {
                 ["partition": LogValue(replica.name)])
         }
         return undecided.sorted()
+    }
+
+    /// The partitions whose replicas a recovered quorum lacks, and whose stray directories are still in a log directory.
+    /// Blocks on the disk.
+    package func unknownPartitions(in path: String) -> [TopicPartition] {
+        guard let index = self.directories.firstIndex(where: { $0.directory.path == path }) else { return [] }
+        let folders: [PartitionFolder] = self.unknownLogs.withLock { $0[index] ?? [] }
+        var partitions: [TopicPartition] = []
+        for folder in folders {
+            do throws(LogError) {
+                if try self.directories[index].directory.content(of: folder) != nil {
+                    partitions.append(folder.partition)
+                }
+            } catch {
+                // The records may be on a disk that has failed.
+                partitions.append(folder.partition)
+            }
+        }
+        return partitions.sorted()
+    }
+
+    /// Also finds those that `apus quorum recover` or an earlier start has renamed.
+    private func findUnknownLogs(_ image: MetadataImage, localID: NodeID) {
+        do throws(LogError) {
+            try self.forEachInService { (index, place) throws(LogError) in
+                for folder in try place.directory.partitionFolders() where folder.state == .stray {
+                    guard case .log(let topicID)? = try place.directory.content(of: folder),
+                        try place.directory.deletableSince(folder) == nil
+                    else { continue }
+                    if let topic = image.topic(id: topicID), let state = topic[folder.partition.partition] {
+                        if state.replicas.contains(localID) || image.isCloudTopic(topic.name) { continue }
+                    }
+                    self.unknownLogs.withLock { $0[index, default: []].append(folder) }
+                }
+            }
+        } catch {
+            self.log.error("cannot search for the logs that the recovered metadata lacks", ["error": LogValue(error)])
+        }
     }
 
     /// The store may have other records at the offsets of a rival's cloud logs, so they must not become closed caches. That

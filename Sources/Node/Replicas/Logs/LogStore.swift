@@ -39,6 +39,8 @@ package final class LogStore: Sendable {
     let preferredDirectories = Mutex(PreferredDirectories())
     /// The logs of cloud partitions that wait until the store is known to have their records.
     let closedCaches = Mutex<[TopicIDPartition: [ClosedCache]]>([:])
+    /// The stray directories at the start whose replicas a recovered quorum lacks, by the index of their log directory.
+    let unknownLogs = Mutex<[Int: [PartitionFolder]]>([:])
     /// The number of completed moves.
     let moveCount = Atomic(0)
     /// Held while checkpoint files are written.

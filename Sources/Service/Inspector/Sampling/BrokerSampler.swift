@@ -59,6 +59,7 @@ package final class BrokerSampler: Sendable {
             directory.hasFailed = usage.volume == nil
             directory.uncompactableLogs =
                 uncompactable.first { $0.labels["directory"] == usage.path }.flatMap { Int(exactly: $0.value) } ?? 0
+            directory.unknownLogs = self.store.unknownPartitions(in: usage.path)
             sample.directories.append(directory)
             for replica in usage.replicas { sample.topicBytes[replica.name.topic, default: 0] += replica.size }
         }

@@ -1,0 +1,48 @@
+import ApusCore
+import Quorum
+import Raft
+import Telemetry
+
+/// Reports the elections in which a static voter may have forgotten what it has acknowledged. Its vote cannot be refused:
+/// it looks like that of a voter that starts late for the first time, which a healthy quorum may need.
+extension QuorumRuntime {
+    private static let lostMetadataRemedy =
+        "stop all nodes before they follow this leader, and compare their logs with 'apus quorum inspect'; 'apus quorum "
+        + "recover' continues from the reports that you give it"
+
+    /// `message` has changed the election state of a node that has not caught up.
+    func noteVote(for message: QuorumRequest) {
+        let translator = QuorumTranslator(clusterID: self.disks.clusterID, listenerName: "")
+        guard let voted = self.driver.state.election.voted,
+            case .request(.vote(let vote), _) = translator.raft(message)
+        else { return }
+        self.reportVote(for: voted.id, endOffset: vote.logEnd.offset)
+    }
+
+    /// Records were committed on a node that had not caught up.
+    func noteProgress() {
+        let state = self.driver.state
+        if case .leader(let leader) = state.role {
+            self.reportVote(for: state.configuration.local.id, endOffset: leader.epochStartOffset)
+        }
+        if state.isLeader || state.hasCaughtUp { self.mayHaveForgotten = false }
+    }
+
+    func reportLostMetadata(from offset: Offset) {
+        self.log.error(
+            "the leader lacks committed metadata, as after the vote of a voter with a new disk; this node keeps its log",
+            ["from": LogValue(offset), "remedy": LogValue(Self.lostMetadataRemedy)])
+    }
+
+    /// An empty candidate founds the cluster.
+    private func reportVote(for candidate: NodeID, endOffset: Offset) {
+        guard !self.driver.state.isDynamic, endOffset > 0 else { return }
+        self.log.warn(
+            "this voter began with an empty metadata log and has voted before it caught up; unless this is its first "
+                + "start, committed metadata may be lost",
+            [
+                "candidate": LogValue(candidate), "from": LogValue(endOffset),
+                "remedy": LogValue("if it has lost a disk, " + Self.lostMetadataRemedy),
+            ])
+    }
+}
