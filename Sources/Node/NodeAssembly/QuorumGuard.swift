@@ -80,10 +80,12 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
             let others = answers + self.callers.sorted { $0.key < $1.key }.map(\.value)
             guard let other = own.obstacle(among: others) else { return self.quorum.begin() }
             let hasServed = own.endOffset > self.quorum.lineage.startOffset
+            // Without a lineage, nothing shows where its log began.
+            let past = own.plans.isEmpty ? "was recovered or restored" : "has served since its recovery"
             let join = "replace the metadata directory of this node like a lost disk"
             let remedy =
                 hasServed
-                ? "this node has served since its recovery, and may have the only copy of newer records. To keep them, "
+                ? "this node \(past), and may have the only copy of newer records. To keep them, "
                     + "first stop the old nodes, then start this one. Only if the recovery was a mistake, \(join)"
                 : "to join the running quorum, \(join); to replace that quorum, stop its nodes first"
             self.log.error(
