@@ -67,6 +67,13 @@ package struct QuorumLineage: Equatable, Sendable {
     /// Whether a metadata log with this offset was recovered or restored. A restore and Apus 0.3.0 write no lineage.
     package static func hasLeapt(to offset: Offset) -> Bool { MetadataLeap.separates(1, from: offset) }
 
+    /// Whether a recovery may have lost the creation of topics. A restore finds those of the store, and begins with empty
+    /// disks. Its config explains only one leap, so a second restore counts as a recovery.
+    package static func mayLackTopics(_ image: MetadataImage) -> Bool {
+        let explained: Int64 = image.firstRestoredProducerID == nil ? 1 : MetadataLeap.offsets
+        return Self(image).isRecovered || MetadataLeap.separates(Offset(explained), from: image.lastOffset)
+    }
+
     /// - Parameter plan: the last plan of the other side; nil if it has none.
     package func relation(of plan: String?) -> Relation {
         guard plan != self.plans.last else { return .same }

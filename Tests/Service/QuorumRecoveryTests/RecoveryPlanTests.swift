@@ -224,6 +224,20 @@ struct RecoveryPlanTests {
         #expect(yields == [false, true, true, false])
     }
 
+    @Test("A restore explains one leap of the metadata", arguments: [false, true], [0, 1, 2])
+    func restoredMetadata(isRestored: Bool, leaps: Int) throws {
+        var record = ConfigRecord()
+        record.resourceType = ConfigResource.defaultBroker.kind.rawValue
+        record.resourceName = ConfigResource.defaultBroker.name
+        record.name = CloudConfigKey.firstProducerID
+        record.value = isRestored ? "7" : nil
+        var image = MetadataImage()
+        let offset: Int64 = Int64(leaps) * MetadataLeap.offsets + 9
+        try image.apply(.config(record), at: Offset(offset), epoch: 1)
+        let isUnexplained = leaps > (isRestored ? 1 : 0)
+        #expect(QuorumLineage.mayLackTopics(image) == isUnexplained)
+    }
+
     @Test("A report of version 1 is read, and gives the plan of its release")
     func firstVersion() throws {
         var report = Sample.report(1, log: (5, 9))

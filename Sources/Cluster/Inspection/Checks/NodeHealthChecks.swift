@@ -80,7 +80,7 @@ package struct NodeHealthChecks: Sendable {
         var seen = Observation(
             check: LossCheck.name, subject: "\(self.subject) directory \(directory.path)", severity: .warning,
             value: "it has \(Wording.count(directory.unknownLogs.count, "log")) that the metadata lacks",
-            cause: "After a recovery or a restore, these stray directories may have the only copy of their records.",
+            cause: "After a recovery of the quorum, these stray directories may have the only copy of their records.",
             remedy: "Save their records with apus dump-log. Then delete the directories, or move them away.")
         seen.consequences = shown.map { "\(Wording.partition($0)): this log is not served" }
         seen.topics = Set(shown.map(\.topic)).sorted()

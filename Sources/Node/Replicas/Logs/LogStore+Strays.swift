@@ -68,7 +68,7 @@ extension LogStore {
         let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         self.withheld.withLock { $0.formUnion(undecided) }
         self.noteRecoveryPlan(QuorumLineage(image).plans.last)
-        if QuorumLineage.hasLeapt(to: image.lastOffset) { self.findUnknownLogs(image, localID: localID) }
+        if QuorumLineage.mayLackTopics(image) { self.findUnknownLogs(image, localID: localID) }
         let missing = self.missingReplicas(image, localID: localID)
         let online = self.directories.map(\.id)
         guard self.offlinePaths.isEmpty else {
