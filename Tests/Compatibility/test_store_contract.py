@@ -96,6 +96,20 @@ def test_gateways_with_stale_listings_are_refused_before_the_first_write(gateway
 
 
 @pytest.mark.long
+def test_a_restart_does_not_end_the_refusal_of_a_store(new_cluster):
+    with AnyServer() as server, Gate(server.port) as gate, new_cluster(server.url, server.url, gate.url).running() as cluster:
+        create_orders(cluster)
+        write(cluster, b"before")
+        cache_listings(gate)
+        await_problem(cluster, "broker 2 does not list")
+        assert not is_acknowledged(cluster, b"unconfirmed", timeout_ms=1000)
+        for node in range(3):
+            cluster.kill(node)
+        cluster.start(0, 1)
+        await_problem(cluster, "broker 2 does not list")
+
+
+@pytest.mark.long
 def test_writes_stop_while_listings_are_stale_and_go_on_afterwards(new_cluster):
     with AnyServer() as server, Gate(server.port) as gate, new_cluster(gate.url, server.url, server.url).running() as cluster:
         create_orders(cluster)

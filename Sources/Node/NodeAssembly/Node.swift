@@ -9,6 +9,7 @@ import FileSystem
 import LogStorage
 import Logins
 import Networking
+package import RemoteTier
 import Replicas
 package import Serving
 import StoreKeeping
@@ -109,6 +110,9 @@ package final class Node: @unchecked Sendable {
 
     /// Why the node cannot use its object store; nil if it can, or needs none. Thread-safe.
     package var storeProblem: String? { self.storeProblems.first }
+
+    /// What the problems of the broker's tier are about. Thread-safe.
+    package var storeSubjects: [TierProblems.Subject] { self.parts.broker?.services.tier?.problems.subjects ?? [] }
 
     /// All problems with the object store; those of the whole store come first. Thread-safe.
     package var storeProblems: [String] {

@@ -3,12 +3,13 @@ import ClusterMetadata
 import EventLoop
 package import KafkaPrimitives
 import ObjectStore
-import Replicas
+package import Replicas
 import StoredObjects
 import Synchronization
+import Telemetry
 import Tiering
 
-/// Drives the `StoreContract` of a broker, and takes part in the trials of its peers. A restart forgets all results.
+/// Drives the `StoreContract` of a broker, and takes part in the trials of its peers.
 package final class ContractTrials: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses the mutable state, after `call` was set.
 
@@ -20,6 +21,7 @@ package final class ContractTrials: @unchecked Sendable {
     private let objects: RetryingStore
     private let loop: EventLoop
     private let problems: TierProblems
+    private let log: Logger
     private let seeds: SeedSource
     private let localID: NodeID
     private let scope = CancellationScope()
@@ -34,16 +36,25 @@ package final class ContractTrials: @unchecked Sendable {
     private var endedTokens: [KafkaUUID] = []
     private var sweep = CancellationScope()
     private var hasSwept = false
+    /// What the disks have; nil until they were read.
+    private var saved: SavedBreaches?
+    private var isSaving = false
+    private var disks: LogStore?
+    private weak var tier: RemoteTier?
 
-    /// How long a step of a peer may take. A peer that hangs must not hold a failover back for long.
+    /// How long a step of a peer may take. A store that is silent for as long fails the health check.
     private static let timeout = Interval.seconds(10)
-    private static let awaitedTimeout = Interval.seconds(2)
+    /// How often a peer looks whether its store fails. It gives its step up then, so that no failover waits for it.
+    private static let patience = Interval.seconds(1)
     private static let endedTokensMax = 256
 
-    init(objects: RetryingStore, loop: EventLoop, problems: TierProblems, seeds: SeedSource, localID: NodeID) {
+    init(
+        objects: RetryingStore, loop: EventLoop, problems: TierProblems, log: Logger, seeds: SeedSource, localID: NodeID
+    ) {
         self.objects = objects
         self.loop = loop
         self.problems = problems
+        self.log = log
         self.seeds = seeds
         self.localID = localID
         self.contract = StoreContract(localID: localID)
@@ -54,6 +65,19 @@ package final class ContractTrials: @unchecked Sendable {
     /// Runs `work` now or as soon as the contract counts as kept.
     func whenKept(_ work: @escaping @Sendable () -> Void) {
         if self.state == .kept { work() } else { self.waiting.append(work) }
+    }
+
+    /// Reads the breaches of earlier processes, and saves each change from then on. No new leader reads the store before.
+    package func start(with disks: LogStore, tier: RemoteTier) {
+        self.disks = disks
+        self.tier = tier
+        tier.offLoop(for: self.scope) {
+            disks.readBreaches()
+        } then: { saved in
+            self.saved = saved
+            self.contract.restore(saved)
+            self.applied(tier.image, store: self.store)
+        }
     }
 
     /// - Parameter store: the identity that the broker has accepted.
@@ -72,6 +96,7 @@ package final class ContractTrials: @unchecked Sendable {
     func abandon() {
         self.waiting = []
         self.call = { $3(nil) }
+        self.disks = nil
     }
 
     /// Performs a step for a peer. From any thread.
@@ -84,7 +109,14 @@ package final class ContractTrials: @unchecked Sendable {
                 reply(payload)
             }
             self.objects.after(Self.timeout, for: scope) { finish(nil) }
+            self.whenStoreFails(for: scope) { finish(nil) }
             self.perform(step, for: scope) { finish($0?.payload) }
+        }
+    }
+
+    private func whenStoreFails(for scope: CancellationScope, _ action: @escaping @Sendable () -> Void) {
+        self.objects.after(Self.patience, for: scope) {
+            if self.objects.isFailing { action() } else { self.whenStoreFails(for: scope, action) }
         }
     }
 
@@ -92,6 +124,8 @@ package final class ContractTrials: @unchecked Sendable {
 
     private func perform(_ trials: [StoreContract.Trial]) {
         for trial in trials { self.run(trial) }
+        guard self.saved != nil else { return }
+        self.save()
         self.state = self.contract.state
         if case .broken(let breach) = self.state {
             return self.problems.report(
@@ -107,22 +141,38 @@ package final class ContractTrials: @unchecked Sendable {
         for work in waiting { work() }
     }
 
+    /// One write at a time, so that the last one has the latest breaches.
+    private func save() {
+        let breaches = self.contract.saved
+        guard breaches != self.saved, !self.isSaving, let tier = self.tier, let disks = self.disks else { return }
+        self.isSaving = true
+        tier.offLoop(for: self.scope) {
+            disks.write(breaches)
+        } then: {
+            self.saved = breaches
+            self.isSaving = false
+            self.save()
+        }
+    }
+
     private func run(_ trial: StoreContract.Trial) {
         var random = SeededRandom(seed: self.seeds.next())
         let token = KafkaUUID.random(using: &random)
         self.tokens.insert(token)
         let brokers = Set([self.localID, trial.peer]).sorted()
+        let beganAt = self.loop.now
         let outcomes = Mutex<[StoreContract.Outcome]>([])
         for (writer, reader) in zip(brokers, brokers.reversed()) {
-            self.send(token, from: writer, to: reader, in: trial) { outcome in
+            self.send(token, from: writer, to: reader) { outcome in
                 let all = outcomes.withLock { outcomes -> [StoreContract.Outcome] in
                     outcomes.append(outcome)
                     return outcomes
                 }
                 guard all.count == brokers.count else { return }
                 let flawed = all.filter { $0 != .passed }
-                self.contract.trialEnded(
-                    with: trial.peer, flawed.first { $0 != .unanswered } ?? flawed.first ?? .passed)
+                let result: StoreContract.Outcome = flawed.first { $0 != .unanswered } ?? flawed.first ?? .passed
+                self.contract.trialEnded(with: trial.peer, result)
+                if trial.isAwaited, result == .unanswered { self.noteUnanswered(by: trial.peer, since: beganAt) }
                 self.tokens.remove(token)
                 self.endedTokens.append(token)
                 if self.endedTokens.count > Self.endedTokensMax { self.endedTokens.removeFirst() }
@@ -132,19 +182,28 @@ package final class ContractTrials: @unchecked Sendable {
         }
     }
 
+    private func noteUnanswered(by peer: NodeID, since beganAt: Instant) {
+        // A peer that has stopped, or is of a release without trials, refuses at once.
+        let isSlow = self.loop.now >= beganAt + Self.patience
+        self.log.log(
+            isSlow ? .warn : .info,
+            "a broker has not answered its first trial of the object store, so it may not see the writes of this one",
+            ["broker": LogValue(peer)])
+    }
+
     /// The reader also looks before the put, so that a cache has the answer that must not be repeated.
     private func send(
-        _ token: KafkaUUID, from writer: NodeID, to reader: NodeID, in trial: StoreContract.Trial,
+        _ token: KafkaUUID, from writer: NodeID, to reader: NodeID,
         completion: @escaping @Sendable (StoreContract.Outcome) -> Void
     ) {
         let read = TrialStep(store: self.store ?? .zero, initiator: self.localID, writer: writer, token: token)
-        self.ask(reader, for: read, in: trial) { finding in
+        self.ask(reader, for: read) { finding in
             guard finding != nil else { return completion(.unanswered) }
             var put = read
             put.isPut = true
-            self.ask(writer, for: put, in: trial) { finding in
+            self.ask(writer, for: put) { finding in
                 guard finding != nil else { return completion(.unanswered) }
-                self.ask(reader, for: read, in: trial) { finding in
+                self.ask(reader, for: read) { finding in
                     guard let finding else { return completion(.unanswered) }
                     completion(ContractBreach(finding, writer: writer, reader: reader).map { .failed($0) } ?? .passed)
                 }
@@ -153,11 +212,11 @@ package final class ContractTrials: @unchecked Sendable {
     }
 
     private func ask(
-        _ broker: NodeID, for step: TrialStep, in trial: StoreContract.Trial,
+        _ broker: NodeID, for step: TrialStep,
         completion: @escaping @Sendable (TrialStep.Finding?) -> Void
     ) {
         guard broker != self.localID else { return self.perform(step, for: self.scope, completion: completion) }
-        self.call(broker, step.payload, trial.isAwaited ? Self.awaitedTimeout : Self.timeout) { payload in
+        self.call(broker, step.payload, Self.timeout) { payload in
             self.loop.execute {
                 guard self.objects.isWanted(self.scope) else { return }
                 switch Result(catching: { try payload.map { try TrialStep.Finding(payload: $0) } }) {

@@ -59,7 +59,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
         self.problems = TierProblems(log: services.log)
         self.trials = ContractTrials(
-            objects: self.objects, loop: loop, problems: self.problems, seeds: services.seeds,
+            objects: self.objects, loop: loop, problems: self.problems, log: services.log, seeds: services.seeds,
             localID: services.configuration.nodeID)
         self.fence = StoreFence(
             objects: self.objects, controller: services.controller, problems: self.problems, log: services.log,
@@ -278,7 +278,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
 
     /// Applies the local retention to a replica. Blocks on the disk.
     func trim(_ partition: Partition, mayRoll: Bool) {
-        guard partition.storage != .local, !self.lifetime.isCancelled else { return }
+        guard partition.storage != .local, !self.lifetime.isCancelled, !self.services.isStoreRolledBack else { return }
         self.changeLog(of: partition) { () throws(LogError) in
             let result = try partition.retain(
                 now: self.loop.clock.monotonic, time: self.loop.clock.wall, mayRoll: mayRoll)

@@ -37,6 +37,9 @@ package struct RetryingStore: Sendable {
 
     package var name: String { self.store.name }
 
+    /// Whether requests fail the health check.
+    var isFailing: Bool { self.store.status.problem(at: self.loop.clock.monotonic) != nil }
+
     var refusesPuts: Bool { self.store.status.refusesPuts }
 
     /// The object survives the loss of every broker when `completion` is called.

@@ -16,7 +16,12 @@ extension TierLeader {
     func announce() {
         if self.partition.isHeldAsPrecaution {
             self.tier.objects.after(Self.precautionMax, for: self.scope) {
-                _ = self.partition.release(self.epoch, isVerified: self.isVerified, now: self.tier.loop.now)
+                let isReleased = self.partition.release(
+                    self.epoch, isVerified: self.isVerified, now: self.tier.loop.now)
+                guard isReleased, !self.isVerified else { return }
+                self.tier.services.log.warn(
+                    "serving a log that the object store has not confirmed; if the disk is an older copy, offsets are used again",
+                    ["partition": self.name])
             }
         }
         self.tier.announce(for: self.scope) { self.read() }

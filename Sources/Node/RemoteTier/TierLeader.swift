@@ -81,7 +81,8 @@ final class TierLeader: @unchecked Sendable {
         self.giveWayToRetention()
         self.step()
         self.readReceipts()
-        self.collect()
+        // The manifest of an older store needs objects that are garbage to this leader.
+        if !self.tier.services.isStoreRolledBack { self.collect() }
     }
 
     func compactionBegins() { self.writer?.compactionBegins() }
@@ -221,6 +222,12 @@ final class TierLeader: @unchecked Sendable {
         precondition(self.isBusy, "only a round writes a manifest")
         precondition(self.ticket == nil, "a manifest follows the upload of its round")
         self.storing = nil
+        // A later manifest could list lost segments, which no successor would upload again. The first continues the store's.
+        if self.tier.services.isStoreRolledBack, self.manifest != nil {
+            return self.tier.objects.after(self.tier.checkInterval, for: self.scope) {
+                self.writeManifest(mayContinue: mayContinue)
+            }
+        }
         let (id, image, topic) = (self.partition.id, self.tier.image, self.partition.topicPartition.topic)
         guard case (var log, let policy)? = self.view else {
             return self.endRound(isConfirmed: false, mayContinue: false)

@@ -9,6 +9,10 @@ package final class TierProblems: Sendable {
         case identity
         case contract
         case olderStore
+        /// The store is older, and no broker has a log of some cloud partition.
+        case missingLog
+        /// No running broker has a stamp.
+        case missingStamp
         case notices
         case partition(TopicIDPartition)
         case takeover(TopicIDPartition)

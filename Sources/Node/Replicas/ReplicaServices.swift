@@ -44,6 +44,7 @@ package final class ReplicaServices: Sendable {
     package let suspicions = PeerSuspicions()
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()
+    private let storeRollback = Atomic(false)
     /// The loops for the connections to leaders.
     let dataLoops: [EventLoop]
     let delayedRequests: any DelayedRequests
@@ -72,6 +73,13 @@ package final class ReplicaServices: Sendable {
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
             failures: storageWork.failures)
         storageWork.pageCache.configure(self.dynamic.withLock { $0 })
+    }
+
+    /// Whether the object store has lost objects while this broker ran. Its manifests may list those, so the local segments
+    /// of tiered and cloud topics may be the only copy. Thread-safe.
+    package var isStoreRolledBack: Bool {
+        get { self.storeRollback.load(ordering: .relaxed) }
+        set { self.storeRollback.store(newValue, ordering: .relaxed) }
     }
 
     /// The loops of the node were stopped. Releases all waiting requests.

@@ -72,6 +72,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
         self.start(takeovers)
         guard !self.hasMetadata else { return }
         self.hasMetadata = true
+        self.tier.trials.start(with: self.store, tier: self.tier)
         self.inquiry.start(with: self.store) { [weak self] in
             guard let self else { return }
             self.start(self.waiting.take() ?? [])
@@ -155,6 +156,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private func collectLater() {
         self.tier.objects.after(self.tier.taskInterval, for: self.tier.lifetime) {
+            guard !self.services.isStoreRolledBack else { return self.collectLater() }
             self.writeAheadLog.collect {
                 guard self.tier.isCollector else { return self.collectLater() }
                 WriteAheadCollector(tier: self.tier, log: self.services.log) { self.collectLater() }.start()

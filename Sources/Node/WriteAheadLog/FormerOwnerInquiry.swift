@@ -87,13 +87,20 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
 
     private var brokers: Set<NodeID> { Set(self.tier.image.brokers.values.filter(\.hasObjectStore).map(\.id)) }
 
-    /// - Parameter isOlder: whether the store lacks the stamp of this broker's disks.
-    func storeExamined(isOlder: Bool) {
+    /// - Parameters:
+    ///   - isOlder: whether the store lacks the stamp of this broker's disks.
+    ///   - stamps: the keys of all stamps in the store, if those disks have none.
+    func storeExamined(isOlder: Bool, stamps: [String] = []) {
+        let stamped: Set<NodeID> = self.brokers.filter { broker in
+            let folder = StoreStamp.folder(of: broker)
+            return stamps.contains { $0.hasPrefix(folder) }
+        }
         let guarded = Set(self.partitions.map(\.topicID)).filter { id in
             self.tier.image.topic(id: id).map { !self.tier.allowsUncleanElection(of: $0.name) } ?? false
         }
         self.owners?.storeExamined(
-            isOlder: isOlder, guarded: self.partitions.filter { guarded.contains($0.topicID) }, brokers: self.brokers)
+            isOlder: isOlder, guarded: self.partitions.filter { guarded.contains($0.topicID) }, brokers: self.brokers,
+            stamped: stamped)
         self.follow()
     }
 
@@ -126,7 +133,11 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         }
         let absent = owners.awaited.sorted().map(\.description).joined(separator: ",")
         let doubt = owners.doubted.min().map { self.problem(of: $0, absent: absent) }
-        self.tier.problems.report(self.rollback ?? doubt, of: .olderStore)
+        self.tier.services.isStoreRolledBack = owners.isRolledBack
+        self.tier.problems.report(absent.isEmpty ? self.rollback : self.rollback ?? doubt, of: .olderStore)
+        self.tier.problems.report(absent.isEmpty ? doubt : nil, of: .missingLog)
+        self.tier.problems.report(
+            doubt == nil ? self.problem(awaiting: owners.awaitedForStamps) : nil, of: .missingStamp)
         guard owners.isInformed, let informed = self.informed.take() else { return }
         if !absent.isEmpty, !owners.hasInformedPeer {
             self.tier.services.log.warn(
@@ -144,6 +155,15 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
             "the store \(self.tier.objects.name) has lost its newest objects while this broker ran, so a failover could "
             + "lose records. Stop all brokers, then start them, so that they keep and upload their logs, "
             + "or copy the newer objects back, stamps/ last"
+    }
+
+    private func problem(awaiting brokers: Set<NodeID>) -> String? {
+        guard !brokers.isEmpty else { return nil }
+        let names = brokers.sorted().map(\.description).joined(separator: ",")
+        return
+            "the disks of this broker cannot show whether the store \(self.tier.objects.name) is an older copy, so no "
+            + "cloud partition is taken over. Start one of the brokers that have used it (\(names)), or unregister them "
+            + "if they are lost"
     }
 
     private func problem(of id: TopicIDPartition, absent: String) -> String {

@@ -29,11 +29,13 @@ struct StampWriter: Sendable {
         self.tier.verifyIdentity {
             let identity = self.tier.storeID
             let folder = StoreStamp.folder(of: self.localID)
-            self.tier.objects.list(prefix: folder, lane: .writeAhead, for: self.tier.lifetime) { entries in
-                let keys = entries.map(\.key).filter { StoreStamp.number(of: $0) != nil }
+            let known = stamps.filter { $0.store == identity }.map(\.number).max() ?? 0
+            let prefix = known == 0 ? StoreStamp.prefix : folder
+            self.tier.objects.list(prefix: prefix, lane: .writeAhead, for: self.tier.lifetime) { entries in
+                let all = entries.map(\.key).filter { StoreStamp.number(of: $0) != nil }
+                let keys = all.filter { $0.hasPrefix(folder) }
                 let stored = keys.compactMap(StoreStamp.number).max() ?? 0
-                let known = stamps.filter { $0.store == identity }.map(\.number).max() ?? 0
-                self.inquiry.storeExamined(isOlder: stored < known)
+                self.inquiry.storeExamined(isOlder: stored < known, stamps: known == 0 ? all : [])
                 guard self.inquiry.owners?.mayStamp == true else { return self.compareLater(stamps) }
                 self.write(StoreStamp(store: identity, number: max(stored, known) + 1), replacing: keys)
             }

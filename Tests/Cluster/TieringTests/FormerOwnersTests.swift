@@ -89,6 +89,21 @@ struct FormerOwnersTests {
         #expect(owners.isInformed)
     }
 
+    @Test("Brokers without stamps wait for one that has a stamp, or until those are unregistered")
+    func unstamped() {
+        var owners = FormerOwners(localID: 1, own: [], brokers: [1, 2, 3, 4])
+        owners.storeExamined(isOlder: false, guarded: [self.id], brokers: [1, 2, 3, 4], stamped: [2, 3, 4])
+        let wiped = owners.report
+        owners.received(wiped, from: 2)
+        owners.waitEnded()
+        #expect(owners.awaitedForStamps == [3, 4])
+        #expect(!owners.isInformed && !owners.mayStamp)
+        var answered = owners
+        answered.received(self.report(nil), from: 3)
+        owners.storeExamined(isOlder: false, guarded: [self.id], brokers: [1, 2], stamped: [2])
+        #expect(answered.isInformed && owners.isInformed)
+    }
+
     @Test("A broker is informed by all others, or by one that is informed")
     func informed() {
         #expect(self.examined(brokers: [1]).isInformed)

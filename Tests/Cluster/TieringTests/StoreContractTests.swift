@@ -62,6 +62,18 @@ struct StoreContractTests {
         #expect(contract.state == .kept)
     }
 
+    @Test("A breach outlasts a restart, also beside damaged lines")
+    func restart() throws {
+        let breach = try #require(ContractBreach(.unlisted, writer: 1, reader: 2))
+        var contract = self.kept()
+        _ = contract.timerFired()
+        contract.trialEnded(with: 1, .failed(breach))
+        #expect(contract.saved.text == "0 1 1 1 2\n")
+        var next = self.kept()
+        next.restore(SavedBreaches(text: "1 0 1 0 2\n0 0 9 0 2\n0 0\n" + contract.saved.text))
+        #expect(next.state == .broken(breach))
+    }
+
     @Test("Each relapse doubles the passes that end a breach")
     func relapses() throws {
         let breach = try #require(ContractBreach(.altered, writer: 1, reader: 2))

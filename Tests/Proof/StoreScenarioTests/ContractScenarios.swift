@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import NodeAssembly
+import ObjectStore
 import Replicas
 import SimulatedStorage
 import Simulation
@@ -47,9 +48,31 @@ struct ContractScenarios {
             try s.inflict(.kill(1))
             try s.wait(until: "broker 2 is elected") { s.replica(of: events, on: 2) != nil }
             #expect(try s.result(of: s.beginWrite(to: events, at: 2)) != .noError)
+            try s.restart(2)
+            try s.wait(until: "broker 2 remembers the breach") {
+                s.node(2).node?.storeProblem?.contains("does not list") == true
+            }
             s.store.breakPromise(nil)
             try s.heal()
             try s.leader(of: events)
+        }
+    }
+
+    @Test("A new leader waits for a first trial that is slow")
+    func slowTrial() throws {
+        try Scenario.run(self.pair) { s in
+            let events = try s.topic("events", on: [1], WorkloadTopic.tiered)
+            try s.wait(until: "there is a manifest") { s.manifest(of: events) != nil }
+            try s.inflict(.kill(1))
+            try s.pass(.seconds(1))
+            let manifest = s.manifest(of: events)
+            let slow = s.hold(.list, "trials/1/", of: 2)
+            try s.heal()
+            try s.wait(for: slow)
+            try s.pass(.seconds(4))
+            #expect(s.manifest(of: events) == manifest)
+            try s.release(slow)
+            try s.wait(until: "the new leader has a manifest") { s.manifest(of: events) != manifest }
         }
     }
 

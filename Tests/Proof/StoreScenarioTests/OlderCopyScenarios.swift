@@ -186,6 +186,55 @@ struct OlderCopyScenarios {
         }
     }
 
+    @Test("While its stamp is missing, a running owner writes no manifest and deletes no segment")
+    func rollbackWhileRunning() throws {
+        try Scenario.run(self.lone) { s in
+            let events = try s.topic("events", on: [1], self.cached)
+            try s.write(20, to: events)
+            try s.pass(.milliseconds(2500))
+            // No stamp is on its way while the broker lists them.
+            let listing = s.hold(.list, "stamps/", of: 1)
+            try s.wait(for: listing)
+            let stamps = s.store.keys(prefix: "stamps/")
+            for key in stamps { s.store.set(key, to: nil) }
+            try s.release(listing)
+            try self.waitForProblem(on: 1, ending: "stamps/ last", s)
+            let manifest = s.manifest(of: events)
+            try s.configure(events, ["local.retention.bytes": "1"])
+            try s.write(20, to: events)
+            try s.pass(.seconds(1))
+            #expect(s.manifest(of: events) == manifest)
+            #expect(s.replica(of: events, on: 1)?.localStartOffset == 0)
+            for key in stamps { s.store.set(key, to: ByteSlice.empty) }
+            try s.waitForLocalDeletion(of: events, on: 1, beyond: 20)
+        }
+    }
+
+    @Test("A leader uploads again what a follower had left to the store before it went back")
+    func trimBeforeRollback() throws {
+        try Scenario.run(self.pair) { s in
+            try s.pass(.seconds(1))
+            try s.inflict(.olderStore)
+            let events = try s.topic("events", on: [1], self.trimmed.merging(["local.retention.bytes": "-1"]) { $1 })
+            try s.write(40, to: events)
+            try s.wait(until: "segments are uploaded") { s.manifest(of: events)?.endOffset ?? 0 > 20 }
+            try s.reassign(events, to: [1, 2])
+            try s.wait(until: "both are in sync") { s.replica(of: events, on: 1)?.isr.count == 2 }
+            let start = try #require(s.replica(of: events, on: 2)?.localStartOffset)
+            #expect(start > 0)
+            try s.inflict(.kill(2))
+            try s.wait(until: "broker 1 is alone") { s.replica(of: events, on: 1)?.isr == [1] }
+            let uploads = s.hold(.put, s.folder(.segment, of: events), of: 1)
+            try s.undo(.olderStore)
+            try s.leader(of: events)
+            try s.heal()
+            try s.wait(until: "broker 2 is back") { s.replica(of: events, on: 2) != nil }
+            try s.release(uploads)
+            try s.write(20, to: events)
+            try s.wait(until: "the store has the records again") { s.manifest(of: events)?.endOffset ?? 0 >= start }
+        }
+    }
+
     @Test("A tiered leader does not skip the records that an older store lacks, even if it has no segment at all")
     func olderStoreOfTieredTopic() throws {
         try Scenario.run(self.lone) { s in

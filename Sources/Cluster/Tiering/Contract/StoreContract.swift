@@ -7,7 +7,7 @@ package import ApusCore
 /// |---|---|---|
 /// | any but broken | checking | a process of this broker or of one of the next `neighboursMax` is new |
 /// | checking | kept | their first trials have passed or got no answer, or these brokers were fenced |
-/// | any | broken | a trial has failed |
+/// | any | broken | a trial has failed, also in an earlier process |
 /// | broken | kept | several trials in a row have passed with each such peer, or it is no longer registered |
 ///
 /// A peer that dies does not end its breach: its partitions are those that this broker could not take over whole.
@@ -63,6 +63,18 @@ package struct StoreContract: Sendable {
     package var state: State {
         if let first = self.breaches.min(by: { $0.key < $1.key }) { return .broken(first.value.breach) }
         return self.ring.isEmpty || self.ring.contains { self.running[$0]?.isAwaited == true } ? .checking : .kept
+    }
+
+    /// What the next process of this broker must know. It could not repeat a trial with a peer that has died.
+    package var saved: SavedBreaches {
+        var saved = SavedBreaches()
+        saved.byPeer = self.breaches.mapValues { $0.breach }
+        return saved
+    }
+
+    /// Adds the breaches of an earlier process.
+    package mutating func restore(_ saved: SavedBreaches) {
+        for (peer, breach) in saved.byPeer { self.breaches[peer] = (breach, self.passesNeeded) }
     }
 
     /// - Parameters:

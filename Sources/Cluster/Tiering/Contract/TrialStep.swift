@@ -89,8 +89,9 @@ package struct TrialStep: Equatable, Sendable {
 
 /// A broker has not found an object whose put had completed.
 package struct ContractBreach: Equatable, Sendable, CustomStringConvertible {
-    private let writer: NodeID
-    private let reader: NodeID
+    let finding: TrialStep.Finding
+    let writer: NodeID
+    let reader: NodeID
     private let symptom: String
 
     /// Nil if the reader has found the whole object.
@@ -101,6 +102,7 @@ package struct ContractBreach: Equatable, Sendable, CustomStringConvertible {
         case .unreadable: self.symptom = "cannot read"
         case .altered: self.symptom = "gets other bytes or another size for"
         }
+        self.finding = finding
         self.writer = writer
         self.reader = reader
     }

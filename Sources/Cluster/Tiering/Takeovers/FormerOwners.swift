@@ -6,7 +6,8 @@ package import StoredObjects
 ///
 /// While no broker runs, the store may be replaced by an older copy, and only those logs can tell. So a process takes no
 /// partition over until it is *informed*: by all other brokers, by one that is informed, or by the end of its wait. If a
-/// `StoreStamp` shows that the store is older, the wait does not end, and each partition needs a claim.
+/// `StoreStamp` shows that the store is older, the wait does not end, and each partition needs a claim. Nor does it end
+/// while only absent brokers have stamps.
 package struct FormerOwners: Sendable {
     /// The latest closed log of a partition.
     package struct Claim: Equatable, Sendable {
@@ -29,6 +30,8 @@ package struct FormerOwners: Sendable {
         case unexamined = 2
         /// It has become older since the broker was informed. The logs that it serves make claims only after a restart.
         case rolledBack = 3
+        /// The store has stamps, but the disks of this broker have none.
+        case unstamped = 4
     }
 
     /// What one broker tells another.
@@ -50,6 +53,10 @@ package struct FormerOwners: Sendable {
     /// The cloud partitions whose topics allow no unclean election.
     private var guarded: [TopicIDPartition] = []
     private var hasWaited = false
+    /// The brokers that have stamps in the store, while this one has none.
+    private var stamped: Set<NodeID> = []
+    /// Whether a peer has found its stamp in the store.
+    private var hasCurrentPeer = false
     /// What the stamps of the informed peers have shown.
     private var informants: Set<StoreAge> = []
 
@@ -87,6 +94,13 @@ package struct FormerOwners: Sendable {
         return self.guarded.filter { !self.awaited.isEmpty || self.report.claims[$0] == nil }
     }
 
+    /// The absent brokers of which one must start, because no broker that has answered could notice an older store.
+    package var awaitedForStamps: Set<NodeID> {
+        guard self.hasWaited, !self.isInformed, !self.hasInformedPeer, !self.hasCurrentPeer, !self.guarded.isEmpty
+        else { return [] }
+        return self.awaited.intersection(self.stamped)
+    }
+
     package mutating func received(_ report: Report, from broker: NodeID) {
         for (id, claim) in report.claims { self.add(claim, of: id) }
         guard report.storeAge != .rolledBack else {
@@ -96,7 +110,8 @@ package struct FormerOwners: Sendable {
         }
         if report.storeAge != .unexamined { self.awaited.remove(broker) }
         if report.storeAge == .older { self.witnesses.insert(broker) }
-        if report.storeAge == .current { self.witnesses.remove(broker) }
+        if report.storeAge == .current || report.storeAge == .unstamped { self.witnesses.remove(broker) }
+        if report.storeAge == .current { self.hasCurrentPeer = true }
         if report.isInformed { self.informants.insert(report.storeAge) }
         self.conclude()
     }
@@ -105,13 +120,18 @@ package struct FormerOwners: Sendable {
     ///   - isOlder: whether the store lacks the stamp of this broker.
     ///   - guarded: the cloud partitions whose topics allow no unclean election.
     ///   - brokers: those that are still registered.
-    package mutating func storeExamined(isOlder: Bool, guarded: [TopicIDPartition], brokers: Set<NodeID>) {
+    ///   - stamped: those with stamps in the store, if the disks of this broker have none.
+    package mutating func storeExamined(
+        isOlder: Bool, guarded: [TopicIDPartition], brokers: Set<NodeID>, stamped: Set<NodeID> = []
+    ) {
         // The newer objects were copied back, or uploaded again.
         if !isOlder, self.report.storeAge == .older || self.isInformed && self.report.claims.isEmpty {
             self.witnesses = []
         }
         let older: StoreAge = self.isInformed && self.report.storeAge != .older ? .rolledBack : .older
-        self.report.storeAge = isOlder ? older : .current
+        let current: StoreAge = stamped.isEmpty || self.isInformed ? .current : .unstamped
+        self.report.storeAge = isOlder ? older : current
+        self.stamped = stamped
         self.guarded = guarded
         self.awaited.formIntersection(brokers)
         self.conclude()
@@ -151,7 +171,7 @@ package struct FormerOwners: Sendable {
     }
 
     private mutating func conclude() {
-        guard self.report.storeAge != .unexamined else { return }
+        guard self.report.storeAge != .unexamined, self.awaitedForStamps.isEmpty else { return }
         // A peer that misses no stamp may only have waited. It cannot speak for absent brokers, but it may have settled claims.
         let isVouchedFor = self.informants.contains(.older) || self.hasInformedPeer && self.awaited.isEmpty
         guard isVouchedFor || self.doubted.isEmpty else { return }

@@ -159,6 +159,7 @@ package final class Housekeeping: Sendable {
     /// Applies the retention settings to a log, unless it is being compacted.
     func retain(_ partition: Partition) {
         self.loop.assertInEventLoop()
+        if self.services.isStoreRolledBack, partition.storage != .local { return }
         do {
             let result = try partition.retain(now: self.loop.now, time: self.loop.clock.wall)
             try result.removable?.perform()
