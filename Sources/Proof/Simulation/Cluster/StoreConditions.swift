@@ -11,6 +11,7 @@ final class StoreConditions {
     /// The objects that the store had when an older copy replaced it.
     private(set) var newer: [String: ByteSlice] = [:]
     private(set) var lacksObjects = false
+    private var brokenPromise: SimulatedObjectStore.Promise?
 
     init(in world: World) {
         var random = world.random.branch("store").generator
@@ -42,7 +43,16 @@ final class StoreConditions {
 
     func failTrials(_ promise: SimulatedObjectStore.Promise) -> () -> Void {
         self.objects.breakPromise(promise, prefix: TrialStep.prefix)
-        return { self.objects.breakPromise(nil) }
+        self.brokenPromise = promise
+        return {
+            self.brokenPromise = nil
+            self.objects.breakPromise(nil)
+        }
+    }
+
+    /// Breaks the promise of `failTrials` for all new objects, until that fault ends.
+    func extendBreach() {
+        if let promise = self.brokenPromise { self.objects.breakPromise(promise) }
     }
 
     /// Whether the disk of a broker has had a later stamp than `copy`.

@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import NodeAssembly
+import RemoteTier
 import Replicas
 import SimulatedStorage
 import StoredObjects
@@ -38,6 +39,7 @@ extension FaultInjector {
             }
             return
         }
+        self.count(.olderStore)
         // The store is a lost copy now, so the disks are the last one.
         if self.mendsStore { self.cluster.faultModel.damagedMax = 0 }
         for node in brokers { node.kill() }
@@ -76,13 +78,25 @@ extension FaultInjector {
         }
     }
 
-    /// The operator copies the newer objects back only if the health of a broker names a partition, or no log of one.
+    /// Acts on the problems that the brokers report with the store.
     func followHealth() {
-        guard self.mendsStore, let store = self.cluster.store, store.lacksObjects,
-            self.cluster.running.flatMap({ $0.node?.storeProblems ?? [] })
-                .contains(where: { $0.hasPrefix("partition ") || $0.contains("No broker has a log") })
-        else { return }
+        guard self.mendsStore, let store = self.cluster.store else { return }
+        let brokers = self.cluster.nodes.filter(\.shape.isBroker)
+        let reports: [[TierProblems.Subject]] = brokers.map { $0.node?.storeSubjects ?? [] }
+        // Trials are samples, so brokers promise nothing about other objects until each of them has seen one fail.
+        if reports.allSatisfy({ $0.contains(.contract) }) { store.extendBreach() }
+        if self.isHealed, reports.joined().contains(.missingStamp) {
+            for broker in brokers where !broker.isRunning { self.unregister(broker.id) }
+        }
+        guard store.lacksObjects, reports.joined().contains(where: Self.asksForNewerObjects) else { return }
         self.cluster.world.note(.fault, "the newer objects are copied back into the store")
         store.copyBack()
+    }
+
+    private static func asksForNewerObjects(_ subject: TierProblems.Subject) -> Bool {
+        switch subject {
+        case .missingLog, .partition, .takeover, .retrieval, .cache: true
+        case .identity, .contract, .olderStore, .missingStamp, .notices, .compaction: false
+        }
     }
 }

@@ -83,7 +83,8 @@ package final class FaultInjector {
     /// - Parameter lasting: the delay of connections that break late or stall.
     func inflict(_ fault: Fault, lasting: Interval = .seconds(1)) -> (() -> Void)? {
         guard !self.isHealed, let undo = self.perform(fault, lasting: lasting) else { return nil }
-        self.counts[fault.name, default: 0] += 1
+        // An older store counts when the copy is put back, which may never happen.
+        if fault != .olderStore { self.count(fault) }
         self.nextNumber += 1
         let number = self.nextNumber
         let entry = fault.disturbance(in: self.cluster.shape).flatMap { kind, nodes in
@@ -97,6 +98,8 @@ package final class FaultInjector {
         }
         return { [weak self] in self?.undoing.removeValue(forKey: number)?() }
     }
+
+    func count(_ fault: Fault) { self.counts[fault.name, default: 0] += 1 }
 
     /// Executes a fault and returns a function that undoes it; nil if the fault is not allowed now.
     private func perform(_ fault: Fault, lasting: Interval) -> (() -> Void)? {

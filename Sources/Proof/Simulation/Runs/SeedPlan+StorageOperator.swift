@@ -65,7 +65,6 @@ extension SeedPlan {
             self.durationMin = .seconds(6)
             if kind == .olderSharedStore {
                 self.writerPause = max(self.writerPause, .milliseconds(60))
-                self.plan.steps.removeAll { $0.time > .seconds(1) && $0.time < .seconds(3) }
             }
             // It would give up what the older store lacks.
             for index in self.topics.indices { self.topics[index].settings["unclean.leader.election.enable"] = nil }
