@@ -11,8 +11,6 @@ package final class TierProblems: Sendable {
         case olderStore
         /// The store is older, and no broker has a log of some cloud partition.
         case missingLog
-        /// No running broker has a stamp.
-        case missingStamp
         case notices
         case partition(TopicIDPartition)
         case takeover(TopicIDPartition)

@@ -72,9 +72,20 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         self.informed = completion
         StampWriter(tier: self.tier, store: store, inquiry: self).start()
         for broker in owners.awaited.sorted() { self.ask(broker) }
-        self.tier.objects.after(configuration.liveness.sessionTimeout, for: self.tier.lifetime) {
+        self.waitForOthers()
+    }
+
+    private func waitForOthers() {
+        self.tier.objects.after(self.tier.services.configuration.liveness.sessionTimeout, for: self.tier.lifetime) {
             self.owners?.waitEnded()
             self.follow()
+            guard let owners = self.owners, !owners.isInformed else { return }
+            self.waitForOthers()
+            let names = owners.awaitedForStamps.sorted().map(\.description).joined(separator: ",")
+            guard !names.isEmpty else { return }
+            self.tier.services.log.warn(
+                "cloud partitions wait a little longer, because only brokers that have not started could tell whether "
+                    + "the object store is an older copy", ["brokers": LogValue(names)])
         }
     }
 
@@ -136,8 +147,6 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         self.tier.services.isStoreRolledBack = owners.isRolledBack
         self.tier.problems.report(absent.isEmpty ? self.rollback : self.rollback ?? doubt, of: .olderStore)
         self.tier.problems.report(absent.isEmpty ? doubt : nil, of: .missingLog)
-        self.tier.problems.report(
-            doubt == nil ? self.problem(awaiting: owners.awaitedForStamps) : nil, of: .missingStamp)
         guard owners.isInformed, let informed = self.informed.take() else { return }
         if !absent.isEmpty, !owners.hasInformedPeer {
             self.tier.services.log.warn(
@@ -155,15 +164,6 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
             "the store \(self.tier.objects.name) has lost its newest objects while this broker ran, so a failover could "
             + "lose records. Stop all brokers, then start them, so that they keep and upload their logs, "
             + "or copy the newer objects back, stamps/ last"
-    }
-
-    private func problem(awaiting brokers: Set<NodeID>) -> String? {
-        guard !brokers.isEmpty else { return nil }
-        let names = brokers.sorted().map(\.description).joined(separator: ",")
-        return
-            "the disks of this broker cannot show whether the store \(self.tier.objects.name) is an older copy, so no "
-            + "cloud partition is taken over. Start one of the brokers that have used it (\(names)), or unregister them "
-            + "if they are lost"
     }
 
     private func problem(of id: TopicIDPartition, absent: String) -> String {

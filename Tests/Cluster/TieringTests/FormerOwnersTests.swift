@@ -89,7 +89,7 @@ struct FormerOwnersTests {
         #expect(owners.isInformed)
     }
 
-    @Test("Brokers without stamps wait for one that has a stamp, or until those are unregistered")
+    @Test("Brokers without stamps wait longer for a registered one that has a stamp, but not for ever")
     func unstamped() {
         var owners = FormerOwners(localID: 1, own: [], brokers: [1, 2, 3, 4])
         owners.storeExamined(isOlder: false, guarded: [self.id], brokers: [1, 2, 3, 4], stamped: [2, 3, 4])
@@ -98,6 +98,11 @@ struct FormerOwnersTests {
         owners.waitEnded()
         #expect(owners.awaitedForStamps == [3, 4])
         #expect(!owners.isInformed && !owners.mayStamp)
+        var alone = owners
+        alone.waitEnded()
+        #expect(!alone.isInformed)
+        alone.waitEnded()
+        #expect(alone.isInformed && alone.mayStamp)
         var answered = owners
         answered.received(self.report(nil), from: 3)
         owners.storeExamined(isOlder: false, guarded: [self.id], brokers: [1, 2], stamped: [2])

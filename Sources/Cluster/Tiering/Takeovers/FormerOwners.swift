@@ -6,8 +6,8 @@ package import StoredObjects
 ///
 /// While no broker runs, the store may be replaced by an older copy, and only those logs can tell. So a process takes no
 /// partition over until it is *informed*: by all other brokers, by one that is informed, or by the end of its wait. If a
-/// `StoreStamp` shows that the store is older, the wait does not end, and each partition needs a claim. Nor does it end
-/// while only absent brokers have stamps.
+/// `StoreStamp` shows that the store is older, the wait does not end, and each partition needs a claim. If only absent
+/// brokers have stamps, it is repeated up to `waitsMax` times in all.
 package struct FormerOwners: Sendable {
     /// The latest closed log of a partition.
     package struct Claim: Equatable, Sendable {
@@ -52,7 +52,7 @@ package struct FormerOwners: Sendable {
     private var witnesses: Set<NodeID> = []
     /// The cloud partitions whose topics allow no unclean election.
     private var guarded: [TopicIDPartition] = []
-    private var hasWaited = false
+    private var waitCount = 0
     /// The brokers that have stamps in the store, while this one has none.
     private var stamped: Set<NodeID> = []
     /// Whether a peer has found its stamp in the store.
@@ -62,6 +62,8 @@ package struct FormerOwners: Sendable {
 
     /// The controller may move a partition again before its former owner has uploaded it.
     package static let returnsMax = 8
+    /// The brokers with stamps may be gone for good, and their successors must serve without an operator.
+    private static let waitsMax = 3
 
     /// - Parameters:
     ///   - own: the closed logs that this broker has found at its start.
@@ -94,9 +96,10 @@ package struct FormerOwners: Sendable {
         return self.guarded.filter { !self.awaited.isEmpty || self.report.claims[$0] == nil }
     }
 
-    /// The absent brokers of which one must start, because no broker that has answered could notice an older store.
+    /// The absent brokers for which the wait is repeated, because no broker that has answered could notice an older store.
     package var awaitedForStamps: Set<NodeID> {
-        guard self.hasWaited, !self.isInformed, !self.hasInformedPeer, !self.hasCurrentPeer, !self.guarded.isEmpty
+        guard self.waitCount < Self.waitsMax, !self.isInformed, !self.hasInformedPeer, !self.hasCurrentPeer,
+            !self.guarded.isEmpty
         else { return [] }
         return self.awaited.intersection(self.stamped)
     }
@@ -138,7 +141,7 @@ package struct FormerOwners: Sendable {
     }
 
     package mutating func waitEnded() {
-        self.hasWaited = true
+        self.waitCount += 1
         self.conclude()
     }
 
@@ -175,7 +178,7 @@ package struct FormerOwners: Sendable {
         // A peer that misses no stamp may only have waited. It cannot speak for absent brokers, but it may have settled claims.
         let isVouchedFor = self.informants.contains(.older) || self.hasInformedPeer && self.awaited.isEmpty
         guard isVouchedFor || self.doubted.isEmpty else { return }
-        if self.hasInformedPeer || self.hasWaited || self.awaited.isEmpty { self.report.isInformed = true }
+        if self.hasInformedPeer || self.waitCount > 0 || self.awaited.isEmpty { self.report.isInformed = true }
     }
 
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {

@@ -85,9 +85,6 @@ extension FaultInjector {
         let reports: [[TierProblems.Subject]] = brokers.map { $0.node?.storeSubjects ?? [] }
         // Trials are samples, so brokers promise nothing about other objects until each of them has seen one fail.
         if reports.allSatisfy({ $0.contains(.contract) }) { store.extendBreach() }
-        if self.isHealed, reports.joined().contains(.missingStamp) {
-            for broker in brokers where !broker.isRunning { self.unregister(broker.id) }
-        }
         guard store.lacksObjects, reports.joined().contains(where: Self.asksForNewerObjects) else { return }
         self.cluster.world.note(.fault, "the newer objects are copied back into the store")
         store.copyBack()
@@ -96,7 +93,7 @@ extension FaultInjector {
     private static func asksForNewerObjects(_ subject: TierProblems.Subject) -> Bool {
         switch subject {
         case .missingLog, .partition, .takeover, .retrieval, .cache: true
-        case .identity, .contract, .olderStore, .missingStamp, .notices, .compaction: false
+        case .identity, .contract, .olderStore, .notices, .compaction: false
         }
     }
 }

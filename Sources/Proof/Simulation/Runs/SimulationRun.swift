@@ -103,9 +103,7 @@ package final class SimulationRun {
     }
 
     private func connect(_ sink: ((String) -> Void)?) {
-        // Brokers without a stamp may ask for the removal of dead ones.
-        let mayLoseStamps = self.context.cluster.store != nil && !self.scenario.dead.isEmpty
-        if mayLoseStamps || self.scenario.plan.steps.contains(where: \.fault.unregisters) {
+        if self.scenario.plan.steps.contains(where: \.fault.unregisters) {
             self.injector.unregister = BrokerRemoval(self.context).unregister
         }
         if let sink { self.world.trace.sink = { sink($0.line) } }
