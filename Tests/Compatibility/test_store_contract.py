@@ -154,3 +154,22 @@ def test_brokers_with_an_older_store_wait_for_the_last_owner(new_cluster, tmp_pa
     cluster.start(owner)
     write(cluster, b"after")
     assert read_texts(cluster, "orders", partitions=1, ignores_errors=True)[0] == ["old", "new", "after"]
+
+
+@pytest.mark.long
+def test_a_retry_with_another_timestamp_is_logged(new_cluster, tmp_path):
+    def is_taken(timestamp):
+        return send(cluster, "orders", batch([b"order"], producer=(7, 0, 0), timestamp=timestamp)).error_code == 0
+
+    def count():
+        return sum(log(cluster, node).count("took a batch for a retry") for node in range(3))
+
+    store, now = tmp_path / "store", int(time.time() * 1000)
+    store.mkdir()
+    cluster = new_cluster(store, store, store)
+    cluster.start()
+    create_orders(cluster)
+    wait_until(lambda: is_taken(now), 20, "the batch is acknowledged")
+    assert is_taken(now) and is_taken(now + 1)
+    wait_until(count, 5, "the leader logs the retry")
+    assert count() == 1

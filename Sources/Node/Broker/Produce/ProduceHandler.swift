@@ -415,6 +415,7 @@ struct ProduceCall {
             partition.traffic.produced(bytes: batch.header.sizeInBytes, records: Int(batch.header.recordCount))
             produce.account(batch.header, reply, to: partition, at: place)
         }
+        if reply.isDuplicate { self.logIfDoubtful(retry: batch.header, reply, of: partition) }
         self.services.storageWork.follow(reply, of: partition)
         produce.pace(reply, to: partition)
         if reply.isWrittenAhead, batch.header.hasProducerID { produce.hurryIfBlocked(partition) }
@@ -435,5 +436,23 @@ struct ProduceCall {
             waiting = waiter.id
         }
         produce.appended(place, waiter: waiting, outcome, to: partition)
+    }
+
+    /// Beside a newer store, older disks can give a producer id or epoch out again. A refusal would make an honest producer
+    /// write its batch twice, so a retry that lacks the timestamp of its first try is only logged.
+    private func logIfDoubtful(retry header: RecordBatchHeader, _ reply: AppendReply, of partition: Partition) {
+        guard reply.logAppendTime != Timestamp.none, partition.storage != .local,
+            let omitted = self.services.doubtfulRetryLines.admit(now: self.loop.loop.now)
+        else { return }
+        var fields: LogFields = [
+            "partition": LogValue(partition.topicPartition), "offset": LogValue(reply.baseOffset),
+            "producer": LogValue(header.producerID),
+        ]
+        fields.add(omitted: omitted, as: "lines_left_out")
+        // With log append times, every retry looks like this.
+        self.services.replication.log.log(
+            header.timestampType == .createTime ? .warn : .info,
+            "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
+                + "check that this offset has the producer's records", fields)
     }
 }

@@ -31,6 +31,7 @@ package final class BrokerServices: Sendable {
     package let steering: ClientSteering
     package let schemas: SchemaGate
     let threads: RequestThreads
+    let doubtfulRetryLines = LineLimit()
     package let topicCreation: AutoTopicCreation
     /// By the index of the serving loop.
     let admissions: [ProduceAdmissions]
