@@ -9,6 +9,8 @@ package final class TierProblems: Sendable {
         case identity
         case contract
         case olderStore
+        /// The store is older, and no broker has a log of some cloud partition.
+        case missingLog
         case notices
         case partition(TopicIDPartition)
         case takeover(TopicIDPartition)

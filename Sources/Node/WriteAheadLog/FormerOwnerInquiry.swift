@@ -72,9 +72,20 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         self.informed = completion
         StampWriter(tier: self.tier, store: store, inquiry: self).start()
         for broker in owners.awaited.sorted() { self.ask(broker) }
-        self.tier.objects.after(configuration.liveness.sessionTimeout, for: self.tier.lifetime) {
+        self.waitForOthers()
+    }
+
+    private func waitForOthers() {
+        self.tier.objects.after(self.tier.services.configuration.liveness.sessionTimeout, for: self.tier.lifetime) {
             self.owners?.waitEnded()
             self.follow()
+            guard let owners = self.owners, !owners.isInformed else { return }
+            self.waitForOthers()
+            let names = owners.awaitedForStamps.sorted().map(\.description).joined(separator: ",")
+            guard !names.isEmpty else { return }
+            self.tier.services.log.warn(
+                "cloud partitions wait a little longer, because only brokers that have not started could tell whether "
+                    + "the object store is an older copy", ["brokers": LogValue(names)])
         }
     }
 
@@ -87,13 +98,20 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
 
     private var brokers: Set<NodeID> { Set(self.tier.image.brokers.values.filter(\.hasObjectStore).map(\.id)) }
 
-    /// - Parameter isOlder: whether the store lacks the stamp of this broker's disks.
-    func storeExamined(isOlder: Bool) {
+    /// - Parameters:
+    ///   - isOlder: whether the store lacks the stamp of this broker's disks.
+    ///   - stamps: the keys of all stamps in the store, if those disks have none.
+    func storeExamined(isOlder: Bool, stamps: [String] = []) {
+        let stamped: Set<NodeID> = self.brokers.filter { broker in
+            let folder = StoreStamp.folder(of: broker)
+            return stamps.contains { $0.hasPrefix(folder) }
+        }
         let guarded = Set(self.partitions.map(\.topicID)).filter { id in
             self.tier.image.topic(id: id).map { !self.tier.allowsUncleanElection(of: $0.name) } ?? false
         }
         self.owners?.storeExamined(
-            isOlder: isOlder, guarded: self.partitions.filter { guarded.contains($0.topicID) }, brokers: self.brokers)
+            isOlder: isOlder, guarded: self.partitions.filter { guarded.contains($0.topicID) }, brokers: self.brokers,
+            stamped: stamped)
         self.follow()
     }
 
@@ -126,7 +144,9 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         }
         let absent = owners.awaited.sorted().map(\.description).joined(separator: ",")
         let doubt = owners.doubted.min().map { self.problem(of: $0, absent: absent) }
-        self.tier.problems.report(self.rollback ?? doubt, of: .olderStore)
+        self.tier.services.isStoreRolledBack = owners.isRolledBack
+        self.tier.problems.report(absent.isEmpty ? self.rollback : self.rollback ?? doubt, of: .olderStore)
+        self.tier.problems.report(absent.isEmpty ? doubt : nil, of: .missingLog)
         guard owners.isInformed, let informed = self.informed.take() else { return }
         if !absent.isEmpty, !owners.hasInformedPeer {
             self.tier.services.log.warn(
