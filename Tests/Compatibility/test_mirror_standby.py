@@ -102,6 +102,37 @@ def test_a_schema_of_the_standby_takes_no_id_of_the_source_and_stops_no_import(m
     assert ("schema", "id 1") in omitted(mirror.json("sync"))
 
 
+def test_an_earlier_version_does_not_become_the_latest(mirror):
+    topic = begin(mirror, "--schemas")
+    mirror.target.registry.register(f"{topic}-value", REFUNDED)
+    mirror.source.registry.register(f"{topic}-value", PAID)
+
+    newest = write(mirror.source, topic, SHIPPED)
+
+    mirror.await_ends(topic)
+    mirror.run("sync")
+    assert mirror.target.registry.get(f"/subjects/{topic}-value/versions/latest")["id"] == newest
+
+
+def test_skipped_records_and_unknown_schema_ids_are_still_named_after_a_restart(mirror):
+    topic = begin(mirror, "--schemas")
+    mirror.source.write(topic, numbered("copied", 5))
+    mirror.await_ends(topic)
+    mirror.run("pause")
+    mirror.source.write(topic, [framed(7)] * 20)
+    mirror.source.delete_records(topic, 0, 15)
+    mirror.run("resume")
+    mirror.await_ends(topic)
+    wait_until(lambda: ("schema", f"of topic {topic}") in omitted(mirror.json("status")), 15, "the id is named", pause=0.5)
+
+    mirror.source.node.stop(signal.SIGKILL)
+    mirror.target.node.stop()
+    mirror.target.node.start()
+
+    wait_until(lambda: mirror.status(topic)["skipped_records"] == "10", 10, "the count is kept", pause=0.3)
+    assert "id 7" in omitted(mirror.json("failover"))["schema", f"of topic {topic}"]
+
+
 def test_a_record_waits_while_its_id_means_another_schema_here(mirror):
     mirror.target.registry.register("own-value", REFUNDED)
     topic = begin(mirror, "--schemas")
@@ -238,6 +269,7 @@ def test_a_tombstone_that_passed_the_copy_by_fails_the_topic_until_it_is_copied_
     mirror.run("resume")
 
     assert "tombstones" in mirror.await_failure(topic)
+    assert mirror.target.offsets(topic) == [1]
     set_config(AdminClient(source.client), topic, delete_retention_ms="86400000")
     mirror.target.shell.run(f"topics delete -t {topic}")
     mirror.await_ends(topic)

@@ -17,6 +17,8 @@ package enum MirrorChange: Equatable, Sendable {
     case move([MovedTopic], link: Int64)
     /// All ACLs that the link should have here. Those that it has added before and that are missing are removed.
     case grant([AccessControlEntry], link: Int64)
+    /// Adds to the gaps of a topic. A controller of 0.3.0 refuses it.
+    case note(CopyGaps, topic: TopicID)
 
     /// The most partitions that one change adds, and the most topics that it has. Its records must fit into a batch.
     package static let partitionsMax = 4000
@@ -93,6 +95,7 @@ extension MirrorChange: ReportPart {
             for (index, cause) in zip(topics.indices, causes) { topics[index].cause = MirrorCause(rawValue: cause) }
             self = .move(topics, link: link)
         case 5: self = .grant(try reader.part(), link: try reader.part())
+        case 6: self = .note(try reader.part(), topic: try reader.part())
         default: throw reader.failure(.unsupportedVersion)
         }
     }
@@ -105,6 +108,7 @@ extension MirrorChange: ReportPart {
         case .follow(let topics, let link): writer.put(3, topics, link)
         case .move(let topics, let link): writer.put(4, topics, link, topics.map { $0.cause?.rawValue ?? "" })
         case .grant(let entries, let link): writer.put(5, entries, link)
+        case .note(let gaps, let topic): writer.put(6, gaps, topic)
         }
     }
 }

@@ -31,6 +31,7 @@ package struct MirrorTopic: Hashable, Sendable {
     package var safeSince: Timestamp
     /// The sum of the source's end offsets at a promotion, which later writes there exceed.
     package var promotedEnds: Int64?
+    package var gaps = CopyGaps()
 
     /// The raw values are stored.
     package enum State: String, CaseIterable, ReportPart {
@@ -136,11 +137,13 @@ extension MirrorTopic: ReportPart {
         self.promotedEnds = try Int64?(from: &reader)
         // 0.3.0 ends here.
         if reader.remaining > 0 { self.cause = MirrorCause(rawValue: try reader.part()) }
+        if reader.remaining > 0 { self.gaps = try reader.part() }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(self.link, self.sourceID, self.followsConfigs, self.changedAt)
         writer.put(self.state, self.reason, self.safeSince, self.promotedEnds, self.cause?.rawValue ?? "")
+        writer.put(self.gaps)
     }
 }
 

@@ -124,7 +124,10 @@ extension Registry {
 
     private func checkIsFree(_ key: SchemaKey, for schema: StoredSchema) throws(RegistryError) {
         guard key.id <= Self.givenIDMax else {
-            throw RegistryError(.notPermitted, "An imported id may be \(Self.givenIDMax) at most.")
+            throw RegistryError(
+                .notPermitted,
+                "An imported id may be \(Self.givenIDMax) at most, so that new schemas find higher ones. "
+                    + "Keep the other registry for id \(key.id), and mirror its records without --schemas.")
         }
         guard let known = self[key], known.fingerprint != schema.fingerprint, known.guid != schema.guid else { return }
         throw RegistryError(

@@ -28,6 +28,8 @@ package struct RegistryCoordinator: CoordinatorMachine {
     private var isRestored = false
     /// Of the last record. Each leader writes one.
     private var lastEpoch: LeaderEpoch = 0
+    /// The offset after the last record of a next id.
+    private var usedEndOffset: Offset?
     private var storedMark: RegistryMark?
     /// The stored mark, if the log ended before it at the activation.
     private var missedMark: RegistryMark?
@@ -77,6 +79,22 @@ package struct RegistryCoordinator: CoordinatorMachine {
         // Compaction may remove the others, but keeps a record of the next id from here on.
         mark.endOffset = context.appendOffset + 1
         return mark
+    }
+
+    /// The mark for the metadata once all records are committed; nil if the metadata has it.
+    package var unstoredMark: RegistryMark? {
+        guard let end = self.usedEndOffset else { return nil }
+        var mark = self.registry.mark
+        mark.endOffset = end
+        guard let stored = self.storedMark else { return mark }
+        return mark.isBeyond(stored) ? mark : nil
+    }
+
+    /// Whether the leader of a registry has made the leap for the mirrors in `image`. True for a registry that has not started.
+    package static func hasLeapt(_ registry: Registry, for image: MetadataImage) -> Bool {
+        var machine = RegistryCoordinator()
+        machine.metadataChanged(image)
+        return registry.floor == nil || machine.isInLane(registry)
     }
 
     /// The records that must come before a new id.
@@ -158,6 +176,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
     package mutating func apply(_ record: RegistryRecord, at offset: Offset, epoch: LeaderEpoch) {
         self.registry.apply(record, at: offset)
         self.lastEpoch = epoch
+        if case .nextID = record { self.usedEndOffset = offset + 1 }
     }
 
     /// The leap for a mirror does not wait for a change, because the mirror may be deleted before one.

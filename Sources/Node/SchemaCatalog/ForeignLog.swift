@@ -125,6 +125,24 @@ package struct ForeignLog: Sendable {
         return documents
     }
 
+    /// Like `documents(where:)`, but each also comes after the earlier versions of its subject.
+    package func history(where isWanted: (VersionDocument) -> Bool) -> [VersionDocument] {
+        var pending = self.numbers.mapValues { $0.sorted(by: >) }
+        var history: [VersionDocument] = []
+        func add(through key: VersionKey, depth: Int) {
+            while depth <= SchemaLimits.referencesMax, let number = pending[key.subject]?.last, number <= key.number {
+                _ = pending[key.subject]?.popLast()
+                guard let document = self.versions[VersionKey(key.subject, number)] else { continue }
+                for reference in document.schema.references {
+                    add(through: reference.target(in: key.subject.context), depth: depth + 1)
+                }
+                history.append(document)
+            }
+        }
+        for document in self.documents(where: isWanted) { add(through: document.key, depth: 0) }
+        return history
+    }
+
     /// Confluent's registry goes on after the highest id in its topic, but records may have those of deleted schemas.
     private var placeholder: [VersionDocument] {
         let context = Subject.defaultContext

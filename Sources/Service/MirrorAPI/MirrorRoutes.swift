@@ -115,10 +115,19 @@ package final class MirrorRoutes: Sendable {
             "List the topics that are mirrors, with their lag."
         ) { r in
             r.discussion = "A mirror of this cluster asks for them. It needs only Describe on the topics."
+            let seconds = r.query(
+                "wait_seconds", .int(0...6), default: 0, "Ask the sources for their ends, and wait this long for them.")
             return r.returns(MirrorShapes.upstream.data("MirroredTopics")) { call in
-                let links = MirrorLink.all(in: call.node.image).filter { $0.state != .ended }
-                let statuses = await links.concurrentMap { await self.mirrors.status(of: $0) }
-                return statuses.flatMap(UpstreamTopic.all).filter { call.allows(.describe, on: .topic, $0.name) }
+                let image = call.node.image
+                let links = MirrorLink.all(in: image).filter { link in
+                    link.state != .ended
+                        && MirrorTopic.all(of: link.name, in: image).contains {
+                            call.allows(.describe, on: .topic, $0.topic.name)
+                        }
+                }
+                let patience = Interval.seconds(Int64(call[seconds]))
+                let topics = await links.concurrentMap { await self.mirrors.upstreamTopics(of: $0, patience: patience) }
+                return Array(topics.joined()).filter { call.allows(.describe, on: .topic, $0.name) }
             }
         }
     }
@@ -147,7 +156,9 @@ package final class MirrorRoutes: Sendable {
                 let preview = try await self.mirrors.preview(link, clusterID: call.node.clusterID)
                 guard !call[isDryRun] else { return (preview, false) }
                 try await call.audit("mirror:\(link.name)") { try await self.mirrors.commit(.create(preview.link)) }
-                return (preview, true)
+                var created = preview
+                created.omissions += await self.mirrors.awaitRegistry()
+                return (created, true)
             }
         }
     }

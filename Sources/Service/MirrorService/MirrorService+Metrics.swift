@@ -28,7 +28,7 @@ extension MirrorService {
             samples: samples { _, lag in Double(lag.silentMilliseconds) / 1000 })
         metrics.gauges(
             "apus_mirror_skipped_records",
-            "Offsets that the source has deleted before their present leader could copy them.",
+            "Offsets that the source has deleted before they were copied.",
             samples: samples { _, lag in Double(lag.skippedRecords) })
         metrics.counters(
             "apus_mirror_copied_bytes_total", "Bytes that this broker has copied from the source.",

@@ -32,6 +32,17 @@ extension RegistryCall {
         (try await self.json("GET", "/schemas?deleted=true&limit=1").elements ?? []).isEmpty
     }
 
+    /// The id of a version, even a deleted one; nil if the registry does not show it.
+    package func id(ofVersion number: Int32, of subject: String) async throws -> Int32? {
+        let path =
+            "/subjects/\(subject.percentEncoded(keeping: .unreservedPunctuation))/versions/\(number)?deleted=true"
+        do {
+            return try await self.json("GET", path)["id"]?.int32
+        } catch is Refusal {
+            return nil
+        }
+    }
+
     /// A schema under one of its subjects, after all versions that it refers to.
     package func versions(for name: SchemaFrame.Name) async throws -> [VersionDocument] {
         let segment =

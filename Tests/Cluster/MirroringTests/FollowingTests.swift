@@ -4,6 +4,8 @@ import ClusterMetadata
 import KafkaPrimitives
 import MirrorMetadata
 import Mirroring
+import SchemaLanguage
+import SchemaRegistry
 import Testing
 
 struct FollowingTests {
@@ -39,6 +41,32 @@ struct FollowingTests {
             source: [self.partition: position], ours: [self.partition: GroupPosition(ours)], ends: [self.partition: 10])
         #expect(copy.advances == advances)
         #expect(copy.commits.isEmpty == (!advances && source != ours))
+    }
+
+    @Test("the lag of a chain counts from the ends that its source has just told")
+    func freshLag() {
+        var ours = PartitionProgress(id: TopicIDPartition(topicID: .zero, partition: 0), leaderEpoch: 0)
+        ours.isVerified = true
+        ours.highWatermark = 100
+        ours.sourceEnd = 100
+        let answers: [[Offset?]] = [[100], [120], [nil], [100, 0], []]
+        let lags: [Int64?] = answers.map { UpstreamTopic.lag(of: [ours], behind: $0) }
+        #expect(lags == [0, 20, nil, nil, nil])
+    }
+
+    @Test(
+        "versions whose numbers are taken keep their order, and references follow them",
+        arguments: [([], [1, 2]), ([1], [2, 3]), ([1, 5], [6, 7])] as [([Int32], [Int32])])
+    func versionNumbers(taken: [Int32], expected: [Int32]) {
+        var registry = Registry()
+        for number in taken { registry.apply(.version(VersionKey(Subject("a"), number), (100 + number, false)), at: 0) }
+        var numbers = VersionNumbers(in: registry)
+        var schema = StoredSchema(format: .avro, text: "")
+        let first = numbers.place(VersionKey(Subject("a"), 1), id: 1, schema: &schema)
+        schema.references = [.init(name: "r", subject: "a", version: 1)]
+        let second = numbers.place(VersionKey(Subject("a"), 2), id: 2, schema: &schema)
+        #expect([first, second] == expected)
+        #expect(schema.references.map(\.version) == [first])
     }
 
     @Test("the source's defaults are copied too, and its own configs that stay ours are listed")

@@ -186,6 +186,30 @@ struct PartitionCopyTests {
         #expect(copier.copy.hasFailedLate == (time == 10_000))
     }
 
+    @Test("holes wait for the source's own delete.retention.ms", arguments: [100, 60_000] as [Int64])
+    func askedRetention(kept: Int64) throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "a"), end: 1)
+        var copy = copier.copy
+        let answer = SourceAnswer(highWatermark: 5, logStartOffset: 0, records: ByteSlice(try batch(4, "b")))
+        let action = copy.answered(
+            answer, copier.rules, scratch: CompressionScratch(), now: Instant(nanoseconds: 0), time: 5000)
+        guard case .append(let batches) = action else { throw MirrorProblem("it is not taken") }
+        #expect(copy.needsRetention(for: batches))
+        copy.sourceKeepsTombstones(for: kept, copier.rules, time: 5000)
+        #expect(copy.cause == (kept == 100 ? .missedTombstones : nil))
+    }
+
+    @Test("a new leader continues the count of skipped records, and counts none twice")
+    func recalledSkips() throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "ab"), end: 2)
+        copier.copy.recall(CopyGaps.Skip(partition: 0, count: 9, endOffset: 10))
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 12, hasOpenTransaction: false)
+        #expect(copier.copy.skippedCount == 11)
+    }
+
     @Test("records wait for each new schema, and an id that the source lacks is asked for again later")
     func schemas() throws {
         var builder = RecordBatchBuilder(RecordBatchBuilder.Options())

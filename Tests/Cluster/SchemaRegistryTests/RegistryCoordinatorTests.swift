@@ -1,4 +1,5 @@
 import ApusCore
+import BrokerReports
 import ClusterMetadata
 import KafkaStoredMessages
 import LossReports
@@ -73,6 +74,10 @@ struct RegistryCoordinatorTests {
         for (record, _) in log { machine.apply(record, at: machine.registry.endOffset, epoch: 1) }
         machine.metadataChanged(image)
         let context = MachineContext(now: Instant(nanoseconds: 0), time: 0, appendOffset: 0, leaderEpoch: 1)
+        #expect(RegistryCoordinator.hasLeapt(machine.registry, for: image))
+        var unaware = Registry()
+        unaware.apply(.floor(1, epoch: 0), at: 0)
+        #expect(!RegistryCoordinator.hasLeapt(unaware, for: image))
         let result = machine.run(context) { registry throws(RegistryError) in
             try registry.take([
                 (VersionKey(Subject("b"), 1), SubjectVersion(1, id: 5_000_001), RegistryHarness.schema(99))
@@ -80,6 +85,28 @@ struct RegistryCoordinatorTests {
         }
         log += result.records.map { ($0, 1) }
         #expect(try self.newID(after: &log, epoch: 2, image) == first + 5_000_000)
+    }
+
+    @Test("The mark is due until the metadata has it, and then only a log that ends before it leaps")
+    func mark() throws {
+        var image = try self.image()
+        var log: Log = []
+        _ = try self.newID(after: &log, epoch: 0, image)
+        var older = log
+        _ = try self.newID(after: &log, epoch: 0, image)
+        var machine = RegistryCoordinator()
+        for (record, _) in log { machine.apply(record, at: machine.registry.endOffset, epoch: 0) }
+        let mark = try #require(machine.unstoredMark)
+        var config = ConfigRecord()
+        config.resourceType = LossReportStore.resource.kind.rawValue
+        config.resourceName = LossReportStore.resource.name
+        config.name = RegistryMark.key
+        config.value = mark.hexadecimal
+        try image.apply(.config(config), at: 1, epoch: 0)
+        machine.metadataChanged(image)
+        #expect(machine.unstoredMark == nil)
+        #expect(try self.newID(after: &log, epoch: 1, image) == 3)
+        #expect(try self.newID(after: &older, epoch: 1, image) == 1_000_003)
     }
 
     @Test("A leader that has missed the leap of another one leaps further")

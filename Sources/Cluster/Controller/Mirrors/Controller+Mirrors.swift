@@ -34,6 +34,8 @@ extension Controller {
                 }
             case .grant(let entries, let link):
                 [attempt { () throws(ControllerError) in try self.grant(entries, link, in: &draft) }]
+            case .note(let gaps, let topic):
+                [attempt { () throws(ControllerError) in try Self.addGaps(gaps, to: topic, in: &draft) }]
             }
         // Only a deletion has more records than a batch. Its link goes last, so that it can be repeated.
         return self.finish(
@@ -187,6 +189,18 @@ extension Controller {
             let cause = mirror.reason.map { "has failed: \($0)" } ?? "is \(mirror.state)"
             throw ControllerError(.policyViolation, "the topic \(cause)")
         }
+        guard next != mirror else { return }
+        let value = next.hexadecimal
+        if let tooLong = Self.valueTooLong([MirrorTopic.key: value]) { throw tooLong }
+        draft.set(MirrorTopic.key, to: value, of: .topic(name))
+    }
+
+    private static func addGaps(_ gaps: CopyGaps, to id: TopicID, in draft: inout RecordDraft) throws(ControllerError) {
+        guard let name = draft.image.topic(id: id)?.name, let mirror = MirrorTopic(of: name, in: draft.image) else {
+            return
+        }
+        var next = mirror
+        next.gaps = mirror.gaps.merging(gaps)
         guard next != mirror else { return }
         let value = next.hexadecimal
         if let tooLong = Self.valueTooLong([MirrorTopic.key: value]) { throw tooLong }

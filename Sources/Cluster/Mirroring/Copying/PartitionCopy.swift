@@ -63,11 +63,11 @@ package struct PartitionCopy: Sendable {
     package private(set) var sourceEnd: Offset?
     /// The offsets that the source has deleted before they were copied.
     package private(set) var skippedCount: Int64 = 0
+    package private(set) var skippedEnd: Offset = 0
     package private(set) var currency: Currency
 
     /// The last records of our log; nil unless they were read since the last append.
     private var tail: [RecordPrint]?
-    private var skippedEnd: Offset = 0
     /// Since when the source has had a higher end than our position, without returning records.
     private var emptySince: Instant?
     /// Whether a high watermark has shown, since the last restart, that the source has our end.
@@ -114,6 +114,24 @@ package struct PartitionCopy: Sendable {
             self.hasFailedLate = true
             self.failForTombstones()
         }
+    }
+
+    /// Whether the source must tell its `delete.retention.ms` before these batches are appended. Ours may be outdated, and a
+    /// restart would forget the holes that a lower one makes suspect.
+    package func needsRetention(for batches: MirroredBatches) -> Bool {
+        batches.hasHoles && self.holes != nil && self.position == self.endOffset
+    }
+
+    /// The source has told its `delete.retention.ms` after it has returned the last holes; nil if it does not compact.
+    package mutating func sourceKeepsTombstones(for kept: Int64?, _ rules: CopyRules, time: Timestamp) {
+        guard let kept, kept < rules.tombstoneMilliseconds ?? .max else { return }
+        self.keepsTombstones(for: kept, insteadOf: rules.tombstoneMilliseconds, time: time)
+    }
+
+    /// Continues the count of former leaders.
+    package mutating func recall(_ skip: CopyGaps.Skip) {
+        self.skippedCount = max(self.skippedCount, skip.count)
+        self.skippedEnd = max(self.skippedEnd, skip.endOffset)
     }
 
     /// Another broker answers than before, or the first one. Its predecessor may have been cut off, and told an old end.

@@ -1,3 +1,4 @@
+package import ApusCore
 import MirrorMetadata
 
 /// A mirror topic, as its cluster describes it to the next mirror of a chain.
@@ -14,14 +15,33 @@ package struct UpstreamTopic: Equatable, Sendable {
     }
 
     /// The topics of a link that are not promoted.
-    package static func all(in status: MirrorStatus) -> [UpstreamTopic] {
-        let omitted = Set((status.round?.omissions ?? []).filter { $0.kind == .topic }.map(\.name))
+    ///
+    /// - Parameter ends: the high watermarks that its source has just told; nil for the last known ones.
+    /// - Parameter earlier: the topics of its source that are mirrors themselves.
+    package static func all(in status: MirrorStatus, ends: [String: [Offset?]]? = nil, earlier: [UpstreamTopic] = [])
+        -> [UpstreamTopic]
+    {
+        var omitted = Set((status.round?.omissions ?? []).filter { $0.kind == .topic }.map(\.name))
+        for topic in earlier where topic.omission(isLast: true) != nil { omitted.insert(topic.name) }
         let isUnchecked = status.round == nil || status.round?.problem != nil
-        return status.topics.filter { $0.mirror.state != .promoted }.map {
-            UpstreamTopic(
-                name: $0.name, condition: $0.condition, lag: $0.lag.records,
-                isIncomplete: isUnchecked || omitted.contains($0.name))
+        return status.topics.filter { $0.mirror.state != .promoted }.map { topic in
+            var lag = topic.lag.records
+            if let ends { lag = Self.lag(of: topic.partitions, behind: ends[topic.name] ?? []) }
+            return UpstreamTopic(
+                name: topic.name, condition: topic.condition, lag: lag,
+                isIncomplete: isUnchecked || omitted.contains(topic.name))
         }
+    }
+
+    /// Nil unless both sides have told all partitions.
+    package static func lag(of partitions: [PartitionProgress?], behind ends: [Offset?]) -> Int64? {
+        guard ends.count == partitions.count else { return nil }
+        var partitions = partitions
+        for (index, end) in ends.enumerated() {
+            guard let end, end >= 0 else { return nil }
+            partitions[index]?.sourceEnd = end
+        }
+        return MirrorLag(partitions).records
     }
 
     /// What a copy of it lacks; nil if nothing.

@@ -61,6 +61,17 @@ package struct MirrorStatus: Sendable {
 
         package var lag: MirrorLag { MirrorLag(self.mirror.state == .promoted ? [] : self.partitions) }
 
+        /// Nil unless its records name a schema that the source has not shown.
+        package var schemaOmission: Omission? {
+            self.mirror.gaps.unknownSchema.map { schema in
+                Omission(
+                    .schema, MirrorStatus.topicPrefix + self.name,
+                    "records seem to name \(schema), which the source has not shown, so they and later ones may lack their "
+                        + "schemas here; if the topic uses schemas, check the rights of the source's user, and run 'apus mirror sync'"
+                )
+            }
+        }
+
         package var problem: String? {
             self.mirror.reason ?? self.partitions.lazy.compactMap { $0?.problem?.text }.first
         }
@@ -76,6 +87,9 @@ package struct MirrorStatus: Sendable {
     package let timeLeft: Interval?
     package let problems: [MirrorProblem]
     package private(set) var round: RoundReport?
+
+    /// Begins the name of an omission that is about the schemas of a topic.
+    private static let topicPrefix = "of topic "
 
     package init(_ link: MirrorLink, image: MetadataImage, reports: [NodeID: MirrorReport]) {
         var reported: [TopicIDPartition: PartitionProgress] = [:]
@@ -122,7 +136,10 @@ package struct MirrorStatus: Sendable {
             switch omission.kind {
             case .topic, .config: !isTopic(String(omission.name.prefix { $0 != ":" }))
             case .group: !isGroup(omission.name)
-            case .schema, .acl, .user: false
+            case .schema:
+                omission.name.hasPrefix(Self.topicPrefix)
+                    && !isTopic(String(omission.name.dropFirst(Self.topicPrefix.count)))
+            case .acl, .user: false
             }
         }
     }

@@ -28,6 +28,7 @@ package final class RegistryService: NodeComponent {
     private let isStopped = Atomic(false)
 
     private static let creationPause = Interval.milliseconds(500)
+    private static let markInterval = Interval.seconds(5)
 
     package init(
         _ services: CoordinatorServices, calls: NodeCalls, access: PeerAccess, creation: AutoTopicCreation,
@@ -84,14 +85,17 @@ package final class RegistryService: NodeComponent {
         }
     }
 
-    private func committed(isConfirmed: Bool, _ completion: @escaping Completion<Registry>) {
-        self.change({ (isConfirmed ? $0.confirmation : [], $0) }, completion: completion)
+    private func committed(isConfirmed: Bool, repeatsMark: Bool = false, _ completion: @escaping Completion<Registry>) {
+        self.change(repeatsMark: repeatsMark, { (isConfirmed ? $0.confirmation : [], $0) }, completion: completion)
     }
 
     /// Makes a change on the leader, and completes when it is committed. `decide` runs on a data loop.
     ///
     /// After `noLeader` nothing has changed. After `timeout` the change may still take effect.
+    ///
+    /// - Parameter repeatsMark: also sends the mark of earlier changes, if the metadata lacks it.
     package func change<Value: Sendable>(
+        repeatsMark: Bool = false,
         _ decide: @escaping @Sendable (Registry) throws(RegistryError) -> Registry.Change<Value>,
         completion: @escaping Completion<Value>
     ) {
@@ -103,7 +107,7 @@ package final class RegistryService: NodeComponent {
                     ["ids_below": LogValue("\(loss.highestID)")])
             }
             let result = machine.run(context, decide)
-            let mark = machine.mark(after: result.records, context)
+            let mark = machine.mark(after: result.records, context) ?? (repeatsMark ? machine.unstoredMark : nil)
             decision.outcome.withLock { $0 = (result.response, !result.records.isEmpty, mark) }
             return result.replacing(response: [RegistryCoordinator.Effect(call)])
         } reply: { reply in
@@ -117,11 +121,21 @@ package final class RegistryService: NodeComponent {
         }
     }
 
-    /// A change does not wait for the controller. If the call fails, the next mark covers this one.
+    /// A change does not wait for the controller. If the call fails, `repeatMark` sends it again.
     private func store(_ mark: RegistryMark) {
         let controller = self.services.metadata.current.controller
         guard controller != .none else { return }
         self.calls.call(.registryMark, mark.payload, to: controller, asController: true, timeout: .seconds(5)) { _ in }
+    }
+
+    /// Covers a failed call, and the ids of a former leader or an earlier release.
+    private func repeatMark() {
+        guard !self.isStopped.load(ordering: .relaxed) else { return }
+        if self.leader == self.services.configuration.nodeID {
+            self.committed(isConfirmed: false, repeatsMark: true) { _ in }
+        }
+        let loop = self.services.loops.largeRequests.loop
+        loop.execute { _ = loop.schedule(after: Self.markInterval) { [weak self] in self?.repeatMark() } }
     }
 
     private final class Decision<Value: Sendable>: Sendable {
@@ -145,6 +159,7 @@ package final class RegistryService: NodeComponent {
         guard self.isEnabled else { return }
         self.follower.start()
         self.createTopic()
+        self.repeatMark()
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) {

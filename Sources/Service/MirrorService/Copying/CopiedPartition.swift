@@ -10,7 +10,7 @@ final class CopiedPartition: @unchecked Sendable {
     // Unchecked: it is accessed on the mirror's loop only.
 
     let partition: Partition
-    var mirror: MirrorTopic
+    var mirror: MirrorTopic { didSet { self.recallSkips() } }
     var rules: CopyRules
     var machine: PartitionCopy
     var window = ReplicationWindow()
@@ -45,6 +45,7 @@ final class CopiedPartition: @unchecked Sendable {
         self.rules = rules
         self.machine = PartitionCopy(safeSince: mirror.safeSince, time: time)
         self.answeredAt = time
+        self.recallSkips()
     }
 
     var name: TopicPartition { self.partition.topicPartition }
@@ -55,6 +56,10 @@ final class CopiedPartition: @unchecked Sendable {
     var failure: String? { if case .failed(let reason) = self.machine.phase { reason } else { nil } }
 
     var isWanted: Bool { self.rules.link.state == .active && self.mirror.isFollowing && self.failure == nil }
+
+    private func recallSkips() {
+        for skip in self.mirror.gaps.skips where skip.partition == self.name.partition { self.machine.recall(skip) }
+    }
 
     /// One partition that the source keeps refusing must not flood it with lookups.
     func delayLookup(now: Instant) {

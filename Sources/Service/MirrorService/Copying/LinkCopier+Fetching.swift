@@ -37,7 +37,7 @@ extension LinkCopier {
         let wait = self.tailReadCount > 0 ? Self.shortWait : min(max(soonest - now, Self.shortWait), Self.waitMax)
         for node in self.lines.keys.sorted() {
             guard let line = self.lines[node], !line.isBusy else { continue }
-            let due = max(line.quietUntil, self.throttledUntil)
+            let due = line.held.isEmpty ? max(line.quietUntil, self.throttledUntil) : line.quietUntil
             if due > now { next = min(next, due) } else { self.send(on: line, wait: wait) }
         }
         next = min(next, soonest)
@@ -136,6 +136,7 @@ extension LinkCopier {
     private func send(on line: SourceLine, wait: Interval) {
         guard let channel = self.source?.channel(to: line.node), let version = line.version(on: channel) else { return }
         line.closedSince = nil
+        guard line.held.isEmpty else { return self.askForRetention(on: line, channel) }
         let now = self.loop.now
         let needsStarts = version < 5 && line.startsAskedAt.map { now - $0 >= Self.startInterval } ?? true
         if needsStarts { line.startsAskedAt = now }
@@ -165,6 +166,14 @@ extension LinkCopier {
         }
     }
 
+    private func askForRetention(on line: SourceLine, _ channel: RequestChannel) {
+        let request = DescribeConfigsRequest(tombstonesOf: Set(line.held.keys.map(\.topic)).sorted())
+        line.isBusy = true
+        channel.send(request, timeout: Self.answerTimeout) { [weak self] result in
+            self?.finish(result, on: line) { self?.appendHeld(retentions: $0.tombstoneMilliseconds, on: line) }
+        }
+    }
+
     private func finish<Response>(
         _ result: Result<Response, ChannelError>, on line: SourceLine, _ handle: (Response) -> Void
     ) {
@@ -176,6 +185,16 @@ extension LinkCopier {
     }
 
     // MARK: - Responses
+
+    /// If the source refuses the configs, ours count, and the rounds report the refusal.
+    private func appendHeld(retentions: [String: Int64], on line: SourceLine) {
+        for (name, batches) in exchange(&line.held, with: [:]).sorted(by: { $0.key < $1.key }) {
+            guard let copy = line.copies[name], copy.machine.phase == .copying else { continue }
+            copy.machine.sourceKeepsTombstones(for: retentions[name.topic], copy.rules, time: self.loop.clock.wall)
+            if copy.isWanted { self.append(batches, to: copy) }
+            if !self.waiting.contains(name) { self.offer(copy) }
+        }
+    }
 
     private func located(_ copy: CopiedPartition, start: Offset?, on line: SourceLine) {
         guard let start, let log = copy.log else { return self.unroute(copy) }
@@ -244,6 +263,8 @@ extension LinkCopier {
         case .reread(let reason):
             copy.problem = MirrorProblem(reason)
             return self.unroute(copy)
+        case .append(let batches) where copy.mirror.followsConfigs && copy.machine.needsRetention(for: batches):
+            line.held[copy.name] = batches
         case .append(let batches): self.append(batches, to: copy)
         case .reroute(let code):
             copy.problem = MirrorProblem(code)

@@ -58,6 +58,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
     private var rates = CopyRates()
     private var routing = (isUnderWay: false, nextAt: Instant(nanoseconds: 0), pause: LinkCopier.routePauseMin)
     private var isFailing = false
+    private var isStoringGaps = false
     private var fileReadAt: Instant?
 
     private static let routePauseMin = Interval.milliseconds(20)
@@ -70,7 +71,7 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
 
     init(_ link: MirrorLink, services: CopyServices) {
         (self.link, self.services) = (link, services)
-        self.schemas = SchemaFetcher(services.mirrors, loop: services.runtime.loop)
+        self.schemas = SchemaFetcher(services.mirrors, loop: services.runtime.loop, log: services.log)
     }
 
     // MARK: - The metadata
@@ -159,10 +160,11 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
         return report
     }
 
-    /// Samples the rates, and has failures recorded. Called every second.
+    /// Samples the rates, and has gaps and failures recorded. Called every second.
     func account(_ report: MirrorReport) {
         self.rates.sample(
             bytes: self.copied.bytes, lag: MirrorLag(report.partitions).lastKnownRecords, now: self.loop.now)
+        self.storeGaps()
         let verdicts = self.copies.values.compactMap(CopyVerdict.init).sorted { $0.id < $1.id }
         if verdicts.isEmpty { self.verdictProblem = nil }
         guard !verdicts.isEmpty, !self.isFailing else { return }
@@ -177,6 +179,33 @@ final class LinkCopier: ClusterObserver, @unchecked Sendable {
                     self.verdictProblem = problem
                 }
             }
+        }
+    }
+
+    /// Sends the gaps that the metadata does not show yet.
+    private func storeGaps() {
+        guard !self.isStoringGaps else { return }
+        var unstored: [TopicID: CopyGaps] = [:]
+        let affected = self.copies.filter { $0.value.machine.skippedCount > 0 || self.schemas.unknown[$0.key] != nil }
+        for (name, copy) in affected.sorted(by: { $0.key < $1.key }) {
+            var gaps = CopyGaps()
+            gaps.unknownSchema = self.schemas.unknown[name]
+            if copy.machine.skippedCount > 0 {
+                gaps.skips = [
+                    CopyGaps.Skip(
+                        partition: name.partition, count: copy.machine.skippedCount, endOffset: copy.machine.skippedEnd)
+                ]
+            }
+            guard copy.mirror.gaps.merging(gaps) != copy.mirror.gaps else { continue }
+            let id = copy.partition.id.topicID
+            unstored[id] = (unstored[id] ?? CopyGaps()).merging(gaps)
+        }
+        guard !unstored.isEmpty else { return }
+        let changes = unstored.sorted { $0.key < $1.key }.map { MirrorChange.note($0.value, topic: $0.key) }
+        self.isStoringGaps = true
+        Task {
+            defer { self.loop.execute { self.isStoringGaps = false } }
+            for change in changes { _ = try await self.services.mirrors.send(change) }
         }
     }
 

@@ -6,6 +6,7 @@ import KafkaRecords
 import MirrorMetadata
 import Mirroring
 import SchemaFormats
+import Telemetry
 
 /// Copies the schemas that records wait for, so that no record is here before its schema.
 final class SchemaFetcher: @unchecked Sendable {
@@ -15,6 +16,7 @@ final class SchemaFetcher: @unchecked Sendable {
 
     private let mirrors: Mirrors
     private let loop: EventLoop
+    private let log: Logger
     private var watch = SchemaWatch()
     /// Nil while a task uses it.
     private var schemas: SchemaCopy? = SchemaCopy()
@@ -22,16 +24,25 @@ final class SchemaFetcher: @unchecked Sendable {
     private var pending: [TopicPartition: [SchemaWatch.Need]] = [:]
     /// Why the last attempt for a partition has failed.
     private(set) var problems: [TopicPartition: MirrorProblem] = [:]
+    /// The first id or GUID in a partition's records that the source has not shown.
+    private(set) var unknown: [TopicPartition: String] = [:]
 
     private static let retryPause = Interval.seconds(1)
 
-    init(_ mirrors: Mirrors, loop: EventLoop) { (self.mirrors, self.loop) = (mirrors, loop) }
+    init(_ mirrors: Mirrors, loop: EventLoop, log: Logger) {
+        self.mirrors = mirrors
+        self.loop = loop
+        self.log = log
+    }
 
     func tick() { self.watch.tick(now: self.loop.now) }
 
     func holds(_ partition: TopicPartition) -> Bool { self.pending[partition] != nil }
 
-    func forget(_ partition: TopicPartition) { self.problems[partition] = nil }
+    func forget(_ partition: TopicPartition) {
+        self.problems[partition] = nil
+        self.unknown[partition] = nil
+    }
 
     /// Whether the batches can be appended. If not, fetch them again when it no longer `holds` their partition.
     func admits(_ batches: ByteSlice, to partition: TopicPartition, of link: MirrorLink, scratch: CompressionScratch)
@@ -86,7 +97,14 @@ final class SchemaFetcher: @unchecked Sendable {
         (self.pending[partition], self.problems[partition]) = (nil, nil)
         for need in needs {
             switch outcomes[need.name] {
-            case .success(let isCopied): self.watch.settle(need, isCopied: isCopied, now: self.loop.now)
+            case .success(let isCopied):
+                self.watch.settle(need, isCopied: isCopied, now: self.loop.now)
+                guard !isCopied, self.unknown[partition] == nil else { continue }
+                let name = "\(need.name)"
+                self.unknown[partition] = name
+                self.log.warn(
+                    "a mirror copies records that seem to name a schema which its source does not show",
+                    ["partition": LogValue(partition), "schema": LogValue(name)])
             case .failure(let problem):
                 self.problems[partition] = MirrorProblem(
                     "its records wait for the schema with \(need.name) (\(problem)); 'apus mirror alter --no-schemas' copies them without it"

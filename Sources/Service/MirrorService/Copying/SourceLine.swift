@@ -13,6 +13,8 @@ final class SourceLine {
     var locating: Set<TopicPartition> = []
     /// Those for which the source may end in a gap.
     var stalled: Set<TopicPartition> = []
+    /// Batches with holes from the last fetch, which wait for the `delete.retention.ms` of this broker.
+    var held: [TopicPartition: MirroredBatches] = [:]
     var isBusy = false
     /// Since when it waits for its connection; nil once that is open.
     var closedSince: Instant?
@@ -47,6 +49,7 @@ final class SourceLine {
         self.session.set(nil, of: name)
         self.locating.remove(name)
         self.stalled.remove(name)
+        self.held[name] = nil
     }
 
     func name(of topic: FetchResponse.FetchableTopicResponse) -> String? {

@@ -65,6 +65,7 @@ package final class Cutovers: Sendable {
             }
             if status.link.copiesSchemas { omissions.append(Omission(.schema, "all", reason)) }
         }
+        omissions = Array(Set(omissions + topics.compactMap(\.schemaOmission)))
         let others = mirrored.subtracting(topics.map(\.name))
         return omissions.filter {
             $0.kind != .config && ($0.kind != .topic || !others.contains($0.name) && !TopicPlan.isInternal($0.name))
@@ -73,17 +74,14 @@ package final class Cutovers: Sendable {
 
     /// Nil if it takes too long. It then goes on, but commits no offset of a topic that has failed over.
     private func partingRound(of link: MirrorLink) async -> RoundReport? {
-        final class Outcome: Sendable { let report = Mutex<RoundReport?>(nil) }
-        let (mirrors, outcome, deadline) = (self.mirrors, Outcome(), self.mirrors.now + Self.partingWait)
-        Task {
+        let mirrors = self.mirrors
+        return await mirrors.within(Self.partingWait) { () async throws -> RoundReport in
             try await mirrors.withClients(of: link) { clients in
                 var round = LinkRound(.parting, of: link, mirrors, clients)
                 await round.run()
-                outcome.report.withLock { [report = round.report] in $0 = report }
+                return round.report
             }
         }
-        await mirrors.wait { outcome.report.withLock { $0 != nil } || mirrors.now >= deadline }
-        return outcome.report.withLock { $0 }
     }
 
     /// Makes topics writable without the source.

@@ -62,6 +62,7 @@ struct LinkRound {
             try await self.copyGroups(source, status)
             if self.link.copiesACLs { try await self.copyACLs() }
             if self.link.copiesSchemas {
+                self.report.omissions += status.topics.compactMap(\.schemaOmission)
                 self.report.omissions += await self.memory.schemas.copy(source, self.clients, kind: self.kind)
             } else {
                 await self.findOtherRegistry(source)
@@ -200,7 +201,8 @@ struct LinkRound {
 
     private mutating func findUpstreamLag(_ status: MirrorStatus) async throws {
         let copied = Set(status.topics.filter(\.mirror.isFollowing).map(\.name) + self.newTopics.map(\.name))
-        for topic in try await self.clients.source.upstreamTopics() where copied.contains(topic.name) {
+        let topics = try await self.clients.source.upstreamTopics(waitSeconds: self.promoted == nil ? 0 : 6)
+        for topic in topics where copied.contains(topic.name) {
             if let omission = topic.omission(isLast: self.promoted != nil) { self.report.omissions.append(omission) }
         }
     }

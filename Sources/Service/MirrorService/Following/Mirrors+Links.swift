@@ -1,15 +1,17 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
+import KafkaAdmin
 import KafkaClient
 package import MirrorMetadata
 package import Mirroring
+import SchemaRegistry
 
 /// What a new link would copy.
 package struct MirrorPreview: Sendable {
     package let link: MirrorLink
     package let topics: [SourceTopic]
     package let groups: [String]
-    package let omissions: [Omission]
+    package var omissions: [Omission]
 }
 
 extension Mirrors {
@@ -30,6 +32,38 @@ extension Mirrors {
                 link: link, topics: round.newTopics, groups: round.foundGroups.sorted(),
                 omissions: round.report.omissions)
         }
+    }
+
+    /// Waits until the leader of our registry has learned of a new link. Returns a warning if that takes too long.
+    package func awaitRegistry() async -> [Omission] {
+        let hasLeapt = await self.within(.seconds(3)) { () async -> Bool in
+            await self.wait { RegistryCoordinator.hasLeapt(await self.registry(), for: self.image) }
+        }
+        let reason =
+            "our registry has not confirmed the mirror, and may hand out the source's ids; "
+            + "register no schema here until the leader of \(InternalTopic.schemas) is healthy"
+        return hasLeapt == true ? [] : [Omission(.schema, "all", reason)]
+    }
+
+    /// The topics of a link for the next mirror of a chain.
+    ///
+    /// - Parameter patience: if it is positive, the source is asked for its ends, and lags are unknown unless it answers in time.
+    package func upstreamTopics(of link: MirrorLink, patience: Interval) async -> [UpstreamTopic] {
+        let deadline = self.now + patience
+        let status = await self.status(of: link)
+        let known = UpstreamTopic.all(in: status)
+        guard patience > .zero, link.state == .active, known.contains(where: { $0.lag == 0 }) else { return known }
+        let fresh = await self.within(deadline - self.now) { () async throws -> [UpstreamTopic] in
+            try await self.withClients(of: link) { clients in
+                // The shrinking patience ends the questions in a circle of mirrors.
+                let earlier = try await clients.source.upstreamTopics(
+                    waitSeconds: max(0, patience.milliseconds / 1000 - 2))
+                let source = try await clients.describeSource(known.map(\.name), of: link)
+                let ends = await clients.source.offsets(.end, of: known.compactMap { source.topics[$0.name] })
+                return UpstreamTopic.all(in: status, ends: ends, earlier: earlier)
+            }
+        }
+        return fresh ?? UpstreamTopic.all(in: status, ends: [:])
     }
 
     /// Checks that the link's file can be used, and leads to its source.

@@ -43,7 +43,7 @@ struct SchemaCopy: Sendable {
             }
             step = "our registry does not take them"
             let ours = await clients.registry()
-            var (placed, moves) = Self.place(log.documents, in: ours)
+            var (placed, moves) = Self.place(log.history(where: { _ in true }), in: ours)
             let isNew = !Self.has(placed, ours)
             for (scope, config) in log.configs { placed.configure(scope, config.json) }
             // The next id of Apus leaps over imported ones, so two clusters that mirror each other would leap in turns forever.
@@ -83,8 +83,10 @@ struct SchemaCopy: Sendable {
         } catch is CommandFailure {
             // The source is not Apus, or has no registry.
         }
-        if documents.isEmpty, usesTopic {
-            documents = try await self.readTopic(clients.source).documents {
+        if !documents.isEmpty {
+            documents = try await Self.addingEarlierVersions(to: documents, clients)
+        } else if usesTopic {
+            documents = try await self.readTopic(clients.source).history {
                 name == .guid($0.schema.guid)
                     || name == .id($0.version.id) && $0.key.subject.context == Subject.defaultContext
             }
@@ -94,6 +96,28 @@ struct SchemaCopy: Sendable {
         let placed = Self.place(documents, in: ours).log
         if !Self.has(placed, ours) { _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false) }
         return true
+    }
+
+    /// An earlier version that is imported later may find its number taken, and would become the latest. So the earlier ones
+    /// come along, unless the subject is new here or has the same predecessor on both sides.
+    private static func addingEarlierVersions(to documents: [VersionDocument], _ clients: LinkClients) async throws
+        -> [VersionDocument]
+    {
+        let ours = await clients.registry()
+        let source = RegistryCall(admin: clients.source)
+        for document in documents where document.key.number > 1 {
+            let subject = document.key.subject
+            guard !ours.versions(of: subject).isEmpty, !ours.has(id: document.version.id, under: subject) else {
+                continue
+            }
+            let id = try await source.id(ofVersion: document.key.number - 1, of: subject.description)
+            guard id == nil || ours[VersionKey(subject, document.key.number - 1)]?.id != id else { continue }
+            var log = try await source.exported()
+            for wanted in documents { log.add(wanted) }
+            let keys = Set(documents.map(\.key))
+            return log.history { keys.contains($0.key) }
+        }
+        return documents
     }
 
     /// Whether the source's registry of Apus is off or empty.

@@ -12,6 +12,7 @@ import Networking
 import SchemaRegistry
 import ServiceContext
 import Serving
+import Synchronization
 
 /// The mirrors of the cluster, as any broker reaches them. It checks no ACLs. Thread-safe.
 package struct Mirrors: Sendable {
@@ -55,6 +56,22 @@ package struct Mirrors: Sendable {
         return true
     }
 
+    /// The result of `work`; nil if it fails or takes longer than `limit`. It then goes on unwatched.
+    func within<Value: Sendable>(_ limit: Interval, _ work: @escaping @Sendable () async throws -> Value) async
+        -> Value?
+    {
+        let outcome = Outcome<Value>()
+        let deadline = self.now + limit
+        Task {
+            let value = try await work()
+            outcome.value.withLock { $0 = value }
+        }
+        await self.wait { outcome.value.withLock { $0 != nil } || self.now >= deadline }
+        return outcome.value.withLock { $0 }
+    }
+
+    private final class Outcome<Value: Sendable>: Sendable { let value = Mutex<Value?>(nil) }
+
     // MARK: - Changes
 
     /// Has the controller commit a change. After an error, it may have been made.
@@ -93,7 +110,7 @@ package struct Mirrors: Sendable {
             switch change {
             case .create(let link), .replace(_, let link): MirrorLink.named(link.name, in: self.image) == link
             case .delete(let id): MirrorLink.with(id: id, in: self.image) == nil
-            case .follow, .move, .grant: true
+            case .follow, .move, .grant, .note: true
             }
         }
     }

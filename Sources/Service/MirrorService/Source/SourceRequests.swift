@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import CommandLineArguments
 import KafkaAdmin
 import KafkaClient
@@ -27,6 +28,33 @@ extension ListOffsetsRequest {
     }
 }
 
+extension DescribeConfigsRequest {
+    /// Asks how long these topics keep tombstones.
+    init(tombstonesOf topics: [String]) {
+        self.init()
+        self.resources = topics.map { topic in
+            var resource = DescribeConfigsRequest.DescribeConfigsResource()
+            resource.resourceType = ConfigResource.topic(topic).kind.rawValue
+            resource.resourceName = topic
+            resource.configurationKeys = ["cleanup.policy", "delete.retention.ms"]
+            return resource
+        }
+    }
+}
+
+extension DescribeConfigsResponse {
+    /// The `delete.retention.ms` of the compacted topics.
+    var tombstoneMilliseconds: [String: Int64] {
+        var retentions: [String: Int64] = [:]
+        for result in self.results {
+            let policy = result.configs.first { $0.name == "cleanup.policy" }?.value ?? ""
+            let kept = result.configs.first { $0.name == "delete.retention.ms" }?.value ?? ""
+            if policy.contains("compact") { retentions[result.resourceName] = Int64(kept) }
+        }
+        return retentions
+    }
+}
+
 extension Admin {
     /// The first offsets or the high watermarks of topics, by index; nil for a partition whose leader does not tell it.
     func offsets(_ bound: ListOffsetsRequest.Bound, of topics: [TopicMetadata]) async -> [String: [Offset?]] {
@@ -50,7 +78,9 @@ extension Admin {
     }
 
     /// The topics that are mirrors themselves. Only Apus tells them, and 0.3.0 only to a user with Describe on the cluster.
-    func upstreamTopics() async throws -> [UpstreamTopic] {
+    ///
+    /// - Parameter waitSeconds: how long the cluster may ask its own sources for their ends; 0 for the last known lags.
+    func upstreamTopics(waitSeconds: Int64) async throws -> [UpstreamTopic] {
         func rows(_ path: String, _ member: String) async throws -> [ExactJSON]? {
             do {
                 return try await RegistryCall(admin: self).json("GET", "/apus/v1/" + path)[member]?.elements
@@ -61,7 +91,7 @@ extension Admin {
             }
         }
         var topics: [ExactJSON] = []
-        if let all = try await rows("mirrored-topics", "data") {
+        if let all = try await rows("mirrored-topics?wait_seconds=\(waitSeconds)", "data") {
             topics = all
         } else {
             for link in (try await rows("mirrors", "data") ?? []).prefix(MirrorLink.countMax) {

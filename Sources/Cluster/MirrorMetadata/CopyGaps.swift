@@ -1,0 +1,62 @@
+package import ApusCore
+import BrokerReports
+package import KafkaPrimitives
+
+/// What the copy of a topic lacks. The metadata keeps it, so that it outlives the leaders that have noticed it.
+///
+/// A leader logs a gap at once and sends it within a second, so a crash can leave it in the log only.
+package struct CopyGaps: Hashable, Sendable {
+    /// The offsets of a partition that the source has deleted before they were copied.
+    package struct Skip: Hashable, Sendable {
+        package var partition: PartitionIndex
+        package var count: Int64
+        /// All of them are below it.
+        package var endOffset: Offset
+
+        package init(partition: PartitionIndex, count: Int64, endOffset: Offset) {
+            self.partition = partition
+            self.count = count
+            self.endOffset = endOffset
+        }
+    }
+
+    package var skips: [Skip] = []
+    /// The first id or GUID in a record that the source's registry has not shown.
+    package var unknownSchema: String?
+
+    /// They must fit into the value of a config, beside the reason of a failure.
+    private static let skipsMax = 500
+
+    package init() {}
+
+    /// Adds what a leader has noticed. Repeating that changes nothing.
+    package func merging(_ other: CopyGaps) -> CopyGaps {
+        var merged = self
+        merged.unknownSchema = self.unknownSchema ?? other.unknownSchema
+        for skip in other.skips {
+            if let index = merged.skips.firstIndex(where: { $0.partition == skip.partition }) {
+                if skip.count > merged.skips[index].count { merged.skips[index] = skip }
+            } else if merged.skips.count < Self.skipsMax {
+                merged.skips.append(skip)
+            }
+        }
+        return merged
+    }
+}
+
+extension CopyGaps.Skip: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(partition: try reader.part(), count: try reader.part(), endOffset: try reader.part())
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.put(self.partition, self.count, self.endOffset) }
+}
+
+extension CopyGaps: ReportPart {
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        self.skips = try reader.part()
+        self.unknownSchema = try String?(from: &reader)
+    }
+
+    package func encode(into writer: inout ByteWriter) { writer.put(self.skips, self.unknownSchema) }
+}
