@@ -709,7 +709,10 @@ let targets: [Target] =
                 ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages", "TestSupport"]),
             tests(
                 "Mirroring",
-                ["ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata"]),
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata",
+                    "SchemaLanguage", "SchemaRegistry",
+                ]),
             tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",
@@ -730,7 +733,7 @@ let targets: [Target] =
                 "SchemaRegistry",
                 [
                     "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "LossReports", "SchemaLanguage",
-                    "StateMachine", "KafkaPrimitives",
+                    "StateMachine", "KafkaPrimitives", "BrokerReports",
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
