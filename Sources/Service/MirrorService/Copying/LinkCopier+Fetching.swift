@@ -166,6 +166,12 @@ extension LinkCopier {
         }
     }
 
+    /// Kafka 0.10 does not, even if other brokers of its cluster are newer.
+    private func tellsConfigs(_ line: SourceLine) -> Bool {
+        guard let channel = self.source?.channel(to: line.node) else { return true }
+        return channel.version(of: .describeConfigs, newest: DescribeConfigsRequest.validVersions.upperBound) != nil
+    }
+
     private func askForRetention(on line: SourceLine, _ channel: RequestChannel) {
         let request = DescribeConfigsRequest(tombstonesOf: Set(line.held.keys.map(\.topic)).sorted())
         line.isBusy = true
@@ -263,7 +269,7 @@ extension LinkCopier {
         case .reread(let reason):
             copy.problem = MirrorProblem(reason)
             return self.unroute(copy)
-        case .append(let batches) where copy.mirror.followsConfigs && copy.machine.needsRetention(for: batches):
+        case .append(let batches) where copy.machine.needsRetention(for: batches) && self.tellsConfigs(line):
             line.held[copy.name] = batches
         case .append(let batches): self.append(batches, to: copy)
         case .reroute(let code):
