@@ -118,8 +118,11 @@ def test_skipped_records_and_unknown_schema_ids_are_still_named_after_a_restart(
     topic = begin(mirror, "--schemas")
     mirror.source.write(topic, numbered("copied", 5))
     mirror.await_ends(topic)
+    mirror.source.registry.register(f"{topic}-value", PAID)
+    mirror.run("sync")
     mirror.run("pause")
-    mirror.source.write(topic, [framed(7)] * 20)
+    # The long in the key looks like an id too, but the keys have no subject.
+    mirror.source.write(topic, [{"key": struct.pack(">q", 9 << 24), "value": framed(7)}] * 20)
     mirror.source.delete_records(topic, 0, 15)
     mirror.run("resume")
     mirror.await_ends(topic)

@@ -2,6 +2,7 @@ package import ApusCore
 package import KafkaPrimitives
 package import KafkaRecords
 package import SchemaFormats
+package import SchemaRegistry
 
 /// Decides which schemas must be copied before some records are.
 ///
@@ -12,6 +13,13 @@ package struct SchemaWatch: Sendable {
     package struct Need: Hashable, Sendable {
         package let name: SchemaFrame.Name
         fileprivate let field: Field
+
+        /// Whether more than a leading zero shows that it is a schema. A long of 2^24 or more looks like an id too.
+        package func isCredible(in registry: Registry) -> Bool {
+            if case .guid = self.name { return true }
+            let subject = Subject(self.field.topic + (self.field.isKey ? "-key" : "-value"))
+            return !registry.versions(of: subject).isEmpty
+        }
     }
 
     fileprivate struct Field: Hashable {

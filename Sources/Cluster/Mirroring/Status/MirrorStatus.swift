@@ -66,8 +66,8 @@ package struct MirrorStatus: Sendable {
             self.mirror.gaps.unknownSchema.map { schema in
                 Omission(
                     .schema, MirrorStatus.topicPrefix + self.name,
-                    "records seem to name \(schema), which the source has not shown, so they and later ones may lack their "
-                        + "schemas here; if the topic uses schemas, check the rights of the source's user, and run 'apus mirror sync'"
+                    "records with \(schema) were copied while the source did not show it, so they and later ones may lack their "
+                        + "schemas here; if they do, check the rights of the source's user, and run 'apus mirror sync'"
                 )
             }
         }

@@ -6,6 +6,7 @@ import KafkaRecords
 import MirrorMetadata
 import Mirroring
 import SchemaFormats
+import SchemaRegistry
 import Telemetry
 
 /// Copies the schemas that records wait for, so that no record is here before its schema.
@@ -24,8 +25,10 @@ final class SchemaFetcher: @unchecked Sendable {
     private var pending: [TopicPartition: [SchemaWatch.Need]] = [:]
     /// Why the last attempt for a partition has failed.
     private(set) var problems: [TopicPartition: MirrorProblem] = [:]
-    /// The first id or GUID in a partition's records that the source has not shown.
+    /// The first credible id or GUID in a partition's records that the source has not shown.
     private(set) var unknown: [TopicPartition: String] = [:]
+    /// The partitions of which any such id was logged.
+    private var logged: Set<TopicPartition> = []
 
     private static let retryPause = Interval.seconds(1)
 
@@ -42,6 +45,7 @@ final class SchemaFetcher: @unchecked Sendable {
     func forget(_ partition: TopicPartition) {
         self.problems[partition] = nil
         self.unknown[partition] = nil
+        self.logged.remove(partition)
     }
 
     /// Whether the batches can be appended. If not, fetch them again when it no longer `holds` their partition.
@@ -65,9 +69,10 @@ final class SchemaFetcher: @unchecked Sendable {
             if outcomes.values.contains(where: { if case .failure = $0 { true } else { false } }) {
                 _ = await self.mirrors.pause(for: Self.retryPause)
             }
+            let ours = await self.mirrors.registry()
             self.loop.execute { [schemas] in
                 self.schemas = schemas
-                for (partition, needs) in asked { self.release(partition, needs, outcomes) }
+                for (partition, needs) in asked { self.release(partition, needs, outcomes, ours) }
                 self.fetch(MirrorLink.with(id: link.id, in: self.mirrors.image) ?? link)
             }
         }
@@ -93,24 +98,36 @@ final class SchemaFetcher: @unchecked Sendable {
         return outcomes
     }
 
-    private func release(_ partition: TopicPartition, _ needs: [SchemaWatch.Need], _ outcomes: Outcomes) {
+    private func release(
+        _ partition: TopicPartition, _ needs: [SchemaWatch.Need], _ outcomes: Outcomes, _ ours: Registry
+    ) {
         (self.pending[partition], self.problems[partition]) = (nil, nil)
         for need in needs {
             switch outcomes[need.name] {
             case .success(let isCopied):
                 self.watch.settle(need, isCopied: isCopied, now: self.loop.now)
-                guard !isCopied, self.unknown[partition] == nil else { continue }
-                let name = "\(need.name)"
-                self.unknown[partition] = name
-                self.log.warn(
-                    "a mirror copies records that seem to name a schema which its source does not show",
-                    ["partition": LogValue(partition), "schema": LogValue(name)])
+                if !isCopied { self.noteAbsence(of: need, in: partition, ours) }
             case .failure(let problem):
                 self.problems[partition] = MirrorProblem(
                     "its records wait for the schema with \(need.name) (\(problem)); 'apus mirror alter --no-schemas' copies them without it"
                 )
             case nil: break
             }
+        }
+    }
+
+    private func noteAbsence(of need: SchemaWatch.Need, in partition: TopicPartition, _ ours: Registry) {
+        guard self.unknown[partition] == nil else { return }
+        let name = "\(need.name)"
+        if need.isCredible(in: ours) {
+            self.unknown[partition] = name
+            self.log.warn(
+                "a mirror copies records that name a schema which its source does not show",
+                ["partition": LogValue(partition), "schema": LogValue(name)])
+        } else if self.logged.insert(partition).inserted {
+            self.log.info(
+                "a mirror copies records that are plain bytes, or name a schema which its source does not show",
+                ["partition": LogValue(partition), "schema": LogValue(name)])
         }
     }
 }
