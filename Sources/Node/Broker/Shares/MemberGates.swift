@@ -91,9 +91,7 @@ extension ShareLeader {
         var effects = MemberGate.Effects()
         let result = self.gates.withGate(of: member) { body(&$0, now, &effects) }
         if effects.isUnconfirmed {
-            self.log.warn(
-                "a last attempt goes to a member that may hold other records, because a broker does not answer; check the "
-                    + "inter-broker listeners", ["group": LogValue(member.group.text)])
+            self.log.warn(ShareWarning.unconfirmed, ["group": LogValue(member.group.text)])
         }
         if let claim = effects.ended { self.send(ClaimCall(member: member, claim: claim, hasEnded: true)) { _ in } }
         if let claim = effects.asked { self.ask(claim, of: member) }

@@ -110,7 +110,7 @@ package final class ShareLeader: NodeComponent {
         let now = self.services.clock.monotonic
         self.state.withLock { $0.givenUp.add(offset, of: queue.key, account: account, now: now) }
         self.log.warn(
-            "a share group gives up a record at its limit of deliveries",
+            ShareWarning.givenUp,
             [
                 "group": LogValue(queue.key.group.text), "partition": LogValue(queue.replica.topicPartition),
                 "offset": LogValue(offset),
