@@ -77,6 +77,9 @@ extension SimulatedClient {
         if let user = self.user {
             outgoing.port = ClusterShape.internalPort
             outgoing.login = ClientLogin(.plain, user: user, password: "simulated")
+        } else if port == ClusterShape.controllerPort, self.context.cluster.shape.isSecured {
+            // It stands for the broker that passes an operator's request on.
+            outgoing.login = ClientLogin(.plain, user: "node", password: "simulated")
         }
         return RequestChannel(
             to: node, outgoing, network: self.runtime.network, loop: self.loop, clientID: self.machine.name,
