@@ -14,6 +14,7 @@ package final class WorkloadContext {
     package private(set) var clients: [SimulatedClient] = []
     /// The number of batches that consumers have fetched from followers.
     package private(set) var nearbyReads = 0
+    let lostBatches: LostBatches
     private let random: RandomTree
     private var generator: SeededRandom
     private var processCount: Int32 = 0
@@ -26,6 +27,8 @@ package final class WorkloadContext {
         self.topics = topics
         self.random = cluster.world.random.branch("stage")
         self.generator = self.random.generator
+        self.lostBatches = LostBatches(watch)
+        watch.add(self.lostBatches)
     }
 
     /// A random number generator for one purpose.

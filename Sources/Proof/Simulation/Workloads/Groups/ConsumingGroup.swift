@@ -46,8 +46,8 @@ final class ConsumingGroup {
         self.ledger.commit(offset, of: partition, in: generation)
     }
 
-    /// Whether the coordinator's log has lost records, after which generations and offsets can go back.
-    var hasLostState: Bool { self.context.watch.memory.hasLostRecords(of: Self.offsetsTopic) }
+    /// Whether the coordinator's log has lost records of this group, after which generations and offsets can go back.
+    var hasLostState: Bool { self.context.lostBatches.concern(self.id, in: Self.offsetsTopic) }
 
     /// Updates the ledger with the response to a member, and reports a violation if the response is wrong.
     func note(_ change: (inout GroupLedger) throws(Violation) -> Void) {

@@ -4,16 +4,24 @@ import KafkaPrimitives
 import KafkaRecords
 import MirrorMetadata
 import Mirroring
+import Replicas
 
 /// Compares what a standby commits with what its source has committed.
 final class MirrorCheck: Check {
     private let source: ClusterMemory
     /// The end of the last batch of each partition that came from the source.
     private var copiedEnds: [TopicIDPartition: Offset] = [:]
+    /// The batches of each partition of the source that a leader of the standby has had, committed or not. Those that
+    /// cannot be identified have no epoch.
+    private var taken: [TopicIDPartition: Set<BatchDigest>] = [:]
 
     init(source: ClusterWatch) { self.source = source.memory }
 
     func check(_ observation: ClusterObservation, in memory: ClusterMemory) throws(Violation) {
+        if case .replica(let node, let was, let now) = observation, now.role == .leader {
+            let continues = was?.role == .leader && was?.leaderEpoch == now.leaderEpoch
+            self.noteTaken(by: now, on: node, from: continues ? was?.logEndOffset ?? 0 : 0, in: memory)
+        }
         guard case .committed(let id, let from, _) = observation, let ours = memory.committed[id],
             let name = memory.metadata.topic(id: id.topicID)?.name,
             let mirror = MirrorTopic(of: name, in: memory.metadata), mirror.state != .promoted,
@@ -46,9 +54,48 @@ final class MirrorCheck: Check {
         }
     }
 
-    /// Whether a topic of the source is deleted, or has lost committed records.
-    func hasLostRecords(_ topic: TopicID) -> Bool {
-        self.source.metadata.topic(id: topic).map { self.source.hasLostRecords(of: $0.name) } ?? true
+    private func noteTaken(by leader: PartitionFigures, on node: NodeID, from start: Offset, in memory: ClusterMemory) {
+        guard start < leader.logEndOffset, let mirror = MirrorTopic(of: leader.name.topic, in: memory.metadata),
+            mirror.state != .promoted
+        else { return }
+        let id = TopicIDPartition(topicID: mirror.sourceID, partition: leader.id.partition)
+        var offset = start
+        while offset < leader.logEndOffset {
+            let ours = memory.logs[node]?[leader.id]?.batches.batch(at: offset)
+            let end: Offset = ours?.endOffset ?? offset + 1
+            var batch = BatchDigest(baseOffset: offset, endOffset: end, epoch: .unknown, bytes: 0)
+            if let theirs = self.source.committed[id]?.batch(at: offset), theirs.endOffset == end,
+                theirs.records == ours?.records, theirs.timestamp == ours?.timestamp
+            {
+                batch.epoch = theirs.epoch
+            }
+            self.taken[id, default: []].insert(batch)
+            offset = end
+        }
+    }
+
+    /// Whether the copy of a topic has taken records that the source has lost, or may have skipped to a log start among them.
+    func mayDiverge(_ topic: TopicID) -> Bool {
+        for id in self.source.forks.keys where id.topicID == topic {
+            let start: Offset = self.source.claimedStarts[id] ?? 0
+            if self.source.losses(of: id).contains(where: { $0.lowerBound < start }) { return true }
+            for batch in self.taken[id] ?? [] where self.source.isGivenUp(batch, of: id) {
+                if self.source.hasLost(batch.baseOffset..<batch.endOffset, of: id) { return true }
+            }
+        }
+        return false
+    }
+
+    /// Whether a refused promotion shows that a topic may never equal its source.
+    func isStuck(_ name: String, _ mirror: MirrorTopic, refusal: [Difference]) -> Bool {
+        guard self.source.metadata.topic(id: mirror.sourceID) != nil else { return !refusal.isEmpty }
+        guard refusal.contains(where: { $0.topic == name }) else { return false }
+        if self.source.hasLostRecords(of: name) { return true }
+        // A transaction that its coordinator has lost stays open.
+        return self.source.hasLostRecords(of: InternalTopic.transactions)
+            && self.source.committed.contains { id, log in
+                id.topicID == mirror.sourceID && log.batches.contains(where: \.isTransactional)
+            }
     }
 
     /// Whether a copy that ends at `copied` lacks records before `end` that the source has neither lost nor deleted with their topic.
@@ -61,9 +108,9 @@ final class MirrorCheck: Check {
 
     /// Whether the source has given a reason for the failure of a topic.
     func explainsFailure(of mirror: MirrorTopic) -> Bool {
-        let first = TopicIDPartition(topicID: mirror.sourceID, partition: 0)
-        return self.hasLostRecords(mirror.sourceID)
-            || mirror.cause == .missedTombstones && self.source.mayDeleteTombstones(of: first)
+        guard self.source.metadata.topic(id: mirror.sourceID) != nil else { return true }
+        guard mirror.cause == .missedTombstones else { return self.mayDiverge(mirror.sourceID) }
+        return self.source.mayDeleteTombstones(of: TopicIDPartition(topicID: mirror.sourceID, partition: 0))
     }
 
     /// Whether the copy begins after its source because a leader there has missed a deletion.

@@ -33,6 +33,10 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private var lastAnswer = "no command is answered"
     /// The differences, if the last answer is a refused promotion.
     private var refusal: [Difference] = []
+    /// The topics whose failure was checked.
+    private var failed: Set<TopicID> = []
+    /// Whether a loss has kept a promotion's check from the offsets of a group.
+    private var hasSkippedGroup = false
 
     private static let path = "/mirrors/old"
 
@@ -84,16 +88,15 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     var unfinished: String { self.isDone ? self.complaint ?? "" : "the mirror is not promoted: \(self.lastAnswer)" }
 
     var blindSpots: Set<Invariant> {
-        let memory = self.context.watch.memory
-        let hasLost = self.topics.contains { memory.hasLostRecords(of: $0.topic.name) }
+        let mayFail = self.topics.contains {
+            !self.failed.contains($0.topic.id) && self.check.mayDiverge($0.mirror.sourceID)
+        }
         let spots: [Invariant: Bool] = [
-            .sameCopy: self.context.watch.blindSpots.contains(.samePrefix), .trueMirrorFailure: hasLost,
-            .wholePromotion: self.hasLostOffsets,
+            .sameCopy: self.context.watch.blindSpots.contains(.samePrefix), .trueMirrorFailure: mayFail,
+            .wholePromotion: self.hasSkippedGroup,
         ]
         return self.standby.watch.blindSpots.union(spots.filter(\.value).keys)
     }
-
-    private var hasLostOffsets: Bool { self.context.watch.memory.hasLostRecords(of: InternalTopic.offsets) }
 
     private var complaint: String? {
         let memory = self.standby.watch.memory
@@ -103,7 +106,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     }
 
     private func checkFailures() {
-        for (topic, mirror) in self.topics where mirror.state == .failed && !self.check.explainsFailure(of: mirror) {
+        for (topic, mirror) in self.topics where mirror.state == .failed {
+            guard self.failed.insert(topic.id).inserted, !self.check.explainsFailure(of: mirror) else { continue }
             self.context.watch.report(Violation(.trueMirrorFailure, "\(topic.name) has failed: \(mirror.reason ?? "")"))
         }
     }
@@ -127,26 +131,47 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             await self.application.jump(toEnd: Bool.random(using: &self.random))
             try await self.act(mayFailOver: failsOver)
         }
-        while self.link?.state == .paused { try await self.call("POST", Self.path + "/resume") }
-        while self.link?.throttle != nil, self.link?.state != .ended {
-            try await self.call("PATCH", Self.path, #"{"no_throttle":true}"#)
-        }
+        try await self.release()
         try await self.promoteEndOfChain()
         await self.application.write()
+        // A sync or a cutover imports all schemas, which would hide one that is later than its record.
+        if self.application.hasRegistry, try await self.catchesUp() {
+            try await self.checkSchemas(of: self.standby, self.target)
+        }
         await self.application.jump(toEnd: true)
         try await self.call("POST", Self.path + "/sync")
         await self.application.jump(toEnd: false)
         while self.link?.state != .ended {
-            if self.topics.contains(where: {
-                $0.mirror.state == .failed || !self.refusal.isEmpty && self.check.hasLostRecords($0.mirror.sourceID)
-            }) {
-                try await self.call("POST", Self.path + "/failover", "{}")
+            let stuck: [JSONValue] = self.topics.compactMap { topic, mirror in
+                let isStuck = mirror.isFollowing && self.check.isStuck(topic.name, mirror, refusal: self.refusal)
+                return mirror.state == .failed || isStuck ? JSONValue.string(topic.name) : nil
+            }
+            if !stuck.isEmpty {
+                try await self.call("POST", Self.path + "/failover", JSONValue.object(["topics": .array(stuck)]).text)
             } else {
                 try await self.promote(waiting: 15)
             }
         }
         try await self.checkSchemas(of: self.standby, self.target)
         self.isDone = true
+    }
+
+    /// Ends the pause and the throttle.
+    private func release() async throws {
+        while self.link?.state == .paused { try await self.call("POST", Self.path + "/resume") }
+        while self.link?.throttle != nil, self.link?.state != .ended {
+            try await self.call("PATCH", Self.path, #"{"no_throttle":true}"#)
+        }
+    }
+
+    /// Whether the standby gets the application's records within five seconds.
+    private func catchesUp() async throws -> Bool {
+        let end = MirroredApplication.end(in: self.context.watch.memory)
+        for _ in 0..<50 where self.link?.state != .ended {
+            if MirroredApplication.end(in: self.standby.watch.memory) >= end { return true }
+            try await self.target.cluster.sleep(for: .milliseconds(100))
+        }
+        return false
     }
 
     private func checkSchemas(of standby: StandbyCluster, _ admin: Admin) async throws {
@@ -173,13 +198,30 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private func promoteEndOfChain() async throws {
         guard let last = self.last else { return }
         while try await self.extendChain() {}
-        if Bool.random(using: &self.random) { try await self.call("POST", Self.path + "/pause") }
+        // Only the standby's own ids are high enough to come near those of the third cluster.
+        await self.application.register(at: self.target)
+        try await self.call("POST", Self.path + "/sync", at: last.admin)
+        let choice = Int.random(in: 0..<3, using: &self.random)
+        // A resumed copy first reads its last batch again. If that is large and throttled, the copy stands still with a
+        // known lag. A promotion would accept that once the pause has been long enough.
+        let lags = choice == 2 && !self.context.cluster.shape.hasCeilings
+        if lags {
+            await self.application.write(padding: 20_000)
+            _ = try await self.catchesUp()
+        }
+        if choice > 0 { try await self.call("POST", Self.path + "/pause") }
         await self.application.write()
+        var resumeAt: Instant? = lags ? self.context.world.now + PromotionCheck.stillness : nil
         let (name, end) = (MirroredApplication.partition, MirroredApplication.end(in: self.context.watch.memory))
         var answer: JSONValue
         repeat {
+            if let due = resumeAt, self.context.world.now >= due {
+                resumeAt = nil
+                try await self.call("PATCH", Self.path, #"{"throttle":4096}"#)
+                try await self.call("POST", Self.path + "/resume")
+            }
             answer = try await self.call(
-                "POST", Self.path + "/promote", #"{"verify":"all","wait_seconds":4}"#, at: last.admin)
+                "POST", Self.path + "/promote", #"{"verify":"all","wait_seconds":6}"#, at: last.admin)
         } while [.string("waiting"), .string("verifying")].contains(answer["step"])
         let copied = MirroredApplication.end(in: last.standby.watch.memory)
         if answer["step"] == .string("promoted"), answer["topics"] != .array([]),
@@ -190,7 +232,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             self.report("\(name) is promoted at offset \(copied) at the end of a chain, but its source had \(end)")
         }
         try await self.checkSchemas(of: last.standby, last.admin)
-        while self.link?.state == .paused { try await self.call("POST", Self.path + "/resume") }
+        try await self.release()
     }
 
     private func act(mayFailOver: Bool) async throws {
@@ -289,6 +331,10 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
                 }
                 for (group, source) in (offsets ?? [:]).sorted(by: { $0.key < $1.key }) {
                     guard let copied, let before = source[name] else { continue }
+                    if self.context.lostBatches.concern(group, in: InternalTopic.offsets) {
+                        self.hasSkippedGroup = true
+                        continue
+                    }
                     // A commit whose request has timed out may still set the group back.
                     let (here, after) = (copied[group]?[name] ?? .unknown, later?[group]?[name])
                     let isJumping = group == MirroredApplication.group
@@ -309,8 +355,6 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private func groupOffsets(_ admin: Admin) async -> [String: [TopicPartition: Offset]]? {
         var offsets: [String: [TopicPartition: Offset]] = [:]
         do {
-            // A coordinator that has lost records does not have the offsets any more.
-            guard !self.hasLostOffsets else { return nil }
             for group in try await admin.groups() where group.type.lowercased() != "share" {
                 offsets[group.id] = try await admin.committedOffsets(of: group.id)
             }

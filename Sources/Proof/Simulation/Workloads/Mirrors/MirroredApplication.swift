@@ -31,7 +31,8 @@ final class MirroredApplication {
         self.hasRegistry = context.cluster.shape.properties[ClusterShape.registryKey] != nil
     }
 
-    func write() async {
+    /// - Parameter padding: the number of bytes after the schema's id.
+    func write(padding: Int = 0) async {
         let metadata = self.context.watch.memory.metadata
         do {
             guard let leader = metadata.topic(named: Self.partition.topic)?[0]?.leader else {
@@ -47,7 +48,7 @@ final class MirroredApplication {
             let (value, time) = (
                 withUnsafeBytes(of: (id ?? 0).bigEndian) { [0] + Array($0) }, self.source.cluster.loop.clock.wall
             )
-            builder.append(timestamp: time, key: nil, value: ByteSlice(value))
+            builder.append(timestamp: time, key: nil, value: ByteSlice(value + [UInt8](repeating: 0, count: padding)))
             var request = ProduceRequest(nil, padding: 0, to: Self.partition, at: time)
             request.topicData[0].partitionData[0].records = .bytes(
                 try builder.finish(scratch: CompressionScratch()) ?? .empty)

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import NodeAssembly
 import Serving
+import Shares
 import Telemetry
 
 /// The records that end every worker that gets to them, and what the brokers have logged about last attempts.
@@ -11,12 +12,28 @@ final class PoisonJobs {
         let offset: String
     }
 
+    /// A healthy record that was given up in an undisturbed cluster.
+    private struct Suspect {
+        let job: Job
+        let at: Instant
+        /// Whether a response may have been lost with its member.
+        let followsTurnover: Bool
+    }
+
     private var random: SeededRandom
     private var countLeft: Int
     private var verdicts: [Job: Bool] = [:]
     private var givenUp: Set<Job> = []
     /// When a broker last reported a last attempt without the answers of all others.
     private(set) var unconfirmedAt: Instant?
+    /// When a member last joined or ended.
+    var turnoverAt: Instant?
+    private var suspects: [Suspect] = []
+    /// The latest last attempt of each record that a member has received.
+    private var lastAttempts: [Job: (requestedAt: Instant, isAcceptedInTime: Bool)] = [:]
+
+    /// Within this time, a lock ends, its response arrives, and a group has replaced a member.
+    private static let settling = Interval.seconds(6)
 
     init(countMax: Int, random: SeededRandom) {
         self.countLeft = countMax
@@ -42,13 +59,40 @@ final class PoisonJobs {
         self.givenUp.contains(Job(partition: "\(partition)", offset: "\(offset)"))
     }
 
-    func read(_ line: LogLine, now: Instant) {
-        if line.event.hasPrefix("a last attempt goes to a member") { self.unconfirmedAt = now }
+    func noteLastAttempt(_ lock: ShareLedger.Lock, of partition: TopicPartition, isAcceptedInTime: Bool) {
+        self.lastAttempts[Job(partition: "\(partition)", offset: "\(lock.offset)")] = (
+            lock.requestedAt, isAcceptedInTime
+        )
+    }
+
+    /// A healthy record that was given up, although no member got its last attempt or that member accepted it in time.
+    func violation(now: Instant) -> Violation? {
+        for suspect in self.suspects {
+            if let attempt = self.lastAttempts[suspect.job] {
+                guard attempt.isAcceptedInTime, attempt.requestedAt <= suspect.at,
+                    suspect.at - attempt.requestedAt < Self.settling
+                else { continue }
+            } else if suspect.followsTurnover || now - suspect.at < Self.settling {
+                continue
+            }
+            return Violation(
+                .onlyPoison, "\(suspect.job.offset) of \(suspect.job.partition) is given up without poison or a fault")
+        }
+        return nil
+    }
+
+    /// - Parameter isDisturbed: whether a fault or a change of leaders can have ended an attempt.
+    func read(_ line: LogLine, now: Instant, isDisturbed: () -> Bool) {
+        if line.event == ShareWarning.unconfirmed { self.unconfirmedAt = now }
         func field(_ name: String) -> LogValue? { line.fields.fields.first { $0.name == name }?.value }
-        guard line.event.hasPrefix("a share group gives up"), case .text(let partition) = field("partition"),
+        guard line.event == ShareWarning.givenUp, case .text(let partition) = field("partition"),
             case .text(let offset) = field("offset")
         else { return }
-        self.givenUp.insert(Job(partition: partition, offset: offset))
+        let job = Job(partition: partition, offset: offset)
+        self.givenUp.insert(job)
+        guard self.verdicts[job] != true, !isDisturbed() else { return }
+        let followsTurnover = self.turnoverAt.map { now - $0 < Self.settling } ?? false
+        self.suspects.append(Suspect(job: job, at: now, followsTurnover: followsTurnover))
     }
 }
 

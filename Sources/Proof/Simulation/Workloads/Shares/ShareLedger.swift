@@ -6,13 +6,21 @@ import Shares
 /// A replaced leader may still hand out records. So only deliveries with an epoch are compared: their broker was the leader
 /// in that epoch during the whole fetch.
 struct ShareLedger {
-    /// One delivery of an offset.
-    struct Lock {
+    /// After an unclean election, a record of a later leader epoch can have the offset of a lost one.
+    struct Record: Hashable {
         let offset: Offset
+        let epoch: LeaderEpoch
+    }
+
+    /// One delivery of a record.
+    struct Lock {
+        let record: Record
         let deliveryCount: Int16
         let epoch: LeaderEpoch?
         let requestedAt: Instant
         let receivedAt: Instant
+
+        var offset: Offset { self.record.offset }
     }
 
     private struct History {
@@ -24,24 +32,26 @@ struct ShareLedger {
     }
 
     static let lockDuration = Interval.seconds(1)
+    /// A lock lasts this long also on a clock that runs at another speed.
+    static let lockDurationMin = Interval(nanoseconds: Self.lockDuration.nanoseconds / 2)
 
     private let name: String
-    private var offsets: [Offset: History] = [:]
+    private var records: [Record: History] = [:]
 
     init(_ name: String) {
         self.name = name
     }
 
-    /// Whether a member has sent an acknowledgement that finishes an offset.
-    func isHandled(_ offset: Offset) -> Bool { self.offsets[offset]?.isHandled == true }
+    /// Whether a member has sent an acknowledgement that finishes a record.
+    func isHandled(_ record: Record) -> Bool { self.records[record]?.isHandled == true }
 
     /// The highest delivery count that a member has seen.
-    func deliveryCount(of offset: Offset) -> Int16 { self.offsets[offset]?.locks.map(\.deliveryCount).max() ?? 0 }
+    func deliveryCount(of record: Record) -> Int16 { self.records[record]?.locks.map(\.deliveryCount).max() ?? 0 }
 
     /// - Parameter isMovedBack: whether a report has moved the group before the offset since a leader epoch.
     mutating func received(_ lock: Lock, isMovedBack: (LeaderEpoch) -> Bool) throws(Violation) {
-        defer { self.offsets[lock.offset, default: History()].locks.append(lock) }
-        guard let epoch = lock.epoch, let history = self.offsets[lock.offset] else { return }
+        defer { self.records[lock.record, default: History()].locks.append(lock) }
+        guard let epoch = lock.epoch, let history = self.records[lock.record] else { return }
         if let finished = history.finished, finished.at < lock.requestedAt, !isMovedBack(finished.epoch) {
             throw Violation(.keptAcknowledgements, "\(self.name) delivers \(lock.offset) after its acknowledgement")
         }
@@ -52,19 +62,18 @@ struct ShareLedger {
     }
 
     mutating func sent(_ kind: ShareAcknowledgement.Kind, for lock: Lock) {
-        if kind != .release, kind != .renew { self.offsets[lock.offset]?.isHandled = true }
+        if kind != .release, kind != .renew { self.records[lock.record]?.isHandled = true }
     }
 
     /// The leader has answered an acknowledgement in the session that acquired the lock.
     mutating func answered(
         _ kind: ShareAcknowledgement.Kind, for lock: Lock, sentAt: Instant, error: ErrorCode, now: Instant
     ) throws(Violation) {
-        guard let epoch = lock.epoch, let history = self.offsets[lock.offset] else { return }
+        guard let epoch = lock.epoch, let history = self.records[lock.record] else { return }
         if error == .noError, kind != .release, kind != .renew, epoch > history.finished?.epoch ?? LeaderEpoch.unknown {
-            self.offsets[lock.offset]?.finished = (now, epoch)
+            self.records[lock.record]?.finished = (now, epoch)
         }
-        // Half of the duration allows for clocks that run at other speeds.
-        let heldUntil = min(sentAt, lock.requestedAt + Interval(nanoseconds: Self.lockDuration.nanoseconds / 2))
+        let heldUntil = min(sentAt, lock.requestedAt + Self.lockDurationMin)
         let rival = history.locks.first {
             $0.epoch == epoch && $0.deliveryCount > lock.deliveryCount && $0.receivedAt < heldUntil
         }

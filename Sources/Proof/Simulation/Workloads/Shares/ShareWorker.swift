@@ -11,6 +11,8 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         let lock: ShareLedger.Lock
         let delivery: ShareDelivery
         let sentAt: Instant
+        /// Whether no other acknowledgement can have made its request fail.
+        let isAlone: Bool
     }
 
     private let client: SimulatedClient
@@ -35,6 +37,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
 
     /// Starts a process, after killing the previous one. Must not be called within an iteration of its loop.
     func start() {
+        self.noteTurnover()
         if self.life > 0 { self.client.restart() }
         self.life += 1
         self.consumer = nil
@@ -43,7 +46,10 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     }
 
     /// Leaves the group in good order, and joins it again.
-    func rejoin() { self.client.run { self.consumer?.leave() } }
+    func rejoin() {
+        self.noteTurnover()
+        self.client.run { self.consumer?.leave() }
+    }
 
     /// Joins again, and from then on takes whole batches.
     func hurry() {
@@ -51,7 +57,10 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         self.rejoin()
     }
 
+    private func noteTurnover() { self.group.poison.turnoverAt = self.group.context.world.now }
+
     private func join() {
+        self.noteTurnover()
         for cluster in self.clusters { cluster.close() }
         self.sent = [:]
         self.isDying = false
@@ -84,6 +93,9 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         }
         let jobs: [HeldJobs.Job] = held.flatMap { delivery, locks in locks.map { (delivery.partition, $0) } }
         self.jobs?.received(jobs, from: node)
+        for job in jobs where job.lock.deliveryCount >= self.group.deliveryCountMax {
+            self.group.poison.noteLastAttempt(job.lock, of: job.partition, isAcceptedInTime: false)
+        }
         let pauses: [Int64] = self.isWinding ? [0] : [0, 0, 0, 0, 0, 0, 5, 50, 300, 1500]
         let pause = Interval.milliseconds(pauses[Int.random(in: pauses.indices, using: &self.random)])
         _ = self.client.loop.schedule(after: pause) { [weak self, weak consumer = self.consumer] in
@@ -103,6 +115,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     }
 
     private func die(at node: NodeID) {
+        self.noteTurnover()
         if Bool.random(using: &self.random) {
             self.isDying = true
             self.consumer?.leave()
@@ -129,9 +142,10 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     private func send(_ kind: ShareAcknowledgement.Kind, for lock: ShareLedger.Lock, of delivery: ShareDelivery) {
         // A request cannot acknowledge two deliveries of an offset.
         guard self.sent[delivery.partition]?.contains(where: { $0.lock.offset == lock.offset }) != true else { return }
-        self.group.note(lock.offset, of: delivery.partition) { $0.sent(kind, for: lock) }
+        self.group.note(lock.record, of: delivery.partition) { $0.sent(kind, for: lock) }
+        let isAlone = self.sent[delivery.partition]?.isEmpty ?? true
         self.sent[delivery.partition, default: []].append(
-            Sent(lock: lock, delivery: delivery, sentAt: self.group.context.world.now))
+            Sent(lock: lock, delivery: delivery, sentAt: self.group.context.world.now, isAlone: isAlone))
         self.consumer?.acknowledge([ShareAcknowledgement(lock.offset, lock.offset, kind)], of: delivery)
     }
 
@@ -141,10 +155,16 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
                 let index = self.sent[partition]?.firstIndex(where: { $0.lock.offset == acknowledgement.firstOffset }),
                 let sent = self.sent[partition]?.remove(at: index), let error
             else { continue }
-            self.group.note(sent.lock.offset, of: partition) { ledger throws(Violation) in
+            self.group.note(sent.lock.record, of: partition) { ledger throws(Violation) in
                 try ledger.answered(
                     acknowledgement.kind, for: sent.lock, sentAt: sent.sentAt, error: error,
                     now: self.group.context.world.now)
+            }
+            if sent.isAlone, sent.lock.deliveryCount == self.group.deliveryCountMax,
+                error == .noError || error == .invalidRecordState,
+                sent.sentAt - sent.lock.requestedAt < ShareLedger.lockDurationMin
+            {
+                self.group.poison.noteLastAttempt(sent.lock, of: partition, isAcceptedInTime: true)
             }
             if acknowledgement.kind == .renew, error == .noError {
                 self.send(.accept, for: sent.lock, of: sent.delivery)
@@ -153,6 +173,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     }
 
     func ended(_ error: ClientError?) {
+        self.noteTurnover()
         self.group.context.world.note(
             .client, host: self.client.host.number, "the share consumer ended: \(error?.message ?? "")")
         _ = self.client.loop.schedule(after: .milliseconds(50)) { [weak self] in self?.join() }

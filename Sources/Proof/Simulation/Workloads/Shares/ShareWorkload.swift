@@ -111,10 +111,15 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     package var healthyGivenUpCount: Int { self.group.poison.healthyGivenUpCount }
 
     package var blindSpots: Set<Invariant> {
-        self.group.hasLostState ? [.oneHolder, .keptAcknowledgements, .onlyPoison] : []
+        self.group.hasLostAnyState ? [.oneHolder, .keptAcknowledgements, .onlyPoison] : []
     }
 
-    package var isQuiet: Bool { !self.hasBegun || self.group.unhandled == nil }
+    package var isQuiet: Bool {
+        if let violation = self.group.poison.violation(now: self.context.world.now) {
+            self.context.watch.report(violation)
+        }
+        return !self.hasBegun || self.group.unhandled == nil
+    }
 
     package var unfinished: String { self.group.unhandled ?? "" }
 }

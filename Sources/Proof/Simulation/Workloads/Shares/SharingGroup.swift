@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import FaultTruth
 import KafkaClient
 import KafkaRecords
 import LossReports
@@ -18,10 +19,15 @@ final class SharingGroup {
     let poison: PoisonJobs
     let context: WorkloadContext
     private var ledgers: [TopicPartition: ShareLedger] = [:]
-    /// For each partition, all earlier records were handled.
-    private var handledEnds: [TopicPartition: Offset] = [:]
+    /// For each partition, all earlier records were handled. A further loss ends that.
+    private var handled: [TopicPartition: (end: Offset, losses: [Range<Offset>])] = [:]
     /// The epoch of each partition in which it was last seen, and since when at the latest.
     private var epochs: [TopicPartition: (epoch: LeaderEpoch, since: Instant)] = [:]
+
+    /// A connection may need this long to notice that its link works again.
+    private static let recovery = Interval.seconds(30)
+    /// Members have moved to a new leader within this time.
+    private static let handover = Interval.seconds(6)
 
     init(topics: [WorkloadTopic], readsCommitted: Bool, forcesPoison: Bool, context: WorkloadContext) {
         self.topics = topics
@@ -34,22 +40,45 @@ final class SharingGroup {
         self.deliveryCountMax = self.hasPoison ? Int16.random(in: 2...5, using: &random) : 25
         self.poison = PoisonJobs(countMax: self.hasPoison ? 4 : 0, random: random)
         context.cluster.logReaders.append { [weak self] line in
-            if let self { self.poison.read(line, now: self.context.world.now) }
+            if let self { self.poison.read(line, now: self.context.world.now, isDisturbed: { self.isDisturbed }) }
         }
     }
 
     private var memory: ClusterMemory { self.context.watch.memory }
 
-    /// Whether nothing can be expected of the group, because a log of its coordinators has lost records.
-    var hasLostState: Bool {
-        [InternalTopic.shares, InternalTopic.offsets].contains { self.memory.hasLostRecords(of: $0) }
+    /// Whether a fault, a ceiling or a change of leaders can have ended an attempt.
+    private var isDisturbed: Bool {
+        let cluster = self.context.cluster
+        let now = self.context.world.now
+        guard !cluster.shape.hasCeilings, cluster.running.count == cluster.nodes.count,
+            cluster.disturbances.unhealed(at: now, recovery: Self.recovery).isEmpty
+        else { return true }
+        for partition in self.topics.flatMap(\.partitions) {
+            guard self.watchLeader(of: partition) != nil, let seen = self.epochs[partition] else { return true }
+            if seen.epoch > 0, now - seen.since < Self.handover { return true }
+        }
+        return false
     }
 
-    /// Whether an unclean election has lost the record at an offset, or its topic is being deleted.
-    private func isLost(_ offset: Offset, of partition: TopicPartition) -> Bool {
+    var hasLostAnyState: Bool { self.topics.flatMap(\.partitions).contains { self.hasLostState(of: $0) } }
+
+    /// Whether a coordinator has lost records of the group, or of its state for the partition's topic.
+    private func hasLostState(of partition: TopicPartition) -> Bool {
+        let lost = self.context.lostBatches
+        // The group then initializes its partitions again.
+        if lost.concern(self.id, in: InternalTopic.offsets) { return true }
+        guard let id = self.memory.id(of: partition) else { return false }
+        let key = SharePartitionKey(group: ExactText(self.id), partition: id)
+        let topic: [UInt8] = withUnsafeBytes(of: id.topicID.uuid.low.bigEndian) { Array($0) }
+        return lost.concern(key.coordinatorKey, storedAs: topic, in: InternalTopic.shares)
+    }
+
+    /// Whether an unclean election has lost a record, or its topic is being deleted.
+    private func isLost(_ record: ShareLedger.Record, of partition: TopicPartition) -> Bool {
         if self.context.doomed.contains(partition.topic) { return true }
         guard let id = self.memory.id(of: partition) else { return false }
-        return self.memory.hasLost(offset..<(offset + 1), of: id)
+        let batch = BatchDigest(baseOffset: record.offset, endOffset: record.offset + 1, epoch: record.epoch, bytes: 0)
+        return self.memory.hasLost(batch.baseOffset..<batch.endOffset, of: id) && self.memory.isGivenUp(batch, of: id)
     }
 
     /// Whether the report of an election between `epoch` and a delivery begins at or before its offset.
@@ -69,11 +98,16 @@ final class SharingGroup {
     }
 
     /// Updates the ledger of a partition, and reports a violation.
-    func note(_ offset: Offset, of partition: TopicPartition, _ change: (inout ShareLedger) throws(Violation) -> Void) {
+    func note(
+        _ record: ShareLedger.Record, of partition: TopicPartition,
+        _ change: (inout ShareLedger) throws(Violation) -> Void
+    ) {
         do throws(Violation) {
             try change(&self.ledgers[partition, default: ShareLedger("\(partition)")])
         } catch {
-            if !self.hasLostState, !self.isLost(offset, of: partition) { self.context.watch.report(error) }
+            if !self.hasLostState(of: partition), !self.isLost(record, of: partition) {
+                self.context.watch.report(error)
+            }
         }
     }
 
@@ -91,7 +125,7 @@ final class SharingGroup {
         let locks = delivery.acquired.flatMap { range in
             (range.firstOffset.rawValue...range.lastOffset.rawValue).map {
                 ShareLedger.Lock(
-                    offset: Offset($0), deliveryCount: range.deliveryCount, epoch: epoch,
+                    record: Self.record(at: Offset($0), in: delivery), deliveryCount: range.deliveryCount, epoch: epoch,
                     requestedAt: requestedAt,
                     receivedAt: now)
             }
@@ -99,7 +133,7 @@ final class SharingGroup {
         // The log of a halted or damaged leader is not observed, and may have the marker.
         let mayLackMarkers = self.memory.claimed[id] ?? 0 > self.memory.committedEnd(id)
         let undue = locks.first { lock in
-            guard !self.isLost(lock.offset, of: delivery.partition) else { return false }
+            guard !self.isLost(lock.record, of: delivery.partition) else { return false }
             let isSent = delivery.batches.contains {
                 ($0.header.baseOffset...$0.header.lastOffset).contains(lock.offset)
             }
@@ -112,11 +146,16 @@ final class SharingGroup {
                     .servedCommitted, "\(delivery.partition) delivers \(undue.offset), which has no record to deliver"))
         }
         for lock in locks {
-            self.note(lock.offset, of: delivery.partition) { ledger throws(Violation) in
+            self.note(lock.record, of: delivery.partition) { ledger throws(Violation) in
                 try ledger.received(lock) { self.isMovedBack(lock, of: id, since: $0) }
             }
         }
         return locks
+    }
+
+    private static func record(at offset: Offset, in delivery: ShareDelivery) -> ShareLedger.Record {
+        let batch = delivery.batches.first { $0.header.baseOffset <= offset && offset < $0.header.nextOffset }
+        return ShareLedger.Record(offset: offset, epoch: batch?.header.leaderEpoch ?? LeaderEpoch.unknown)
     }
 
     /// Notes since when the leaders lead. The first fetches of a new leader are those that show what it has forgotten.
@@ -154,14 +193,13 @@ final class SharingGroup {
 
     /// A committed record that no member has handled; nil if there is none, or if the group cannot work.
     var unhandled: String? {
-        guard !self.hasLostState,
-            ![InternalTopic.shares, InternalTopic.offsets].contains(where: self.context.isOutOfService)
+        guard ![InternalTopic.shares, InternalTopic.offsets].contains(where: self.context.isOutOfService)
         else {
             return nil
         }
         for topic in self.topics where !self.context.isOutOfService(topic.name) {
             for partition in topic.partitions where !self.context.doomed.contains(topic.name) {
-                if let offset = self.firstUnhandled(of: partition) {
+                if let offset = self.firstUnhandled(of: partition), !self.hasLostState(of: partition) {
                     return "the share group lacks \(offset) of \(partition)"
                 }
             }
@@ -169,18 +207,20 @@ final class SharingGroup {
         return nil
     }
 
-    private func isFinished(_ offset: Offset, of partition: TopicPartition) -> Bool {
-        if self.ledgers[partition]?.isHandled(offset) == true || self.isLost(offset, of: partition) { return true }
-        guard self.poison.isGivenUp(offset, of: partition) else { return false }
+    private func isFinished(_ record: ShareLedger.Record, of partition: TopicPartition) -> Bool {
+        if self.ledgers[partition]?.isHandled(record) == true || self.isLost(record, of: partition) { return true }
+        guard self.poison.isGivenUp(record.offset, of: partition) else { return false }
         // Deliveries whose response was lost also count towards the limit, and can use up the low one of poison.
-        let seen = self.ledgers[partition]?.deliveryCount(of: offset) ?? 0
+        let seen = self.ledgers[partition]?.deliveryCount(of: record) ?? 0
         return self.hasPoison || seen > self.deliveryCountMax / 2
     }
 
     private func firstUnhandled(of partition: TopicPartition) -> Offset? {
         guard let id = self.memory.id(of: partition), let log = self.memory.committed[id] else { return nil }
+        let losses = self.memory.losses(of: id)
+        if self.handled[partition]?.losses != losses { self.handled[partition] = nil }
         // A restart can set the log start back, but not a group that has passed the deleted records.
-        var from = max(self.handledEnds[partition] ?? 0, self.memory.claimedStarts[id] ?? 0)
+        var from = max(self.handled[partition]?.end ?? 0, self.memory.claimedStarts[id] ?? 0)
         if self.memory.mayCompact(id) {
             // Only the last record is sure to be there.
             guard !self.memory.mayDeleteTombstones(of: id) else { return nil }
@@ -189,10 +229,14 @@ final class SharingGroup {
         for batch in log.batches[log.index(after: from)...] {
             guard let isDue = self.isDue(batch, of: id) else { return nil }
             let offsets = (max(from, batch.baseOffset).rawValue..<batch.endOffset.rawValue).lazy.map { Offset($0) }
-            if isDue, let offset = offsets.first(where: { !self.isFinished($0, of: partition) }) {
+            if isDue,
+                let offset = offsets.first(where: {
+                    !self.isFinished(ShareLedger.Record(offset: $0, epoch: batch.epoch), of: partition)
+                })
+            {
                 return offset
             }
-            self.handledEnds[partition] = batch.endOffset
+            self.handled[partition] = (batch.endOffset, losses)
         }
         return nil
     }

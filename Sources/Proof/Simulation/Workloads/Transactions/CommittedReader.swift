@@ -119,7 +119,9 @@ final class CommittedReader: ConsumerHandler, @unchecked Sendable {
         let key = TopicPartition(topic: fetched.topic, partition: fetched.partition)
         for read in StoredRecord.reads(fetched.batch, scratch: self.scratch) ?? []
         where read.offset >= fetched.firstOffset {
-            self.table.note { ledger throws(Violation) in try ledger.saw(read.value, at: "\(key) \(read.offset)") }
+            self.table.note(of: self.table.ledger.owner(of: read.value)) { ledger throws(Violation) in
+                try ledger.saw(read.value, at: "\(key) \(read.offset)")
+            }
         }
     }
 

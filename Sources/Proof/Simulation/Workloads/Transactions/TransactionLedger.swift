@@ -7,6 +7,7 @@ package struct TransactionLedger {
     package typealias Number = Int
 
     private struct Entry {
+        let owner: String
         var values: Set<WrittenValue> = []
         /// The group and the offset that are committed with the transaction.
         var offset: (group: String, offset: Offset)?
@@ -29,10 +30,14 @@ package struct TransactionLedger {
 
     package init() {}
 
-    package mutating func begin() -> Number {
-        self.entries.append(Entry())
+    /// - Parameter owner: the transactional id.
+    package mutating func begin(as owner: String = "") -> Number {
+        self.entries.append(Entry(owner: owner))
         return self.entries.count - 1
     }
+
+    /// The transactional id that has written a value.
+    func owner(of value: WrittenValue) -> String? { self.transactions[value].map { self.entries[$0].owner } }
 
     /// Called before the transaction writes a value.
     package mutating func write(_ value: WrittenValue, in transaction: Number) {
@@ -76,9 +81,10 @@ package struct TransactionLedger {
     /// read.
     ///
     /// - Parameter offsets: the committed offset of each group; -1 if there is none.
-    package func check(offsets: [String: Offset]) throws(Violation) {
+    /// - Parameter excused: the transactional ids whose transactions are not checked.
+    package func check(offsets: [String: Offset], except excused: Set<String> = []) throws(Violation) {
         var expected: [String: Offset] = [:]
-        for (number, entry) in self.entries.enumerated() {
+        for (number, entry) in self.entries.enumerated() where !excused.contains(entry.owner) {
             let isCommitted = entry.outcome == .committed || !entry.seen.isEmpty
             guard isCommitted else { continue }
             guard entry.seen == entry.values else {

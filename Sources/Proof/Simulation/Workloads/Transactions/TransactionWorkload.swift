@@ -1,10 +1,13 @@
 package import ApusCore
+import ClusterMetadata
 
 /// Shared by the transactional clients of a simulation.
 final class TransactionTable {
     let context: WorkloadContext
     let topic: WorkloadTopic
     var ledger = TransactionLedger()
+    /// The producer ids that each transactional id has had.
+    var producers: [String: Set<ProducerID>] = [:]
 
     init(_ topic: WorkloadTopic, context: WorkloadContext) {
         self.topic = topic
@@ -13,15 +16,23 @@ final class TransactionTable {
 
     var internalTopics: [String] { [self.topic.name, "__transaction_state", "__consumer_offsets"] }
 
-    /// Whether a log has lost records. A later marker then decides the transactions whose own one is lost.
-    var hasLostState: Bool { self.internalTopics.contains(where: self.context.watch.memory.hasLostRecords) }
+    /// Whether a log has lost records of a transactional id. A later marker then decides a transaction whose own is lost.
+    func hasLostState(of id: String) -> Bool {
+        let lost = self.context.lostBatches
+        let producers = self.producers[id] ?? []
+        return lost.concern(id, in: InternalTopic.transactions)
+            || self.topic.partitions.contains { lost.concern(producers: producers, in: $0) }
+    }
 
     /// Updates the ledger with what a consumer has read, and reports a violation if it is wrong.
-    func note(_ change: (inout TransactionLedger) throws(Violation) -> Void) {
+    ///
+    /// - Parameter id: the transactional id whose loss excuses the violation.
+    func note(of id: String?, _ change: (inout TransactionLedger) throws(Violation) -> Void) {
         do throws(Violation) {
             try change(&self.ledger)
         } catch {
-            if !self.hasLostState { self.context.watch.report(error) }
+            if let id, self.hasLostState(of: id) { return }
+            self.context.watch.report(error)
         }
     }
 }
@@ -38,7 +49,8 @@ package final class TransactionWorkload: Workload {
     private let restartPause: Interval
     private var isWinding = false
     private var hasBegun = false
-    private var isReadingOffsets = false
+    /// The groups whose offsets are read in the end.
+    private var askedGroups: [String]?
     private var isJudged = false
 
     /// - Parameter restartPause: the mean interval between crashes of producers.
@@ -88,21 +100,36 @@ package final class TransactionWorkload: Workload {
         guard self.hasBegun, !self.isJudged else { return true }
         if self.table.internalTopics.contains(where: { self.context.isOutOfService($0) }) { return true }
         guard self.clients.allSatisfy(\.isQuiet) else { return false }
-        // If the coordinator has lost a transaction or a partition has lost its marker, the transaction stays open. As
-        // in Kafka, `read_committed` consumers wait until an operator aborts it.
-        if self.table.hasLostState { return true }
-        guard self.reader.isDone else { return false }
+        // The reader may have passed offsets that were then used again.
+        if self.context.watch.memory.hasLostRecords(of: self.table.topic.name) { return true }
+        let excused = Set(self.clients.map(\.id).filter { self.table.hasLostState(of: $0) })
+        // A transaction that its coordinator has lost stays open. As in Kafka, `read_committed` consumers wait until an
+        // operator aborts it.
+        guard self.reader.isDone else { return !excused.isEmpty }
+        let groups = self.intactGroups
         guard let offsets = self.reader.offsets else {
-            if !self.isReadingOffsets { self.reader.readOffsets(of: self.clients.map(\.group)) }
-            self.isReadingOffsets = true
+            if let asked = self.askedGroups { return asked != groups }
+            self.askedGroups = groups
+            self.reader.readOffsets(of: groups)
             return false
         }
         self.isJudged = true
-        self.table.note { ledger throws(Violation) in try ledger.check(offsets: offsets) }
+        let intact = offsets.filter { groups.contains($0.key) }
+        self.table.note(of: nil) { ledger throws(Violation) in try ledger.check(offsets: intact, except: excused) }
         return true
     }
 
-    package var blindSpots: Set<Invariant> { self.isJudged ? [] : [.atomicTransactions] }
+    /// The groups whose offsets no loss concerns.
+    private var intactGroups: [String] {
+        self.clients.filter {
+            !self.table.hasLostState(of: $0.id)
+                && !self.context.lostBatches.concern($0.group, in: InternalTopic.offsets)
+        }.map(\.group)
+    }
+
+    package var blindSpots: Set<Invariant> {
+        self.isJudged && self.intactGroups.count == self.clients.count ? [] : [.atomicTransactions]
+    }
 
     package var unfinished: String {
         let clients = self.clients.filter { !$0.isQuiet }.map(\.id)

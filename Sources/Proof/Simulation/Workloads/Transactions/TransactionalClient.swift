@@ -176,6 +176,7 @@ final class TransactionalClient: @unchecked Sendable {
     private func become(_ id: ProducerID, _ epoch: ProducerEpoch) {
         guard id >= 0, (id, epoch) != self.producer else { return }
         self.producer = (id, epoch)
+        self.table.producers[self.id, default: []].insert(id)
         self.sequences = [:]
     }
 
@@ -190,7 +191,7 @@ final class TransactionalClient: @unchecked Sendable {
             self.nextOffset += 1
             let count = Int.random(in: 1...Int(self.table.topic.partitionCount), using: &self.random)
             var work = Work(
-                number: self.table.ledger.begin(),
+                number: self.table.ledger.begin(as: self.id),
                 partitions: Array(self.table.topic.partitions.shuffled(using: &self.random).prefix(count)).sorted(),
                 isCommit: Int.random(in: 0..<4, using: &self.random) > 0)
             if Bool.random(using: &self.random) { work.offset = Offset(self.nextOffset) }
