@@ -68,6 +68,17 @@ struct DeletedHistoryTests {
         #expect(self.notices.warnings.map(\.names) == [[SegmentFileName.name(1, .producerSnapshot)]])
     }
 
+    @Test("A spare with a damaged offset is not taken for an outdated one")
+    func spareOffset() throws {
+        let fixture = try self.tiered().0
+        let path = SpareSnapshot.path(in: fixture.folder)
+        var bytes: [UInt8] = try #require(self.disk.content(of: path))
+        bytes[7] ^= 2
+        try self.disk.replaceContents(of: path, with: bytes)
+        try self.disk.remove(fixture.path(1, .producerSnapshot))
+        #expect(throws: LogError(.corruptFile, "")) { try fixture.open() }
+    }
+
     @Test("An emptied log keeps the epoch of its last record at each start", arguments: [false, true], [false, true])
     func emptied(hasSegment: Bool, isClean: Bool) throws {
         let fixture = try LogFixture(self.disk)
