@@ -188,6 +188,20 @@ def test_a_fetch_is_answered_in_the_format_of_its_version(cluster):
         assert [len(fetch(wire, version, name, limit=20).records) for version in (0, 1, 2, 3, 4)] == [20, 20, 20, 39, 73]
 
 
+def test_a_damaged_batch_gets_no_new_checksum_for_an_old_reader(own_cluster):
+    corrupt_message = 2
+    name = create(own_cluster, 1)
+    with Wire(leader(own_cluster, name)) as wire:
+        for value in (b"sound", b"value"):
+            assert wire.produce(name, batch([value]), acks=-1).error_code == 0
+        for path in own_cluster.folder.glob(f"*/data/{name}-0/*.log"):
+            with path.open("r+b") as file:
+                file.seek(file.read().index(b"value"))
+                file.write(b"wrong")
+        assert [fetch(wire, version, name, offset=1).error_code for version in (0, 3)] == [corrupt_message] * 2
+        assert bytes(fetch(wire, 3, name, offset=0).records).endswith(b"sound")
+
+
 def test_readers_from_before_zstd_are_told_so(cluster):
     unsupported_compression = 76
     name = create(cluster, 1, **{"compression.type": "zstd"})

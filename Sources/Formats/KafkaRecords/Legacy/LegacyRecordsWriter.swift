@@ -66,6 +66,14 @@ package struct LegacyRecordsWriter: ~Copyable {
                 try self.convert(entry, scratch)
                 self.passed(message.offset)
             case .batch(let batch):
+                // The messages get new checksums, which would hide the damage from the consumer.
+                if !batch.hasValidChecksum {
+                    guard self.isEmpty else {
+                        self.isFull = true
+                        return
+                    }
+                    throw RecordError(.corruptBatch, "The checksum of a stored batch is wrong")
+                }
                 if batch.header.compression == .zstd, !batch.header.isControl {
                     // The consumer gets the messages before this one. Its next fetch returns the error.
                     guard self.isEmpty else { return self.isFull = true }
