@@ -24,6 +24,8 @@ def test_a_higher_replication_factor_avoids_a_decommissioned_broker(own_cluster)
     commands.run("reassign execute -t orders --replication-factor 2")
     wait_until(lambda: commands.partitions("orders", "replicas") != [[0]], 20, "the move has begun")
     assert commands.partitions("orders", "replicas") == [[0, 2]]
+    for line in ("generate -t later --broker-list 1", "execute -t later --replicas 0,1 --additional"):
+        assert "warning: broker 1 is decommissioned" in commands.run(f"reassign {line}").stderr
 
 
 def test_a_relative_log_directory_has_both_of_its_names(apus, tmp_path, monkeypatch):

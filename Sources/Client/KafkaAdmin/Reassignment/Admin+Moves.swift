@@ -53,6 +53,12 @@ extension Admin {
         return (ReassignmentPlan(states.map { .init($0.key, $0.value.replicas) }), try planner.plan(states))
     }
 
+    /// The decommissioned brokers that have a replica in a plan, sorted. Empty if the user may not describe the configs of
+    /// the cluster.
+    package func decommissionedBrokers(in plan: ReassignmentPlan) async throws(ClientError) -> [NodeID] {
+        try await self.listedBrokers(.decommissioned).intersection(plan.entries.flatMap(\.replicas)).sorted()
+    }
+
     /// Checks a plan, sets the throttles and begins the moves. The controller completes them without this client.
     /// `removeIdleThrottles` ends the throttles.
     ///

@@ -77,7 +77,11 @@ enum ReassignCommand {
 
     private static func generate(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let source = try ReassignSource(parsed)
-        let (current, proposed) = try ClientSession.administer(parsed) { try await source.generate($0) }
+        let (current, proposed, decommissioned) = try ClientSession.administer(parsed) { admin in
+            let plans = try await source.generate(admin)
+            return (plans.current, plans.proposed, try await admin.decommissionedBrokers(in: plans.proposed))
+        }
+        self.warn(ofDecommissioned: decommissioned, terminal)
         guard !parsed.has("--json") else {
             terminal.line(proposed.json.text)
             return 0
@@ -94,10 +98,12 @@ enum ReassignCommand {
     private static func execute(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let (options, source) = (try self.options(parsed), try ReassignSource(parsed))
         let isThrottled = options.throttle != nil || options.directoryThrottle != nil
-        let (plan, started) = try ClientSession.administer(parsed) { admin in
+        let (plan, decommissioned, started) = try ClientSession.administer(parsed) { admin in
             let plan = try await source.plan(admin)
-            return (plan, try await admin.execute(plan, options))
+            let brokers = try await admin.decommissionedBrokers(in: plan)
+            return (plan, brokers, try await admin.execute(plan, options))
         }
+        self.warn(ofDecommissioned: decommissioned, terminal)
         let isJSON = parsed.has("--json")
         let count = started.begun.count
         if !isJSON { self.show(started, count: count, options, terminal) }
@@ -134,6 +140,14 @@ enum ReassignCommand {
             )
         }
         return status
+    }
+
+    private static func warn(ofDecommissioned brokers: [NodeID], _ terminal: Terminal) {
+        for broker in brokers {
+            terminal.complain(
+                "warning: broker \(broker) is decommissioned, so the balancer will move its replicas away. Leave it "
+                    + "out of the plan, or run 'apus brokers recommission \(broker)'.")
+        }
     }
 
     private static func options(_ parsed: ParsedCommand) throws -> ReassignmentOptions {
