@@ -268,6 +268,17 @@ def test_an_old_record_does_not_expire_while_newer_ones_keep_its_segment(apus, t
         assert list(wait_until(lambda: alerts(node), 20, "the rule fires", pause=0.2)) == ["group of-old"]
 
 
+def test_records_do_not_expire_by_size_before_later_segments_have_that_size(apus, tmp_path):
+    with inspected(apus, tmp_path, "log.initial.task.delay.ms=3600000") as node, Wire(node.port) as wire:
+        for topic, segments in (("kept", 1), ("rolled", 2)):
+            create(node, topic, "retention.bytes=1000", "segment.bytes=1048576")
+            for _ in range(segments):
+                assert append(wire, topic, bytes(600_000)) == 0
+            standing(node, f"of-{topic}", topic).close()
+        node.run("alerts", "add", "expiry", "--group-prefix", "of-", "--expiring", "--for", "0s", "-b", node.address)
+        assert list(wait_until(lambda: alerts(node), 20, "the rule fires", pause=0.2)) == ["group of-rolled"]
+
+
 def test_a_failed_directory_explains_its_partitions_and_probes(apus, tmp_path):
     with inspected(apus, tmp_path, f"log.dirs={tmp_path}/data,{tmp_path}/more") as node:
         node.run("topics", "create", "-b", node.address, "--topic", "orders", "--partitions", 4)

@@ -166,12 +166,17 @@ package struct UnreadLogs: Equatable, ReportPart {
         for (index, time) in zip(self.logs.indices, try [Timestamp?](from: &reader)) {
             self.logs[index]?.retainedFrom = time
         }
+        guard reader.remaining > 0 else { return }
+        for (index, size) in zip(self.logs.indices, try [Int64?](from: &reader)) {
+            self.logs[index]?.bytesAfterSegment = size
+        }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(self.logs)
         writer.put(self.logs.map { $0?.skipped ?? 0 })
         writer.put(self.logs.map { $0?.retainedFrom })
+        writer.put(self.logs.map { $0?.bytesAfterSegment })
     }
 }
 

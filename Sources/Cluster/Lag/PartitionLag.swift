@@ -26,6 +26,8 @@ package struct UnreadLog: Hashable, Sendable {
     /// The newest timestamp up to the end of the segment with the first unread record; nil if it is unknown. Retention
     /// deletes whole segments in their order, so `retention.ms` counts from it.
     package var retainedFrom: Timestamp?
+    /// The size of the log after that segment; nil if it is unknown. The segment stays until this reaches `retention.bytes`.
+    package var bytesAfterSegment: Int64?
 
     package init(
         start: Offset = 0, end: Offset, stableEnd: Offset? = nil, first: First = .unknown, bytes: Int64? = nil,

@@ -76,6 +76,7 @@ struct ClusterReportTests {
         var answer = UnreadLogs(logs)
         #expect(try UnreadLogs(payload: logs.payload) == answer)
         answer.logs[0]?.skipped = 3
+        answer.logs[0]?.bytesAfterSegment = 4
         #expect(try UnreadLogs(payload: answer.payload) == answer)
         #expect(try [UnreadLog?](payload: answer.payload) == logs)
         for count in 0..<report.payload.count {

@@ -248,9 +248,10 @@ package struct RuleCheck: Sendable {
             times.append(max(0, limit - (now - first)))
         }
         if let limit = retention.bytes, let bytes = unread.bytes, bytes > limit / 2 {
-            if bytes >= limit {
+            let counted = min(bytes, max(0, unread.bytesAfterSegment ?? bytes))
+            if counted >= limit {
                 times.append(0)
-            } else if growth > 0, let left = Int64(exactly: (Double(limit - bytes) / growth).rounded()) {
+            } else if growth > 0, let left = Int64(exactly: (Double(limit - counted) / growth).rounded()) {
                 times.append(left)
             }
         }

@@ -123,6 +123,8 @@ package struct GroupsView: Sendable {
         package var firstAt: Timestamp?
         /// The timestamp from which `retention.ms` counts for that batch; nil if the leader does not tell.
         package var retainedFrom: Timestamp?
+        /// The size that counts against `retention.bytes` for that batch; nil if the leader does not tell.
+        package var bytesAfterSegment: Int64?
         package var logStart: Offset = 0
         /// The high watermark.
         package var end: Offset = 0

@@ -36,6 +36,7 @@ extension Partition {
             return log
         }
         log.retainedFrom = self.withState { $0.newestTime(throughSegmentOf: offset) }
+        log.bytesAfterSegment = self.withState { $0.bytes(afterSegmentOf: offset) }
         do throws(LogError) {
             guard let read = try self.headers(from: offset, to: log.end) else {
                 return self.withState { [log] in $0.estimate(log, from: offset) }
@@ -85,6 +86,14 @@ extension Partition.State {
         let stored = self.remote?.segments.lazy.prefix { $0.baseOffset <= offset }.map(\.newestTime).max()
         let newest = max(stored ?? Timestamp.none, self.log.newestTime(throughSegmentOf: offset) ?? Timestamp.none)
         return newest >= 0 ? newest : nil
+    }
+
+    /// Retention deletes by the segments of the object store if that has `offset`. A local segment that is stored in part
+    /// counts whole, so the result is never too small.
+    fileprivate func bytes(afterSegmentOf offset: Offset) -> Int64 {
+        guard let remote = self.remote, offset < remote.endOffset else { return self.log.bytes(afterSegmentOf: offset) }
+        let later = remote.segments[remote.segmentIndex(endingAfter: offset)...].dropFirst()
+        return later.reduce(self.log.bytes(fromSegmentOf: remote.endOffset)) { $0 + Int64($1.batchBytes) }
     }
 
     /// The bytes from `offset` on that are only in the object store. The offsets of a segment count as equally large.

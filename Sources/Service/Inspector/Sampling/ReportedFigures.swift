@@ -58,6 +58,7 @@ extension GroupsView.Unread {
         (self.logStart, self.end) = (log.start, log.end)
         self.openTransaction = log.stableEnd < log.end ? log.stableEnd : nil
         self.retainedFrom = log.retainedFrom
+        self.bytesAfterSegment = log.bytesAfterSegment
         if case .data(let time) = log.first, time >= 0 { self.firstAt = time }
     }
 }
