@@ -16,9 +16,12 @@ from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from kafka.protocol.consumer import HeartbeatRequest
+from messages import Connection
 from mirrors import apus_node
 from released_data import configs
+from share_groups import QUICK, RELEASE, Session, new_group
 from subscriptions import subscribe
+from topics import leader
 from wire import Wire, advertised
 
 LIST = pathlib.Path(__file__).resolve().parent / "interfaces.txt"
@@ -80,6 +83,19 @@ def metrics(cluster):
     return found
 
 
+def give_up_record(cluster, topic):
+    """A share group releases the first record of the topic up to its limit of deliveries."""
+    group, port = new_group(cluster, **{"share.delivery.count.limit": "2"}), cluster.port + leader(cluster, topic).leader_id
+    printed(cluster.program, *f"groups reset-offsets -g {group} -t {topic} --share --to-earliest --execute -b {cluster.plain}".split())
+    with Connection(port) as connection:
+        topic_id = connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
+    member = Session(port, group, topic_id, "worker")
+    with member.connection:
+        for _ in range(2):
+            wait_until(lambda: member.fetch(1, True, 500)[1], 30, "the record comes")
+            member.ask("ShareAcknowledge", [(0, 0, [RELEASE])])
+
+
 @contextlib.contextmanager
 def used_cluster(program, folder):
     """A cluster with some activity, because a metric is shown only when it has a series."""
@@ -88,7 +104,7 @@ def used_cluster(program, folder):
     features = ["apus.inspection.enable=true", "apus.inspection.interval.ms=500", "apus.inspection.probe.interval.ms=1000",
                 "apus.edition=basic", "apus.throughput.produce.reserved.bytes.per.second=100000000", f"apus.cloud.store={store}"]
     cluster = Cluster(program, folder, port,
-                      extra=lambda node: configs(port)(node) + features + [f"apus.mirror.credentials.dir={folder}"])
+                      extra=lambda node: configs(port)(node) + features + QUICK + [f"apus.mirror.credentials.dir={folder}"])
     store.mkdir()
     try:
         cluster.start()
@@ -114,6 +130,7 @@ def used_cluster(program, folder):
             printed(program, "alerts", "add", "used", "--group", "used", "--records", "0", "-b", cluster.plain)
             wait_until(lambda: "metric apus_findings_by_check label check" in metrics(cluster), 20, "a finding is shown", 0.2)
             wait_until(lambda: "metric apus_client_cumulative_total label name" in metrics(cluster), 20, "a push is shown", 0.2)
+            give_up_record(cluster, "used")
             yield cluster
     finally:
         cluster.stop()
