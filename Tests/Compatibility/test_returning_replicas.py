@@ -19,6 +19,8 @@ def await_field(shell, field, value):
     wait_until(lambda: shell.partitions("orders", field) == [value], 30, f"{field} is {value}", pause=0.3)
 
 
+@pytest.mark.parametrize("own_cluster", [["apus.log.stray.delete.delay.ms=0", "log.retention.check.interval.ms=200",
+                                          "log.initial.task.delay.ms=0"]], indirect=True, ids=["quick"])
 @pytest.mark.parametrize("is_down", [False, True])
 def test_a_reassignment_keeps_set_aside_records(own_cluster, is_down):
     shell, data = create(own_cluster, "0:1"), own_cluster.folder / "1" / "data"
@@ -32,4 +34,4 @@ def test_a_reassignment_keeps_set_aside_records(own_cluster, is_down):
         own_cluster.start(1)
     wait_until(lambda: "until an operator deletes it" in log(own_cluster, 1), 5, "the broker keeps the directory")
     [kept] = data.glob(f"orders-0.*-stray/{TAIL}")
-    assert not kept.with_name("apus-deletable").exists()
+    wait_until(lambda: {path.name for path in kept.parent.iterdir()} == {TAIL, "partition.metadata"}, 5, "the log is deleted")

@@ -20,9 +20,13 @@ package enum FolderContent: Hashable, Sendable {
 }
 
 extension LogDirectory {
-    /// The file in a stray directory that allows its deletion. It contains the name of the directory, so that it has no
+    /// The file in a stray directory that allows a deletion. It contains the name of the directory, so that it has no
     /// effect after an operator has renamed the directory.
-    private static let deletableName = "apus-deletable"
+    package enum DeletionMark: String, Sendable {
+        case directory = "apus-deletable"
+        /// Allows only `removeLog`.
+        case log = "apus-log-deletable"
+    }
 
     /// The entries with the name of a partition directory, sorted by name, without the metadata log.
     package func partitionFolders() throws(LogError) -> [PartitionFolder] {
@@ -174,16 +178,18 @@ extension LogDirectory {
     }
 
     /// Allows the deletion of a stray directory. A power loss may undo this, and the directory is kept then.
-    package func markDeletable(_ folder: PartitionFolder) throws(LogError) {
+    package func markDeletable(_ folder: PartitionFolder, _ kind: DeletionMark = .directory) throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.replaceContents(
-                of: "\(self.path(of: folder))/\(Self.deletableName)", with: Array(folder.name.utf8), durable: false)
+                of: "\(self.path(of: folder))/\(kind.rawValue)", with: Array(folder.name.utf8), durable: false)
         }
     }
 
     /// When `markDeletable` was called for a stray directory; nil if it was not.
-    package func deletableSince(_ folder: PartitionFolder) throws(LogError) -> Timestamp? {
-        let path = "\(self.path(of: folder))/\(Self.deletableName)"
+    package func deletableSince(
+        _ folder: PartitionFolder, _ kind: DeletionMark = .directory
+    ) throws(LogError) -> Timestamp? {
+        let path = "\(self.path(of: folder))/\(kind.rawValue)"
         let name = Array(folder.name.utf8)
         do throws(FileSystemError) {
             guard let mark = try self.fileSystem.attributes(path), !mark.isDirectory, mark.size == Int64(name.count),
@@ -202,6 +208,20 @@ extension LogDirectory {
         precondition(folder.state != .current, "the directory must be renamed first")
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.removeTree(self.path(of: folder))
+        }
+    }
+
+    /// Deletes the files of the log in a stray directory, which must not be a symbolic link. The topic id and the
+    /// `foreignEntries` stay. After a crash, some files of the log may remain.
+    package func removeLog(in folder: PartitionFolder) throws(LogError) {
+        precondition(folder.state == .stray, "the directory must be renamed first")
+        let path = self.path(of: folder)
+        let kept = Set(try self.foreignEntries(of: folder) + [PartitionMetadata.name])
+        try LogError.storage { () throws(FileSystemError) in
+            for entry in try self.fileSystem.list(path) where !entry.isDirectory && !kept.contains(entry.name) {
+                try self.fileSystem.removeIfPresent("\(path)/\(entry.name)")
+            }
+            try self.fileSystem.removeIfPresent("\(path)/\(DeletionMark.log.rawValue)")
         }
     }
 }
