@@ -223,16 +223,17 @@ extension LogStore {
         let place = self.directories[index]
         let stray = try place.directory.rename(folder, to: .stray, id: .random(using: &random))
         let hasOnlyCopy = cause == .replicaMoved ? try place.directory.hasSetAsideRecords(stray) : false
-        let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion && !hasOnlyCopy
+        let isDeletable = try !place.directory.isLink(stray) && cause.allowsDeletion
         let until = cause == .servedCache ? "until the store is known to have them" : "until an operator deletes it"
+        let delay = "for apus.log.stray.delete.delay.ms" + (hasOnlyCopy ? "; what was set aside, \(until)" : "")
         self.log.log(
             cause == .cache || cause == .servedCache ? .info : .warn, "renamed stray partition directory",
             [
                 "path": LogValue(place.directory.path(of: folder)), "now": LogValue(stray.name),
                 "cause": LogValue(cause.rawValue),
-                "kept": LogValue(isDeletable ? "for apus.log.stray.delete.delay.ms" : until),
+                "kept": LogValue(isDeletable ? delay : until),
             ])
-        if isDeletable { try place.directory.markDeletable(stray) }
+        if isDeletable { try place.directory.markDeletable(stray, hasOnlyCopy ? .log : .directory) }
     }
 
     /// Deletes the stray directories that the metadata explained before `time`. Blocks on the disk.
@@ -242,6 +243,9 @@ extension LogStore {
     func removeStrays(before time: Timestamp) throws(LogError) {
         try self.forEachInService { (_, place) throws(LogError) in
             for folder in try place.directory.partitionFolders() where folder.state == .stray {
+                if let since = try place.directory.deletableSince(folder, .log), since < time {
+                    self.delete(folder, in: place.directory)
+                }
                 guard let since = try place.directory.deletableSince(folder), since < time else { continue }
                 try place.directory.remove(folder)
                 self.log.info("deleted stray partition directory", ["path": LogValue(place.directory.path(of: folder))])
