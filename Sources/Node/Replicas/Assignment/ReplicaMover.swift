@@ -274,7 +274,7 @@ package final class ReplicaMover: Sendable {
         }
         _ = self.loop.schedule(after: Self.deleteDelay) {
             files.discard()
-            guard folder.state == .deleted, !self.state.isStopped else { return }
+            guard !self.state.isStopped else { return }
             self.deletions.perform { [store = self.store] in store.deleteRenamed(folder, in: source) }
         }
     }

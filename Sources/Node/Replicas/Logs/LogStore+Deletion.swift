@@ -11,6 +11,8 @@ extension LogStore {
         fileprivate let id: TopicIDPartition
         fileprivate let folder: PartitionFolder
         fileprivate let directory: Int
+        /// Whether all files stay: those of a `ClosedCache`, or of a log that may have the only copy of records.
+        fileprivate let isKept: Bool
 
         var topicID: TopicID { self.id.topicID }
     }
@@ -20,10 +22,13 @@ extension LogStore {
     /// After a power loss, the directory may have its old name again, until `synchronize` or `delete` is called. If the
     /// topic does not exist any more, it then becomes a stray directory.
     ///
-    /// - Parameter topicRemains: if true, the log of a cloud partition that was served becomes a
-    ///   `ClosedCache`, and a directory with records that were set aside becomes a stray one.
+    /// - Parameters:
+    ///   - topicRemains: if true, the log of a cloud partition that was served becomes a `ClosedCache`, and a directory
+    ///     with records that were set aside becomes a stray one.
+    ///   - isAwaited: whether a loss report waits for the replica. Its directory then becomes a stray one too.
     package func retire(
-        _ partition: Partition, topicRemains: Bool = false, random: inout some RandomNumberGenerator
+        _ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false,
+        random: inout some RandomNumberGenerator
     ) throws(LogError) -> RetiredLog? {
         guard let index = self.removePlace(of: partition.id) else { return nil }
         self.retiredPlaces.withLock { $0[partition.id] = index }
@@ -31,18 +36,21 @@ extension LogStore {
         let (directory, id) = (self.directories[index].directory, KafkaUUID.random(using: &random))
         self.outdate(partition.topicPartition, in: index)
         let folder: PartitionFolder
+        var isKept = isAwaited
         if topicRemains, let (closed, mark) = try partition.closeCache(in: directory, id: id) {
             self.addClosedCache(closed, of: partition.id, in: index, mark: mark)
             folder = closed
+            isKept = true
         } else {
-            folder = try partition.retire(in: directory, id: id, keepsSetAside: topicRemains)
+            folder = try partition.retire(
+                in: directory, as: isAwaited ? .stray : .deleted, id: id, keepsSetAside: topicRemains)
             if folder.state == .stray {
                 self.log.warn(
-                    "keeping the directory of a removed replica until an operator deletes it; it has set-aside records",
+                    "keeping the directory of a removed replica until an operator deletes it; the leader may lack its records",
                     ["partition": LogValue(folder.partition), "path": LogValue(directory.path(of: folder))])
             }
         }
-        return RetiredLog(id: partition.id, folder: folder, directory: index)
+        return RetiredLog(id: partition.id, folder: folder, directory: index, isKept: isKept)
     }
 
     /// Waits until the new names are on disk. Returns the errors by log directory.
@@ -72,15 +80,23 @@ extension LogStore {
                 continue
             }
             self.retiredPlaces.withLock { $0[log.id] = nil }
-            if log.folder.state == .deleted { self.delete(log.folder, in: self.directories[log.directory].directory) }
+            if !log.isKept { self.delete(log.folder, in: self.directories[log.directory].directory) }
         }
     }
 
     /// Deletes a directory that was renamed for it, and logs the result. After an error, the next start tries again.
+    ///
+    /// A stray directory loses only the files of its log, and what a crash or an error leaves of them may stay.
     func delete(_ folder: PartitionFolder, in directory: LogDirectory) {
         let (partition, path) = (LogValue(folder.partition), LogValue(directory.path(of: folder)))
         do throws(LogError) {
             let isLink = try directory.isLink(folder)
+            if folder.state == .stray {
+                guard !isLink else { return }
+                try directory.removeLog(in: folder)
+                self.log.info("deleted log, but kept the other files", ["partition": partition, "path": path])
+                return
+            }
             try directory.remove(folder)
             if isLink {
                 self.log.warn("deleted the link to a log, but not its target", ["partition": partition, "path": path])

@@ -140,7 +140,7 @@ private final class TwoDisks {
         guard step == .swapped, case .original(let folder, _) = store.endFuture(future, keepsCopy: false) else {
             throw LogError(.storage, "\(step)")
         }
-        if folder.state == .deleted { store.deleteRenamed(folder, in: 0) }
+        store.deleteRenamed(folder, in: 0)
     }
 }
 
@@ -359,6 +359,8 @@ struct FutureLogTests {
         let (store, _, future) = try disks.moving()
         try disks.disk.replaceContents(of: "/a/t-0/00000000000000000009.log\(mark).set-aside", with: [1])
         try disks.finish(future, in: store)
+        let kept: [String] = disks.disk.files(under: "/a/t-0.").sorted().map { String($0.suffix(9)) }
+        #expect(kept == ["set-aside", ".metadata"])
         #expect(try disks.folders == ["/a/t-0.ID-stray", "/b/t-0"])
     }
 
