@@ -94,9 +94,6 @@ package final class FutureLog: Sendable {
     package func swap(in store: LogStore, time: Timestamp) -> Step {
         self.step(in: store, time: time) { (copy, remains) throws(Failure) in
             try self.prepareSwap(copy, in: store)
-            let original = store.directories[self.source].directory
-            let folder = PartitionFolder(self.partition.topicPartition)
-            let isKept = try Self.inSource { () throws(LogError) in try !original.foreignEntries(of: folder).isEmpty }
             return try self.partition.flushing.withLock { _ throws(Failure) -> Step in
                 var bytes = 0
                 for _ in 0..<Self.swapStepsMax {
@@ -104,7 +101,7 @@ package final class FutureLog: Sendable {
                         bytes += try self.follow(copy, bytesMax: ReplicaMoves.stepBytesMax, time: time)
                         try Self.inTarget { () throws(LogError) in try copy.flush() }
                     }
-                    if let old = try self.switchFiles(to: copy, keeping: isKept, in: store, time: time) {
+                    if let old = try self.switchFiles(to: copy, in: store, time: time) {
                         remains = .both
                         return self.completeSwap(old, &remains, in: store)
                     }
@@ -236,14 +233,18 @@ package final class FutureLog: Sendable {
     /// With the partition's lock: copies the last records, renames the original, and continues the log in the files of the
     /// copy. Returns nil if the copy is too far behind.
     private func switchFiles(
-        to copy: LogCopy, keeping isKept: Bool, in store: LogStore, time: Timestamp
+        to copy: LogCopy, in store: LogStore, time: Timestamp
     ) throws(Failure) -> (folder: PartitionFolder, files: ReplacedFiles)? {
         let original = store.directories[self.source].directory
         let position = copy.position
         return try self.partition.changeBetweenTruncations { (state, effects) throws(Failure) in
             guard state.log.isWithinReach(of: position, bytesMax: Self.tailBytesMax) else { return nil }
+            let current = PartitionFolder(self.partition.topicPartition)
+            let isKept: Bool
             let piece: CopyPiece?
             do throws(LogError) {
+                // Until the lock was taken, a truncation could set records aside.
+                isKept = try !original.foreignEntries(of: current).isEmpty
                 piece = try state.log.prepareCopy(after: position, bytesMax: Self.tailBytesMax)?.perform(now: time)
             } catch {
                 throw .source(error)
@@ -251,8 +252,7 @@ package final class FutureLog: Sendable {
             guard let files = try Self.complete(copy, with: piece, time: time) else { return nil }
             do throws(LogError) {
                 let folder = try original.rename(
-                    PartitionFolder(self.partition.topicPartition), to: isKept ? .stray : .deleted, id: self.id,
-                    log: state.log, durable: false)
+                    current, to: isKept ? .stray : .deleted, id: self.id, log: state.log, durable: false)
                 return (folder, state.log.replaceFiles(with: files))
             } catch {
                 // The directory may have either name.
