@@ -91,6 +91,7 @@ final class RecoveryLedger {
                 guard isWanted(folder), !folder.hasSuffix("-delete"), !files.contains(folder + "/apus-deletable") else {
                     continue
                 }
+                if path.hasSuffix(".log"), files.contains(folder + "/apus-log-deletable") { continue }
                 values.formUnion(self.values(in: path, on: node))
             }
         }
