@@ -200,7 +200,7 @@ extension LogStore {
                 continue
             }
             guard state.replicas.contains(localID) else {
-                self.setAside(found, because: .replicaMoved, random: &random)
+                self.setAside(found, because: .removal(of: localID, from: id, in: image), random: &random)
                 continue
             }
             let isNamed = state.directory(of: localID) == place.id

@@ -25,6 +25,10 @@ extension LogStore {
         case lostInRecovery = "the metadata of the recovered quorum lacks this replica"
         case rivalRecovery = "it was written under another recovery of the quorum"
 
+        static func removal(of broker: NodeID, from partition: TopicIDPartition, in image: MetadataImage) -> Self {
+            LossReportStore.awaits(broker, for: partition, in: image) ? .awaitedByReport : .replicaMoved
+        }
+
         var allowsDeletion: Bool { [.topicDeleted, .replicaMoved, .obsoleteFuture, .cache].contains(self) }
     }
 
@@ -111,7 +115,8 @@ extension LogStore {
             try self.forEachInService { (index, place) throws(LogError) in
                 for folder in try place.directory.partitionFolders() where folder.state == .stray {
                     guard case .log(let topicID)? = try place.directory.content(of: folder),
-                        try place.directory.deletableSince(folder) == nil
+                        try place.directory.deletableSince(folder) == nil,
+                        try place.directory.deletableSince(folder, .log) == nil
                     else { continue }
                     if let topic = image.topic(id: topicID), let state = topic[folder.partition.partition] {
                         if state.replicas.contains(localID) || image.isCloudTopic(topic.name) { continue }
@@ -193,7 +198,7 @@ extension LogStore {
         guard let state = topic[name.partition] else { return .ignore }
         guard state.replicas.contains(localID) else {
             let id = TopicIDPartition(topicID: topicID, partition: name.partition)
-            return .setAside(LossReportStore.awaits(localID, for: id, in: image) ? .awaitedByReport : .replicaMoved)
+            return .setAside(.removal(of: localID, from: id, in: image))
         }
         let copies = self.directories.filter { $0.topicID(of: name) == topicID && !$0.redundant.contains(name) }
         let named = copies.first { $0.id == state.directory(of: localID) }
