@@ -64,9 +64,11 @@ final class LostBatches: Check {
     }
 
     private func mayHaveLost(_ id: TopicIDPartition, _ matches: (Entry) -> Bool) -> Bool {
+        var kept = self.entries[id] ?? []
         for fork in self.memory.forks[id] ?? [] where !fork.lost.isEmpty {
-            let entries = (self.entries[id] ?? []).filter { fork.givesUp($0.digest) }
-            if Self.mayMatch(fork.lost, among: entries, matches) { return true }
+            if Self.mayMatch(fork.lost, among: kept.filter({ fork.givesUp($0.digest) }), matches) { return true }
+            // They must not stand in for unobserved batches that a later election loses at the same offsets.
+            kept.removeAll { fork.givesUp($0.digest) }
         }
         return false
     }
