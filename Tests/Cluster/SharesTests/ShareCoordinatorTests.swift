@@ -227,21 +227,21 @@ private final class Harness {
     }
 
     @Test(
-        "Only an election after its initialization moves a group back, despite later snapshots",
+        "Only an election after its initialization moves a group back, whatever the clocks say",
         arguments: [true, false])
     func movedBack(isLater: Bool) throws {
         let test = try Harness(updatesPerSnapshot: 0)
         test.time = 1_000_000
         try test.send(.initialize, ShareState(stateEpoch: 1, startOffset: 5))
-        test.time = 3_000_000
         try test.send(.write, ShareState(stateEpoch: 1, startOffset: 9))
         let report = LossReport(
             partition: Harness.key().partition, topic: "t", leaderEpoch: 4, leader: 1, trigger: .config,
-            time: isLater ? 2_000_000 : 7, isTiered: true,
+            time: isLater ? 7 : 2_000_000, isTiered: true,
             replicas: [LossReport.Replica(id: 1, wasInSync: false, answer: nil)])
         let record = try #require(LossReportStore.record(report))
         try test.image.apply(.config(record), at: 2, epoch: 1)
         try test.reload()
+        if !isLater { try test.send(.initialize, ShareState(stateEpoch: 2, startOffset: 9)) }
         let expected: Offset = isLater ? 0 : 9
         #expect(try test.send(.read, ShareState(leaderEpoch: 4)).state.startOffset == expected)
     }

@@ -4,17 +4,14 @@ import LossReports
 
 // After an unclean election, new records get the offsets of the lost ones. They must not count as finished.
 extension ShareCoordinator {
-    /// How far the clocks of a controller and a coordinator may differ.
-    private static let skewMillisecondsMax: Int64 = 60_000
-
-    /// The first offset that the log may have lost between the leader of a state and that of `epoch`.
-    func firstLostOffset(of partition: TopicIDPartition, since stored: ShareSnapshot, through epoch: LeaderEpoch)
+    /// The first offset that the log may have lost between the leaders of two epochs.
+    ///
+    /// The times of reports do not count, because a wrong clock would skip records.
+    func firstLostOffset(of partition: TopicIDPartition, after known: LeaderEpoch, through epoch: LeaderEpoch)
         -> Offset?
     {
-        // Kafka and earlier releases store an old leader epoch for a group that is created or reset after an election.
-        let oldest = stored.createdAt.rawValue.addingClamped(-Self.skewMillisecondsMax)
-        return LossReportStore.reports(of: partition, after: stored.state.leaderEpoch, in: self.image)
-            .filter { $0.leaderEpoch <= epoch && $0.time.rawValue >= oldest }.compactMap(\.rereadOffset).min()
+        LossReportStore.reports(of: partition, after: known, in: self.image)
+            .filter { $0.leaderEpoch <= epoch }.compactMap(\.rereadOffset).min()
     }
 }
 

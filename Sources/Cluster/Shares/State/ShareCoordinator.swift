@@ -111,13 +111,13 @@ package struct ShareCoordinator: CoordinatorMachine {
             let state = ShareState(
                 stateEpoch: argument.stateEpoch, leaderEpoch: leaderEpoch,
                 startOffset: max(argument.startOffset, .unknown), finishedCount: argument.startOffset < 0 ? -1 : 0)
-            records.append(Self.snapshot(key, state, after: entry, isNew: true, context))
+            records.append(Self.snapshot(key, state, after: entry, context))
         case .read:
             guard let entry else { break }
             var state = entry.current.state
             if argument.leaderEpoch > state.leaderEpoch {
                 let lost = self.firstLostOffset(
-                    of: key.partition, since: entry.current, through: argument.leaderEpoch)
+                    of: key.partition, after: state.leaderEpoch, through: argument.leaderEpoch)
                 if let lost, state.truncate(to: lost) { notices.append(.movedBack(key, to: lost)) }
                 state.leaderEpoch = argument.leaderEpoch
                 records.append(Self.snapshot(key, state, after: entry, context))
@@ -152,15 +152,12 @@ package struct ShareCoordinator: CoordinatorMachine {
         return Self.snapshot(key, state, after: entry, context)
     }
 
-    /// - Parameter isNew: false keeps the time of the initialization, which decides what loss reports apply.
     static func snapshot(
-        _ key: SharePartitionKey, _ state: ShareState, after entry: Entry?, isNew: Bool = false,
-        _ context: MachineContext
+        _ key: SharePartitionKey, _ state: ShareState, after entry: Entry?, _ context: MachineContext
     ) -> ShareRecord {
         let epoch = entry.map { $0.current.epoch.addingClamped(1) } ?? 0
-        let createdAt = isNew ? context.time : entry?.current.createdAt ?? context.time
         return .snapshot(
-            key, ShareSnapshot(epoch: epoch, state: state, createdAt: createdAt, writtenAt: context.time))
+            key, ShareSnapshot(epoch: epoch, state: state, createdAt: context.time, writtenAt: context.time))
     }
 
     // MARK: - The log
