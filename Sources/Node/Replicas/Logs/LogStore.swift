@@ -196,7 +196,8 @@ package final class LogStore: Sendable {
         if isPromoted { self.promoted.withLock { $0[id] = nil } }
         return Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
-            highWatermark: isKnown ? place.highWatermarks[name] ?? 0 : 0, log: log, isNew: !exists,
+            highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
+            log: log, isNew: !exists,
             effectHandler: effectHandler)
     }
 

@@ -26,7 +26,10 @@ extension LogOpener {
         var unknown: [String] = []
         for entry in found {
             switch entry.meaning {
-            case .external: break
+            case .external:
+                if let offsets = TailMark.committedOffsets(fileName: entry.name) {
+                    self.replacedOffsets.append(offsets)
+                }
             case .unknown, .misspelledLog: unknown.append(entry.name)
             case .leftover where entry.isLink || entry.size != nil: leftovers.append(entry.name)
             case .numbered, .cleaned, .swap, .state, .leftover:

@@ -7,6 +7,7 @@ struct LogOpener {
     let cache: OpenFileCache
     let now: Timestamp
     var segments: [LogSegment] = []
+    var replacedOffsets: [Range<Offset>] = []
     var epochs = LeaderEpochCache()
     /// The epochs in the file, which is replaced if recovery finds others.
     var storedEpochs = LeaderEpochCache()
@@ -97,6 +98,7 @@ struct LogOpener {
         if listed == nil { try self.remove([ListedTransactionIndex.fileName], cause: "it is damaged") }
         log.listedTransactionIndexes = listed ?? []
         log.lowered = lowered
+        if !self.origin.isClean { log.replacedOffsets = self.replacedOffsets }
         log.storeMark = self.storeMark
         try log.lowerRecoveryPoint()
         log.copiedGapsEnd = self.copiedGapsEnd

@@ -62,6 +62,8 @@ package final class PartitionLog {
     var producers: ProducerStates
     /// The last known high watermark, at most the log end offset.
     var highWatermark: Offset = 0
+    /// After a crash, the offsets of committed records that were set aside before it.
+    var replacedOffsets: [Range<Offset>] = []
     /// Set if the recovery point in the checkpoint is not valid.
     var lowered: LoweredRecoveryPoint?
     /// Batches up to here may follow gaps that were copied from the leader; see `CompactionGaps`.

@@ -36,6 +36,15 @@ package struct TailMark: Hashable, Sendable {
         guard self.fileName(Offset(base)) == fileName else { return nil }
     }
 
+    /// The offsets from a tail's start up to the high watermark in its name; nil if there are none.
+    static func committedOffsets(fileName: String) -> Range<Offset>? {
+        guard let mark = TailMark(fileName: fileName), let base = Int64(fileName.prefix { $0 != "." }) else {
+            return nil
+        }
+        let start = mark.divergence ?? Offset(base)
+        return start < mark.highWatermark ? start..<mark.highWatermark : nil
+    }
+
     /// What follows the name of a segment.
     package var suffix: String {
         let divergence = self.divergence.map { "_\($0)" } ?? ""
@@ -91,6 +100,14 @@ extension PartitionLog {
         }
         try target.synchronize()
         try self.fileSystem.rename(partial, to: path)
+    }
+
+    /// The high watermark with which the log opens. A checkpoint from before a truncation of committed records says nothing
+    /// about the records that have their offsets now.
+    package func trustedHighWatermark(checkpointed: Offset) -> Offset {
+        self.replacedOffsets.sorted { $0.upperBound > $1.upperBound }.reduce(checkpointed) { mark, replaced in
+            mark <= replaced.upperBound ? min(mark, replaced.lowerBound) : mark
+        }
     }
 
     /// Reads the tails of this log later, without its lock.

@@ -57,6 +57,16 @@ struct SetAsideTailTests {
         }
     }
 
+    @Test("keeps an older checkpoint from committing the records that replace it")
+    func staleCheckpoint() throws {
+        let fileSystem = SimulatedFileSystem()
+        let log = try Self.filled(fileSystem)
+        try Self.truncate(log, .end(4))
+        for _ in 0..<6 { _ = try log.append(epoch: 4, timestamp: Self.start) }
+        let found = try Self.fixture(fileSystem).open()
+        #expect([3, 5, 8, 9].map(found.trustedHighWatermark(checkpointed:)) == [3, 4, 4, 9])
+    }
+
     @Test("counts from the divergence in its mark, wherever its files begin", arguments: [2, 6] as [Offset])
     func divergence(offset: Offset) throws {
         let log = try Self.filled(SimulatedFileSystem())
