@@ -861,7 +861,7 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
-                    "TestSupport", "QuorumRecovery", "StorageFormat", "LossReports",
+                    "TestSupport", "QuorumRecovery", "StorageFormat", "LossReports", "LogStorage",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives", "ApusCore"], resources: [.copy("Corpus")]),
