@@ -1,10 +1,12 @@
 import ApusCore
 import Authorization
 import ClusterMetadata
+import Configuration
 import Groups
 import KafkaProtocol
 import Networking
 import Serving
+import Shares
 
 /// The members of share groups (KIP-932).
 ///
@@ -15,6 +17,9 @@ import Serving
 struct ShareGroupHandler: Sendable {
     let calls: GroupCalls
 
+    /// Bounds the work of a heartbeat. So many keys reach practically all share coordinators.
+    private static let checkedPartitionsMax = 500
+
     func heartbeat(_ request: Request) throws {
         let message = try request.decode(ShareGroupHeartbeatRequest.self)
         let waiting = request.withoutBytes()
@@ -24,11 +29,54 @@ struct ShareGroupHandler: Sendable {
         if let refusal { return Self.refuse(waiting, refusal.code, refusal.message) }
         self.calls.askAdmitted(waiting, of: message.groupId, .shareHeartbeat(message)) { reply in
             switch reply {
-            case .answer(.shareHeartbeat(let response)): waiting.respond(response)
+            case .answer(.shareHeartbeat(var response)):
+                // The message has no error code, because clients must stay in the group and wait.
+                if response.errorCode == .noError { response.errorMessage = self.stateObstacle(message) }
+                waiting.respond(response)
             case .answer: preconditionFailure("the response of the coordinator has another type")
-            case .refused(let error): Self.refuse(waiting, error, nil)
+            case .refused(let error):
+                let obstacles = self.obstacles(in: InternalTopic.offsets, self.calls.services.metadata.current.image)
+                Self.refuse(waiting, error, self.calls.shards.partition(of: message.groupId).flatMap { obstacles[$0] })
             }
         }
+    }
+
+    /// Why the group's state cannot be stored for a partition of the topics that a heartbeat names.
+    private func stateObstacle(_ message: ShareGroupHeartbeatRequest) -> String? {
+        guard let names = message.subscribedTopicNames else { return nil }
+        let image = self.calls.services.metadata.current.image
+        let obstacles = self.obstacles(in: InternalTopic.shares, image)
+        guard !obstacles.isEmpty else { return nil }
+        var checkedCount = 0
+        for topic in names.compactMap({ image.topic(named: $0) }) {
+            for index in topic.partitionIndexes {
+                checkedCount += 1
+                guard checkedCount <= Self.checkedPartitionsMax else { return nil }
+                let id = TopicIDPartition(topicID: topic.id, partition: index)
+                let key = SharePartitionKey(group: ExactText(message.groupId), partition: id).coordinatorKey
+                let home = CoordinatorKey.partition(of: key, topic: InternalTopic.shares, image)
+                if let home, let obstacle = obstacles[home] { return obstacle }
+            }
+        }
+        return nil
+    }
+
+    /// The partitions of an internal topic that take no writes, each with the cause.
+    private func obstacles(in name: String, _ image: MetadataImage) -> [PartitionIndex: String] {
+        guard let topic = image.topic(named: name) else { return [:] }
+        let key = "min.insync.replicas"
+        let configured = image.dynamicValue(topic: name, key: key).flatMap { Int($0) }
+        let needed: Int = configured ?? self.calls.services.configuration.settings.int(key)
+        var obstacles: [PartitionIndex: String] = [:]
+        for index in topic.partitionIndexes {
+            guard let state = topic[index] else { continue }
+            if state.leader == NodeID.none {
+                obstacles[index] = "\(name)-\(index) has no leader; start its brokers"
+            } else if state.isr.count < min(needed, state.replicas.count) {
+                obstacles[index] = "\(name)-\(index) \(ShareCoordinators.tooFewReplicas)"
+            }
+        }
+        return obstacles
     }
 
     private static func refuse(_ request: Request, _ error: ErrorCode, _ message: String?) {

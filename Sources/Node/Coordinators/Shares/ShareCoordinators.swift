@@ -106,8 +106,22 @@ package struct ShareCoordinators: Sendable {
         } reply: { reply in
             switch reply {
             case .answer(let answer): item.completion(answer)
-            case .refused(let error): item.completion(ShareAnswer(error.ofCoordinator))
+            case .refused(let error):
+                let reason = "\(InternalTopic.shares)-\(partition) \(Self.cause(of: error))"
+                item.completion(ShareAnswer(error.ofCoordinator, reason))
             }
+        }
+    }
+
+    static let tooFewReplicas = "has fewer in-sync replicas than min.insync.replicas; start its brokers"
+
+    private static func cause(of refusal: ErrorCode) -> String {
+        switch refusal {
+        case .notEnoughReplicas, .notEnoughReplicasAfterAppend: Self.tooFewReplicas
+        case .requestTimedOut: "has not replicated a write in time; check its followers"
+        case .coordinatorLoadInProgress: "is being loaded"
+        case .notCoordinator, .notLeaderOrFollower: "has no coordinator on the broker that was asked"
+        default: "cannot be written: \(refusal)"
         }
     }
 }
