@@ -3,6 +3,7 @@
 import contextlib
 import json
 import subprocess
+import time
 import uuid
 
 import pytest
@@ -20,7 +21,8 @@ LIMIT = "share.delivery.count.limit"
 def cluster(apus, tmp_path_factory):
     port = free_port()
     with Cluster(apus, tmp_path_factory.mktemp("jobs") / "cluster", port, extra=lambda node: [
-            *QUICK, "apus.inspection.enable=true", "apus.inspection.interval.ms=2000", "offsets.topic.num.partitions=3",
+            *QUICK, "group.share.min.record.lock.duration.ms=1000",
+            "apus.inspection.enable=true", "apus.inspection.interval.ms=2000", "offsets.topic.num.partitions=3",
             "group.initial.rebalance.delay.ms=0", f"apus.http.listener=127.0.0.1:{port + 250 + node}"]).running() as running:
         yield running
 
@@ -125,6 +127,75 @@ def test_the_command_leaves_its_group_when_its_output_ends(cluster, option, read
             process.kill()
     described = shell(cluster).json(f"groups describe -g {group}")
     assert (described["members"], sum(row["committed"] or 0 for row in described["partitions"])) == ([], 3 if reads else 0)
+
+
+JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]
+SHORT_LOCKS = {"share.record.lock.duration.ms": "4000"}
+
+
+@contextlib.contextmanager
+def stalled(cluster, topic, options):
+    """The command, after it has begun to print more jobs than its pipe takes."""
+    write(cluster, topic, JOBS)
+    with subprocess.Popen([cluster.program, "consume", "-t", topic, *options.split(), "-b", cluster.plain], stdout=subprocess.PIPE) as process:
+        try:
+            assert process.stdout.peek()
+            yield process
+        finally:
+            process.kill()
+
+
+def test_a_pipe_that_stalls_beyond_the_locks_gets_each_job_once(cluster):
+    group = new_group(cluster, **SHORT_LOCKS)
+    with stalled(cluster, new_topic(cluster, 1), f"--share-group {group} --timeout-ms 5000") as process:
+        time.sleep(6)  # The stall is the input.
+        assert (process.stdout.read().decode().split(), process.wait()) == (JOBS, 0)
+    assert offsets(cluster, group) == [(400, 0)]
+
+
+def test_a_stalled_pipe_fails_if_locks_cannot_be_renewed(cluster):
+    group = new_group(cluster, **SHORT_LOCKS, **{"share.renew.acknowledge.enable": "false"})
+    with stalled(cluster, new_topic(cluster, 1), f"--share-group {group}") as process:
+        assert process.wait(10 * PATIENCE) == 1
+        count = len(process.stdout.readlines())
+    assert offsets(cluster, group) == [(count, 400 - count)]
+
+
+@pytest.mark.parametrize("option", ["--share-group", "--from-beginning --group"])
+def test_a_member_with_a_stalled_pipe_leaves_the_unprinted_jobs_to_the_next(cluster, option):
+    topic, options = new_topic(cluster, 1), f"{option} {new_group(cluster)}"
+    with stalled(cluster, topic, options) as process:
+        process.terminate()
+        assert process.wait(10 * PATIENCE) == 0
+        printed = process.stdout.read().decode().split()
+    assert printed + shell(cluster).run(f"consume -t {topic} {options} -n {400 - len(printed)}").stdout.split() == JOBS
+
+
+def test_a_consumer_group_commits_while_its_pipe_stalls(cluster):
+    group = new_group(cluster)
+    with stalled(cluster, new_topic(cluster, 1), f"--from-beginning --group {group} --exit-at-end") as process:
+        wait_until(lambda: any(0 < (row["committed"] or 0) < 400 for row in shell(cluster).json(f"groups describe -g {group}")["partitions"]),
+                   10, "the printed records are committed", 0.5)
+        assert (process.stdout.read().decode().split(), process.wait()) == (JOBS, 0)
+
+
+@pytest.mark.parametrize("own_cluster", [[*QUICK, "share.coordinator.state.topic.min.isr=3"]], indirect=True, ids=["strict"])
+def test_a_state_topic_with_too_few_replicas_is_named(own_cluster):
+    (topic, old), new = queue(own_cluster, 1, 3), new_group(own_cluster)
+    own_cluster.leave(2)
+    cause = "has fewer in-sync replicas than min.insync.replicas"
+    for group in (old, new):
+        assert cause in shell(own_cluster).run(f"consume -t {topic} --share-group {group} --timeout-ms 3000", code=1).stderr
+    wait_until(lambda: cause in log(own_cluster, 0) + log(own_cluster, 1), 20, "the log has the cause")
+
+
+@pytest.mark.parametrize("own_cluster", [[*QUICK, "share.coordinator.state.topic.min.isr=3"]], indirect=True, ids=["strict"])
+def test_the_command_fails_if_printed_jobs_are_not_accepted(own_cluster):
+    topic = new_topic(own_cluster, 1)
+    with stalled(own_cluster, topic, f"--share-group {new_group(own_cluster)} -n 100") as process:
+        own_cluster.leave((leader(own_cluster, topic).leader_id + 1) % 3)
+        process.stdout.read()
+        assert process.wait() == 1
 
 
 def test_a_job_that_is_given_up_is_counted_logged_shown_and_a_finding(cluster):

@@ -65,6 +65,14 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
     /// The next request has to wait for a connection.
     private var mustConnect = false
     private var hasEnded = false
+    private var isPaused = false
+    /// What has arrived during a pause: at most two responses of each broker.
+    private var deferred: ArraySlice<Arrival> = []
+
+    private enum Arrival {
+        case batch(FetchedBatch)
+        case event(ConsumerEvent, topic: String, partition: PartitionIndex)
+    }
 
     /// If there is no connection within this time, the coordinator may have failed over.
     private static let connectMax = Interval.milliseconds(250)
@@ -103,6 +111,35 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
     /// What was consumed of a partition belongs to a deleted topic. Only on the loop.
     package func forgetOffsets(of partition: TopicPartition) { self.membership.forgetOffsets(of: partition) }
 
+    /// Delivers no batches and no events of partitions until `resume` or the next assignment. Heartbeats and commits
+    /// continue. Only on the loop.
+    package func pause() {
+        self.isPaused = true
+        for partition in self.consumer?.partitions ?? [] { partition.isPaused = true }
+    }
+
+    /// Only on the loop, and not within a call of the handler.
+    package func resume() {
+        self.isPaused = false
+        while !self.isPaused, let arrival = self.deferred.popFirst() {
+            switch arrival {
+            case .batch(let batch): self.received(batch)
+            case .event(let event, let topic, let partition): self.noticed(event, topic: topic, partition: partition)
+            }
+        }
+        guard !self.isPaused else { return }
+        // The slice still retains the batches.
+        self.deferred = []
+        for partition in self.consumer?.partitions ?? [] { partition.isPaused = false }
+        self.consumer?.scheduleDrive()
+    }
+
+    private func stopReading() {
+        self.consumer?.assign([:])
+        self.deferred = []
+        self.isPaused = false
+    }
+
     /// Joins the group. Only on the loop.
     package func start() {
         self.loop.assertInEventLoop()
@@ -115,7 +152,7 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
     /// delivered. The last event is `ended`. Only on the loop.
     package func leave() {
         self.loop.assertInEventLoop()
-        self.consumer?.assign([:])
+        self.stopReading()
         self.membership.leave(now: self.loop.now)
         // The response may take long, and blocks other requests on the connection.
         self.joining?.reset("the member leaves the group")
@@ -130,12 +167,14 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
     }
 
     package func received(_ batch: FetchedBatch) {
+        guard !self.isPaused else { return self.deferred.append(.batch(batch)) }
         guard let handler = self.handler else { return }
         let next = handler.consume(batch)
         self.membership.consumed(TopicPartition(topic: batch.topic, partition: batch.partition), upTo: next)
     }
 
     package func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {
+        guard !self.isPaused else { return self.deferred.append(.event(event, topic: topic, partition: partition)) }
         let name = TopicPartition(topic: topic, partition: partition)
         switch event {
         // Records that are not delivered, such as transaction markers, count as consumed.
@@ -154,7 +193,7 @@ extension GroupConsumer {
         while !self.isBusy, !self.hasEnded {
             switch self.membership.next(now: self.loop.now) {
             case .stopReading:
-                self.consumer?.assign([:])
+                self.stopReading()
                 self.handler?.noticed(.released)
             case .read(let starts):
                 self.consumer?.assign(starts)

@@ -25,6 +25,8 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     /// How many more records the handler takes; nil for any number. It lowers this before it proceeds. The fetches to all
     /// brokers together ask for no more, because a record that is acquired in vain loses one of its deliveries.
     package var recordsLeft: Int?
+    /// The sessions with records that the handler holds after it has proceeded.
+    private var heldSessions: Set<Int> = []
     /// Set when the consumer ends: why, and when it stops waiting for its sessions to close.
     private var ending: (error: ClientError?, by: Instant)?
     private var isLeaving = false
@@ -70,11 +72,26 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
 
     /// Queues acknowledgements for the next request to the broker of a delivery.
     package func acknowledge(_ acknowledgements: [ShareAcknowledgement], of delivery: ShareDelivery) {
-        guard self.links[delivery.node]?.number == delivery.session else {
+        guard self.hasSession(of: delivery) else {
             self.handler?.answered(acknowledgements, of: delivery.partition, error: nil)
             return
         }
         self.links[delivery.node]?.add(acknowledgements, of: delivery.id)
+    }
+
+    /// Whether the session that has acquired a delivery is still open.
+    package func hasSession(of delivery: ShareDelivery) -> Bool {
+        self.links[delivery.node]?.number == delivery.session
+    }
+
+    /// Why the group cannot work, if its coordinator has named a cause.
+    package var obstacle: String? { self.member.obstacle }
+
+    /// Names all deliveries that the handler still works on, and sends the queued acknowledgements. While there are any,
+    /// their sessions stay open and no fetch begins.
+    package func hold(_ deliveries: [ShareDelivery]) {
+        self.heldSessions = Set(deliveries.map(\.session))
+        self.advance()
     }
 
     /// The handler is ready for more records of a broker.
@@ -117,6 +134,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     /// The configuration with one broker's share of the records that are left.
     private func nextFetch(brokerCount: Int) -> ShareConsumerConfiguration {
         var fetch = self.configuration
+        if !self.heldSessions.isEmpty { fetch.recordCountMax = 0 }
         guard let left = self.recordsLeft else { return fetch }
         let free = left - self.links.values.reduce(0) { $0 + $1.reserved }
         let share = max(0, min(free, max(1, left / max(1, brokerCount))))
@@ -143,7 +161,10 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
         _ node: NodeID, _ wanted: [TopicIDPartition], _ fetch: ShareConsumerConfiguration, now: Instant
     ) {
         if let link = self.links[node], link.isBusy || link.retryAt > now { return }
-        guard fetch.recordCountMax > 0 || wanted.isEmpty || self.links[node]?.hasUnsent == true else { return }
+        let isHeld = self.links[node].map { self.heldSessions.contains($0.number) } ?? false
+        self.links[node]?.isHeld = isHeld
+        let closes = wanted.isEmpty && !isHeld
+        guard fetch.recordCountMax > 0 || closes || self.links[node]?.hasUnsent == true else { return }
         guard let channel = self.cluster.channel(to: node) else { return self.drop(node) }
         if self.links[node] == nil { self.links[node] = self.makeLink() }
         let acknowledges = self.links[node]?.hasUnsent == true
@@ -253,7 +274,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             deliveries.append(
                 ShareDelivery(
                     partition: name, batches: Array(sequence), acquired: acquired, node: node, requestedAt: requestedAt,
-                    id: id,
+                    lockDuration: .milliseconds(Int64(max(1000, response.acquisitionLockTimeoutMs))), id: id,
                     session: session))
         }
         guard !deliveries.isEmpty, self.ending?.error == nil, let handler = self.handler else {

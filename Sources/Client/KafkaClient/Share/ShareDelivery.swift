@@ -13,6 +13,8 @@ package struct ShareDelivery: Sendable {
     package let node: NodeID
     /// When the fetch was sent. The locks began later.
     package let requestedAt: Instant
+    /// How long the locks last unless they are renewed.
+    package let lockDuration: Interval
     let id: TopicIDPartition
     /// The locks end with this session.
     let session: Int

@@ -21,6 +21,8 @@ struct ShareLink {
     var reserved = 0
     /// When it last fetched, counted in the fetches of the consumer.
     var turn = 0
+    /// The handler still works on records of the session, so it stays open without partitions.
+    var isHeld = false
     var retryAt = Instant(nanoseconds: 0)
     /// Those of the request in flight.
     private var sent: Acknowledgements = []
@@ -60,8 +62,9 @@ struct ShareLink {
         guard !wanted.isEmpty || self.epoch != ShareSessions.openingEpoch else { return nil }
         self.sent = self.unsent
         self.queued = [:]
-        let epoch = wanted.isEmpty ? ShareSessions.closingEpoch : self.epoch
-        self.epoch = wanted.isEmpty ? epoch : epoch == .max ? 1 : epoch + 1
+        let closes = wanted.isEmpty && !self.isHeld
+        let epoch = closes ? ShareSessions.closingEpoch : self.epoch
+        self.epoch = closes ? epoch : epoch == .max ? 1 : epoch + 1
         let renews = self.sent.contains { $0.value.contains { $0.kind == .renew } }
         guard !wanted.isEmpty, !renews, configuration.recordCountMax > 0 else {
             var request = ShareAcknowledgeRequest()

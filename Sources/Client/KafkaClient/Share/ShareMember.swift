@@ -8,6 +8,8 @@ import RequestChannels
 final class ShareMember: ClusterObserver {
     let id: String
     private(set) var assignment: [TopicIDPartition] = []
+    /// Why the group cannot work, according to the last heartbeat.
+    private(set) var obstacle: String?
     /// Called when the assignment has changed.
     var assigned: () -> Void = {}
     /// Called once, when the member has left or failed.
@@ -85,6 +87,9 @@ final class ShareMember: ClusterObserver {
         guard !isForgotten || self.epoch == 0 else {
             self.epoch = 0
             return self.rest(.zero)
+        }
+        if response.errorCode == .noError || response.errorCode == .coordinatorNotAvailable {
+            self.obstacle = response.errorMessage
         }
         switch GroupErrorAction(response.errorCode) {
         case .proceed where isLast: return self.end(nil)

@@ -21,6 +21,23 @@ extension Terminal {
         return nil
     }
 
+    /// How many bytes of results can be written without blocking; 0 if the output stays full for this time.
+    package func room(withinMilliseconds wait: Int64) -> Int {
+        // A file has no reader to wait for.
+        guard let descriptor = self.descriptor, lseek(descriptor, 0, SEEK_CUR) < 0 else { return .max }
+        var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        // After an error, the next write fails and returns it.
+        guard poll(&state, 1, Int32(clamping: max(0, wait))) == 1 else { return 0 }
+        var unread: CInt = 0
+        let isEmpty = ioctl(descriptor, UInt(FIONREAD), &unread) == 0 && unread == 0
+        return max(Self.roomMin, isEmpty ? Int(fcntl(descriptor, Self.getPipeSize)) : 0)
+    }
+
+    /// `PIPE_BUF`, which a writable pipe always takes.
+    private static let roomMin = 4096
+    /// `F_GETPIPE_SZ`, which Glibc does not export.
+    private static let getPipeSize: CInt = 1032
+
     /// `EPIPE` if the reader of the results has gone; otherwise nil.
     package var outputError: CInt? {
         guard let descriptor = self.descriptor else { return nil }

@@ -1,0 +1,83 @@
+import ApusCore
+import CommandLineArguments
+import EventLoop
+
+/// The lines of one batch on their way to the output. It knows which of them are written.
+struct PendingOutput {
+    /// The owner appends a line, and then calls `endLine`.
+    var bytes: [UInt8] = []
+    /// The records that were written whole, of all batches.
+    private(set) var printedCount = 0
+    /// Why the output cannot be written.
+    var error: CInt?
+    private let terminal: Terminal
+    /// Where each record's line ends in `bytes`.
+    private var lines: [(end: Int, offset: Offset)] = []
+    /// Where the first line begins. The rest of a line that `cut` has left comes before it.
+    private var start = 0
+    private var position = 0
+
+    /// How long `cut` waits. It leaves time to acknowledge within the 5 s in which a member leaves.
+    private static let cutMax = Interval.seconds(2)
+
+    init(_ terminal: Terminal) {
+        self.terminal = terminal
+    }
+
+    var isEmpty: Bool { self.bytes.isEmpty }
+
+    /// The first record that is not written whole.
+    var firstUnwritten: Offset? { self.lines.dropFirst(self.lineCount(before: self.position)).first?.offset }
+
+    mutating func endLine(of offset: Offset) { self.lines.append((self.bytes.count, offset)) }
+
+    /// Writes what the output takes until `deadline`; everything if that is nil.
+    mutating func write(until deadline: Instant?) {
+        let countBefore = self.position == 0 ? 0 : self.lineCount(before: self.position)
+        while self.position < self.bytes.count, self.error == nil {
+            var end = self.bytes.count
+            if let deadline {
+                let room = self.terminal.room(withinMilliseconds: (deadline - MonotonicClock.now()).milliseconds)
+                if room == 0 { break }
+                end = self.position + min(room, end - self.position)
+                // Only a line that is longer than the room is split.
+                if let line = self.lines.prefix(self.lineCount(before: end)).last, line.end > self.position {
+                    end = line.end
+                }
+            }
+            let isAll = end - self.position == self.bytes.count
+            self.error = self.terminal.tryWriting(isAll ? self.bytes : Array(self.bytes[self.position..<end]))
+            if self.error == nil { self.position = end }
+        }
+        if self.position == 0, !self.isEmpty { return }
+        self.printedCount += self.lineCount(before: self.position) - countBefore
+        if self.position == self.bytes.count { self.forgetLines() }
+    }
+
+    /// Discards the lines that are not begun, and waits briefly to complete one that is. If that fails, its rest stays.
+    ///
+    /// - Returns: the first record that is not written whole.
+    mutating func cut() -> Offset? {
+        var count = self.lineCount(before: self.position)
+        if count < self.lines.count, self.position > self.end(ofLines: count) { count += 1 }
+        let discarded = self.lines.dropFirst(count).first?.offset
+        let surplus = self.bytes.count - self.end(ofLines: count)
+        self.bytes.removeLast(surplus)
+        self.lines = Array(self.lines.prefix(count))
+        self.write(until: MonotonicClock.now() + Self.cutMax)
+        let first = self.firstUnwritten ?? discarded
+        self.forgetLines()
+        return first
+    }
+
+    private func lineCount(before position: Int) -> Int { self.lines.partitioningIndex { $0.end > position } }
+
+    private func end(ofLines count: Int) -> Int { self.lines.prefix(count).last?.end ?? self.start }
+
+    private mutating func forgetLines() {
+        self.bytes.removeFirst(self.position)
+        self.lines.removeAll(keepingCapacity: true)
+        self.start = self.bytes.count
+        self.position = 0
+    }
+}
