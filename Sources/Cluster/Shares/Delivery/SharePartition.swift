@@ -50,7 +50,8 @@ package struct SharePartition: Sendable {
     private var call: ShareEffects.Call?
     private var hasJustRead = false
     private var retryAt: Instant?
-    private var isFailing = false
+    /// The last answer, if it was a failure. Each new cause is logged.
+    private var failure: ShareAnswer?
     private var timer = Instant.distantFuture
     private var stall: (start: Offset, since: Instant)?
     private var redeliveredCount: Int64 = 0
@@ -278,10 +279,10 @@ extension SharePartition {
             effects.notice = .stateless
             self.end(ShareRefusal(.unknownTopicOrPartition, message), &effects)
         default:
-            if !self.isFailing { effects.notice = .coordinatorFailed(answer.error, answer.message) }
+            if self.failure != answer { effects.notice = .coordinatorFailed(answer.error, answer.message) }
             self.retryAt = now + Self.retryPause
         }
-        self.isFailing = self.retryAt != nil
+        self.failure = self.retryAt == nil ? nil : answer
         self.proceed(now, &effects)
     }
 
