@@ -55,7 +55,7 @@ struct ShareLink {
 
     /// The next request; nil if there is no session, and no need for one.
     ///
-    /// - Parameter wanted: the partitions to read from the broker. Without any, the session is closed.
+    /// - Parameter wanted: the partitions to read from the broker. Without any, the session is closed unless it is held.
     mutating func next(_ wanted: [TopicIDPartition], _ configuration: ShareConsumerConfiguration, member: String)
         -> Step?
     {
