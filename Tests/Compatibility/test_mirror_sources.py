@@ -401,9 +401,9 @@ def test_a_failed_topic_is_a_finding_until_it_fails_over(source, target, mirror)
     mirror.create()
     mirror.await_ends(topic)
 
-    def findings():
+    def findings(aspect="failed"):
         status, result = Client(target).request("GET", "findings", state="open")
-        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: failed"]
+        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: {aspect}"]
 
     source.shell.run(f"topics delete -t {topic}")
     mirror.topic()
@@ -411,6 +411,8 @@ def test_a_failed_topic_is_a_finding_until_it_fails_over(source, target, mirror)
     [finding] = wait_until(findings, 15, "the failure is a finding", pause=0.3)
     assert (finding["check"], finding["severity"]) == ("mirror", "critical")
     assert topic in finding["cause"]
+    wait_until(lambda: mirror.status(topic)["lag_seconds"] > 18, 40, "a lag would be a finding", pause=1)
+    assert findings("lag") == []
     assert target.node.metric(f'apus_mirror_topics{{mirror="{mirror.name}",state="failed"}}') == 1
     mirror.run("failover")
     wait_until(lambda: findings() == [], 15, "the finding is resolved", pause=0.3)

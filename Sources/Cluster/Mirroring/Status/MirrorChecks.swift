@@ -17,9 +17,13 @@ package struct MirrorChecks {
 
     package func observe(_ report: MirrorReport, image: MetadataImage) -> [Observation] {
         let failed = MirrorTopic.all(of: self.link.name, in: image).filter { $0.mirror.state == .failed }
+        // A failed topic falls behind because it has failed, which is a finding of its own.
+        let failedIDs = Set(failed.map(\.topic.id))
+        var copying = report
+        copying.partitions.removeAll { failedIDs.contains($0.id.topicID) }
         return [
             self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image),
-            self.progress(report), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
+            self.progress(copying), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
         ].compactMap(\.self)
     }
 
@@ -74,10 +78,14 @@ package struct MirrorChecks {
             return nil
         }
         let behind = Wording.duration(milliseconds: lag.behind.milliseconds)
+        let cause =
+            lag.records == nil
+            ? "The source has not answered for some partitions."
+            : "The source gets records faster than they are copied."
         return self.observation(
             "lag", .warning,
             value: isBehind ? "\(behind) behind, and not catching up" : "new topics and offsets do not follow",
-            cause: problems.first.map { "\($0.text)." } ?? "The source gets records faster than they are copied.",
+            cause: problems.first.map { "\($0.text)." } ?? cause,
             remedy: "See \(self.status). Check the source and the way to it, or raise the throttle.", minutes: 2)
     }
 
