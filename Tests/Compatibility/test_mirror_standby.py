@@ -253,6 +253,29 @@ def test_a_promotion_waits_for_a_source_that_is_a_mirror_and_behind(site):
     assert second.target.offsets(topic) == [120]
 
 
+def test_a_chain_names_what_an_earlier_mirror_has_skipped(site):
+    first = Mirror(site("a"), site("b"))
+    second = Mirror(first.target, site("c"))
+    second.name = first.name
+    topic = begin(first)
+    first.source.write(topic, numbered("early", 10))
+    first.await_ends(topic)
+    second.create()
+    second.await_ends(topic)
+    first.run("pause")
+    for label in ("deleted", "late"):
+        first.source.write(topic, numbered(label, 5))
+    first.source.delete_records(topic, 0, 15)
+    first.run("resume")
+
+    named = "up to 5 offsets that earlier mirrors of the chain skipped"
+    wait_until(lambda: named in second.run("status").stdout, 20, "the offsets are named", pause=0.5)
+    second.source.node.stop(signal.SIGKILL)
+    second.target.node.stop()
+    second.target.node.start()
+    assert named in second.run("failover").stdout
+
+
 @pytest.mark.parametrize("retention_before", [1, 86_400_000])
 def test_a_tombstone_that_passed_the_copy_by_fails_the_topic_until_it_is_copied_anew(mirror, retention_before):
     source = mirror.source

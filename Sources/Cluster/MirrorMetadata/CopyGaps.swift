@@ -23,6 +23,8 @@ package struct CopyGaps: Hashable, Sendable {
     package var skips: [Skip] = []
     /// The first id or GUID in a record that the source's registry has not shown.
     package var unknownSchema: String?
+    /// The offsets that the earlier mirrors of a chain have skipped. Here they can look like gaps from compaction.
+    package var upstreamSkippedCount: Int64 = 0
 
     /// They must fit into the value of a config, beside the reason of a failure.
     private static let skipsMax = 500
@@ -33,6 +35,7 @@ package struct CopyGaps: Hashable, Sendable {
     package func merging(_ other: CopyGaps) -> CopyGaps {
         var merged = self
         merged.unknownSchema = self.unknownSchema ?? other.unknownSchema
+        merged.upstreamSkippedCount = max(self.upstreamSkippedCount, other.upstreamSkippedCount)
         for skip in other.skips {
             if let index = merged.skips.firstIndex(where: { $0.partition == skip.partition }) {
                 if skip.count > merged.skips[index].count { merged.skips[index] = skip }
@@ -56,7 +59,10 @@ extension CopyGaps: ReportPart {
     package init(from reader: inout ByteReader) throws(DecodeError) {
         self.skips = try reader.part()
         self.unknownSchema = try String?(from: &reader)
+        self.upstreamSkippedCount = try reader.part()
     }
 
-    package func encode(into writer: inout ByteWriter) { writer.put(self.skips, self.unknownSchema) }
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(self.skips, self.unknownSchema, self.upstreamSkippedCount)
+    }
 }

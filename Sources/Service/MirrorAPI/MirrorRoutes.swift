@@ -120,10 +120,9 @@ package final class MirrorRoutes: Sendable {
             return r.returns(MirrorShapes.upstream.data("MirroredTopics")) { call in
                 let image = call.node.image
                 let links = MirrorLink.all(in: image).filter { link in
-                    link.state != .ended
-                        && MirrorTopic.all(of: link.name, in: image).contains {
-                            call.allows(.describe, on: .topic, $0.topic.name)
-                        }
+                    MirrorTopic.all(of: link.name, in: image).contains {
+                        call.allows(.describe, on: .topic, $0.topic.name)
+                    }
                 }
                 let patience = Interval.seconds(Int64(call[seconds]))
                 let topics = await links.concurrentMap { await self.mirrors.upstreamTopics(of: $0, patience: patience) }

@@ -46,6 +46,9 @@ enum MirrorShapes {
         o.field("since", .time) { $0.mirror.changedAt }
         o.field("partitions", .int) { $0.partitions.count }
         o.include(Self.lag) { $0.lag }
+        o.field("upstream_skipped_records", .int64, "Earlier mirrors of a chain have skipped up to this many.") {
+            $0.mirror.gaps.upstreamSkippedCount
+        }
         o.field("open_transactions", .int, "The partitions that have one. A failover aborts them.") { topic in
             topic.partitions.count { $0?.openTransaction != nil }
         }
@@ -130,6 +133,9 @@ enum MirrorShapes {
         o.field("lag_records", .int64.orNull, "Null while the source or a leader is silent.") { $0.lag }
         o.field("incomplete", .bool, "Whether it may lack more, as when its source is a mirror that is behind.") {
             $0.isIncomplete
+        }
+        o.field("skipped_records", .int64, "It and the mirrors before it have skipped up to this many.") {
+            $0.skippedCount
         }
     }
 }

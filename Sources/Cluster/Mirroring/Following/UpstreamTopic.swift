@@ -9,12 +9,17 @@ package struct UpstreamTopic: Equatable, Sendable {
     package let lag: Int64?
     /// Whether it may lack more than its lag, such as new partitions, or records that its own source lacks.
     package let isIncomplete: Bool
+    /// The offsets that it and the mirrors before it have skipped. One that several have noticed counts for each.
+    package let skippedCount: Int64
 
-    package init(name: String, condition: MirrorStatus.Condition, lag: Int64?, isIncomplete: Bool) {
+    package init(
+        name: String, condition: MirrorStatus.Condition, lag: Int64?, isIncomplete: Bool, skippedCount: Int64 = 0
+    ) {
         (self.name, self.condition, self.lag, self.isIncomplete) = (name, condition, lag, isIncomplete)
+        self.skippedCount = skippedCount
     }
 
-    /// The topics of a link that are not promoted.
+    /// The topics of a link that are not promoted, or have skipped offsets.
     ///
     /// - Parameter ends: the high watermarks that its source has just told; nil for the last known ones.
     /// - Parameter earlier: the topics of its source that are mirrors themselves.
@@ -24,12 +29,16 @@ package struct UpstreamTopic: Equatable, Sendable {
         var omitted = Set((status.round?.omissions ?? []).filter { $0.kind == .topic }.map(\.name))
         for topic in earlier where topic.omission(isLast: true) != nil { omitted.insert(topic.name) }
         let isUnchecked = status.round == nil || status.round?.problem != nil
-        return status.topics.filter { $0.mirror.state != .promoted }.map { topic in
+        return status.topics.compactMap { topic -> UpstreamTopic? in
+            let gaps = topic.mirror.gaps
+            let stored: Int64 = gaps.skips.reduce(0) { $0.addingClamped($1.count) }
+            let skipped = max(stored, topic.lag.skippedRecords).addingClamped(gaps.upstreamSkippedCount)
+            guard topic.mirror.state != .promoted || skipped > 0 else { return nil }
             var lag = topic.lag.records
             if let ends { lag = Self.lag(of: topic.partitions, behind: ends[topic.name] ?? []) }
             return UpstreamTopic(
                 name: topic.name, condition: topic.condition, lag: lag,
-                isIncomplete: isUnchecked || omitted.contains(topic.name))
+                isIncomplete: isUnchecked || omitted.contains(topic.name), skippedCount: skipped)
         }
     }
 

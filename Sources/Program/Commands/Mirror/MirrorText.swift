@@ -44,6 +44,11 @@ enum MirrorText {
             + self.listed("Not copied:", lines(areFaults: false))
     }
 
+    private static func upstreamSkips(_ topic: JSONValue) -> String? {
+        guard let skipped = self.count("upstream_skipped_records", of: topic), skipped > 0 else { return nil }
+        return "up to \(Wording.count(skipped, "offset")) that earlier mirrors of the chain skipped"
+    }
+
     static func preview(_ json: JSONValue) -> String {
         let topics = (json["topics"]?.array ?? []).map {
             "\($0.shown("topic")) (\(Wording.count(self.count("partitions", of: $0) ?? 0, "partition")))"
@@ -88,6 +93,7 @@ enum MirrorText {
         var problems = json.texts("problems").map(\.printable)
         for row in topics {
             if row.text("problem") != nil { problems.append("\(row.shown("topic")): \(row.shown("problem"))") }
+            if let skips = self.upstreamSkips(row) { problems.append("\(row.shown("topic")): it lacks \(skips)") }
             guard let skipped = self.count("skipped_records", of: row), skipped > 0 else { continue }
             problems.append(
                 "\(row.shown("topic")): the source deleted \(Wording.count(skipped, "offset")) before they were copied")
@@ -152,6 +158,7 @@ enum MirrorText {
             if let skipped = self.count("skipped_records", of: row), skipped > 0 {
                 parts.append("\(Wording.count(skipped, "offset")) that the source deleted before they were copied")
             }
+            if let skips = self.upstreamSkips(row) { parts.append(skips) }
             if let open = self.count("open_transactions", of: row), open > 0 {
                 parts.append("the open transactions of \(Wording.count(open, "partition")), which are aborted")
             }

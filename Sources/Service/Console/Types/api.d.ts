@@ -837,6 +837,8 @@ declare namespace API {
     skipped_records: Int64;
     /** From 0 to 1. */
     progress: number | null;
+    /** Earlier mirrors of a chain have skipped up to this many. */
+    upstream_skipped_records: Int64;
     /** The partitions that have one. A failover aborts them. */
     open_transactions: number;
     problem: string | null;
@@ -851,6 +853,8 @@ declare namespace API {
     lag_records: Int64 | null;
     /** Whether it may lack more, as when its source is a mirror that is behind. */
     incomplete: boolean;
+    /** It and the mirrors before it have skipped up to this many. */
+    skipped_records: Int64;
   }
 
   interface MirroredTopics {

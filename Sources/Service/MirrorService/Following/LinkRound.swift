@@ -205,6 +205,28 @@ struct LinkRound {
         for topic in topics where copied.contains(topic.name) {
             if let omission = topic.omission(isLast: self.promoted != nil) { self.report.omissions.append(omission) }
         }
+        if self.kind != .dryRun { await self.storeSkips(of: topics.filter { copied.contains($0.name) }) }
+    }
+
+    /// Has the controller commit what earlier mirrors have skipped, because a failover must name it without the source.
+    private mutating func storeSkips(of topics: [UpstreamTopic]) async {
+        let mirrors = self.mirrors
+        let new = topics.filter { $0.hasUnstoredSkips(in: mirrors.image) }
+        guard !new.isEmpty else { return }
+        // A controller of 0.3.0 cannot store them, which must not hold up the round.
+        _ = await mirrors.within(.seconds(1)) { () async throws -> Bool in
+            for topic in new {
+                guard let id = mirrors.image.topicIDs[topic.name] else { continue }
+                var gaps = CopyGaps()
+                gaps.upstreamSkippedCount = topic.skippedCount
+                _ = try await mirrors.send(.note(gaps, topic: id))
+            }
+            return await mirrors.wait { !new.contains { $0.hasUnstoredSkips(in: mirrors.image) } }
+        }
+        for topic in new where topic.hasUnstoredSkips(in: mirrors.image) {
+            let reason = "earlier mirrors of the chain skipped up to \(topic.skippedCount) of its offsets"
+            self.report.omissions.append(Omission(.topic, topic.name, reason))
+        }
     }
 
     private mutating func findOtherRegistry(_ source: ClientMetadata) async {
@@ -260,6 +282,13 @@ struct LinkRound {
         } catch {
             self.report.omissions.append(Omission(.user, "all", "they cannot be compared: \(error)"))
         }
+    }
+}
+
+extension UpstreamTopic {
+    fileprivate func hasUnstoredSkips(in image: MetadataImage) -> Bool {
+        guard self.skippedCount > 0, let mirror = MirrorTopic(of: self.name, in: image) else { return false }
+        return self.skippedCount > mirror.gaps.upstreamSkippedCount
     }
 }
 

@@ -99,11 +99,14 @@ extension Admin {
                 topics += try await rows("mirrors/" + name, "topics") ?? []
             }
         }
-        return topics.map { row in
-            UpstreamTopic(
+        return topics.map { row -> UpstreamTopic in
+            let skipped: Int64? = row["skipped_records"]?.string.flatMap { Int64($0) }
+            return UpstreamTopic(
                 name: row["topic"]?.string ?? "",
                 condition: row["state"]?.string.flatMap { MirrorStatus.Condition(rawValue: $0) } ?? .mirroring,
-                lag: row["lag_records"]?.string.flatMap { Int64($0) }, isIncomplete: row["incomplete"] == .boolean(true)
+                lag: row["lag_records"]?.string.flatMap { Int64($0) },
+                isIncomplete: row["incomplete"] == .boolean(true),
+                skippedCount: skipped ?? 0
             )
         }
     }

@@ -192,9 +192,13 @@ export function promote(name) {
 function missing({ partitions, unknown_partitions: unknown, open_transactions: open, ...topic }) {
   if (topic.state === "failed") return `an unknown number, because it has failed: ${topic.problem}`;
   const lag = plural(Number(topic.last_known_lag_records), "record");
+  const skipped = Number(topic.skipped_records);
+  const upstream = Number(topic.upstream_skipped_records);
   return [
     unknown < partitions && `${lag} at the source's last answer, ${duration(topic.silent_seconds)} ago, and all since`,
     unknown > 0 && `an unknown number in ${plural(unknown, "partition")}`,
+    skipped > 0 && `${plural(skipped, "record")} that the source deleted before they were copied`,
+    upstream > 0 && `up to ${plural(upstream, "record")} that earlier mirrors of the chain skipped`,
     open > 0 && `the open transactions of ${plural(open, "partition")}`,
   ].filter(Boolean).join("; ");
 }

@@ -32,12 +32,14 @@ function actions({ name, state, paused, topics }) {
 function summary(mirror) {
   const { throttle, late_topics: late, skipped_records: skipped, last_known_lag_records: last } = mirror;
   const faults = mirror.omissions.filter(({ fault }) => fault).length;
+  const upstream = mirror.topics.reduce((sum, topic) => sum + Number(topic.upstream_skipped_records), 0);
   const problems = [
     ...mirror.problems,
     // The last of those is the producer that still writes to the source.
     late.length > 0 && `It writes to ${plural(late.length, "promoted topic")}, such as ${late[0]}.`,
     faults > 0 && `"Not copied" lists ${plural(faults, "fault")}. A fault stops a promotion.`,
     Number(skipped) > 0 && `The source deleted ${plural(Number(skipped), "record")} before the mirror had them.`,
+    upstream > 0 && `Earlier mirrors of the chain skipped up to ${plural(upstream, "record")}.`,
   ].filter(Boolean);
   const progress = progressOf(mirror);
   const behind = isKnown(mirror)
