@@ -216,8 +216,30 @@ def test_a_failover_names_a_group_that_the_source_has_deleted(mirror):
     admin = AdminClient(mirror.source.client)
     admin.delete_consumer_groups([group])[group].result()
 
+    assert ("group", group) in omitted(mirror.json("sync"))
+    wait_until(lambda: ("group", group) in omitted(mirror.json("status")), 20, "a round has seen it", pause=0.5)
     assert ("group", "all") in omitted(mirror.json("failover", "--dry-run"))
     assert "90 here, and the source shows none" in omitted(mirror.json("failover"))["group", group]
+
+
+def test_removals_in_the_registry_are_named_until_they_are_made_here(mirror):
+    source = mirror.source.registry
+    for subject in ("lax", "gone", "kept"):
+        source.register(subject, PAID)
+    for path in ("/config", "/config/lax", "/config/kept"):
+        source("PUT", path, {"compatibility": "NONE"})
+    begin(mirror, "--schemas")
+    mirror.run("sync")
+    mirror.target.registry.register("own", REFUNDED)
+
+    def named_after_removals(registry):
+        for path in ("/config", "/config/lax", "/subjects/gone"):
+            registry("DELETE", path)
+        registry("DELETE", "/subjects/gone", permanent="true")
+        return {name for kind, name in omitted(mirror.json("sync")) if kind == "schema"}
+
+    assert named_after_removals(source) == {"of all subjects", "of subject lax", "of subject gone"}
+    assert named_after_removals(mirror.target.registry) == set()
 
 
 def test_an_old_schemas_topic_is_ignored_beside_a_registry_in_use(mirror):

@@ -137,8 +137,12 @@ package struct MirrorStatus: Sendable {
             case .topic, .config: !isTopic(String(omission.name.prefix { $0 != ":" }))
             case .group: !isGroup(omission.name)
             case .schema:
-                omission.name.hasPrefix(Self.topicPrefix)
-                    && !isTopic(String(omission.name.dropFirst(Self.topicPrefix.count)))
+                if let resource = omission.subjectResource {
+                    !isTopic(resource)
+                } else {
+                    omission.name.hasPrefix(Self.topicPrefix)
+                        && !isTopic(String(omission.name.dropFirst(Self.topicPrefix.count)))
+                }
             case .acl, .user: false
             }
         }

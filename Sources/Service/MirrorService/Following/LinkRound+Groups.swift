@@ -33,28 +33,30 @@ extension LinkRound {
         guard !ends.isEmpty, !self.link.groups.isEmpty else { return }
         let copier = GroupCopier(
             clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil)
-        let groups = await self.listGroups(on: source.brokers.keys.sorted())
+        let (groups, isWhole) = await self.listGroups(on: source.brokers.keys.sorted())
+        var related: Set<String> = []
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
             let part = groups[start...].prefix(Self.groupsAtOnce)
             let outcomes = await part.concurrentMap { [kind] in await copier.copy($0, kind: kind) }
             for (group, outcome) in zip(part, outcomes) {
                 switch outcome {
-                case .unrelated: break
+                case .unrelated: continue
                 case .equal where self.kind == .dryRun: self.foundGroups.append(group.listed.id)
                 case .equal: self.report.equalGroupCount += 1
                 case .omitted(let omission): self.report.omissions.append(omission)
                 }
+                related.insert(group.listed.id)
             }
         }
         // A failover has little time, so the offsets come first.
-        if self.kind == .parting {
-            let own = await self.findOwnGroups(besides: Set(groups.map(\.listed.id)), copier)
+        if self.kind != .dryRun, isWhole {
+            let own = await self.findOwnGroups(besides: related, copier)
             self.report.omissions += own
         }
     }
 
-    /// Our groups that the source does not list. It may have deleted them, so that they read again.
-    private func findOwnGroups(besides listed: Set<String>, _ copier: GroupCopier) async -> [Omission] {
+    /// Our groups for which the source shows no offsets. It may have deleted them, so that they read again.
+    private func findOwnGroups(besides related: Set<String>, _ copier: GroupCopier) async -> [Omission] {
         let (admin, image) = (self.clients.ours, self.mirrors.image)
         let brokers: [NodeID] = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         let outcomes = await admin.onEach(of: brokers) { node throws(ClientError) in try await admin.groups(on: node) }
@@ -62,17 +64,22 @@ extension LinkRound {
         var omissions: [Omission] = []
         for outcome in outcomes {
             if let error = outcome.error {
-                omissions.append(
-                    Omission(.group, "those of our broker \(outcome.subject)", error.message, isFault: true))
+                omissions.append(Omission(.group, "those of our broker \(outcome.subject)", error.message))
             }
-            for group in outcome.value ?? [] where isChosen(group.id) && !listed.contains(group.id) {
-                if let omission = await copier.leftover(of: group.id, source: [:]) { omissions.append(omission) }
+            let groups: [ListedGroup] = (outcome.value ?? []).filter { group in
+                guard group.type.lowercased() != "share", !InternalTopic.isProbeGroup(group.id) else { return false }
+                return isChosen(group.id) && !related.contains(group.id)
+            }
+            for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
+                let part = groups[start...].prefix(Self.groupsAtOnce)
+                let found: [Omission?] = await part.concurrentMap { await copier.leftover(of: $0.id) }
+                omissions += found.compactMap(\.self)
             }
         }
         return omissions
     }
 
-    private mutating func listGroups(on brokers: [NodeID]) async -> [SourceGroup] {
+    private mutating func listGroups(on brokers: [NodeID]) async -> (groups: [SourceGroup], isWhole: Bool) {
         let (isChosen, admin) = (Self.matcher(self.link.groups), self.clients.source)
         var groups: [SourceGroup] = []
         let outcomes = await admin.onEach(of: brokers) { node throws(ClientError) in
@@ -98,7 +105,7 @@ extension LinkRound {
         let counts = Dictionary(groups.map { ($0.listed.id, 1) }, uniquingKeysWith: +)
         let isWhole = outcomes.allSatisfy { $0.error == nil }
         for index in groups.indices { groups[index].isUndisputed = isWhole && counts[groups[index].listed.id] == 1 }
-        return groups
+        return (groups, isWhole)
     }
 }
 
@@ -138,9 +145,6 @@ private struct GroupCopier: Sendable {
         do throws(ClientError) {
             let source = try await self.positions(of: found)
             guard source.contains(where: { self.ends[$0.key] != nil && $0.value.offset >= 0 }) else {
-                if kind == .parting, let left = await self.leftover(of: group.id, source: source) {
-                    return .omitted(left)
-                }
                 return .unrelated
             }
             guard kind != .dryRun else { return .equal }
@@ -185,27 +189,34 @@ private struct GroupCopier: Sendable {
                     "its offset in \(name) is \(offset) here and \(theirs.offset) at the source, \(cause)",
                     isFault: !found.isUndisputed)
             }
-            if kind == .parting, let left = await self.leftover(of: group.id, source: source) { return .omitted(left) }
+            if let left = self.leftover(of: group.id, ours: ours, source: source) { return .omitted(left) }
             return .equal
         } catch {
             return omitted("\(side): \(error)", isFault: true)
         }
     }
 
-    /// Names an offset in a mirrored partition that only we have.
-    func leftover(of group: String, source: [TopicPartition: GroupPosition]) async -> Omission? {
+    /// Names an offset of a group for which the source shows none.
+    func leftover(of group: String) async -> Omission? {
         do throws(ClientError) {
             let ours = try await self.ownPositions(of: group)
-            for (name, position) in ours.sorted(by: { $0.key < $1.key }) where self.ends[name] != nil {
-                let theirs: Offset = source[name]?.offset ?? .unknown
-                guard position.offset >= 0, theirs < 0 else { continue }
-                return Omission(
-                    .group, group, "its offset in \(name) is \(position.offset) here, and the source shows none")
-            }
-            return nil
+            return self.leftover(of: group, ours: ours, source: [:])
         } catch {
-            return Omission(.group, group, "this cluster: \(error)", isFault: true)
+            return Omission(.group, group, "this cluster: \(error)")
         }
+    }
+
+    /// Names an offset in a mirrored partition that only we have.
+    private func leftover(
+        of group: String, ours: [TopicPartition: GroupPosition], source: [TopicPartition: GroupPosition]
+    ) -> Omission? {
+        for (name, position) in ours.sorted(by: { $0.key < $1.key }) where self.ends[name] != nil {
+            let theirs: Offset = source[name]?.offset ?? .unknown
+            guard position.offset >= 0, theirs < 0 else { continue }
+            return Omission(
+                .group, group, "its offset in \(name) is \(position.offset) here, and the source shows none")
+        }
+        return nil
     }
 
     private func hasMembers(_ group: SourceGroup) async throws(ClientError) -> Bool {

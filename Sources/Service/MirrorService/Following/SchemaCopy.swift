@@ -29,6 +29,8 @@ struct SchemaCopy: Sendable {
         var (omissions, usesTopic): ([Omission], Bool) = ([], false)
         var step = "the source has no topic \(ForeignLog.topic) for this user, and no registry of Apus that answers"
         do {
+            // What is imported while the source is read must not count as removed there.
+            let before = await clients.registry()
             var log = ForeignLog()
             if hasTopic { step = "the source's registry cannot be read" }
             do {
@@ -56,6 +58,10 @@ struct SchemaCopy: Sendable {
             }
             self.imported = hash
             omissions = moves + log.omissions.map { Omission(.schema, "some", $0) }
+            if kind != .dryRun {
+                omissions += Omission.leftovers(
+                    in: before, configs: Set(log.configs.keys), versions: Set(placed.versions.keys))
+            }
         } catch {
             omissions = [Omission(.schema, "all", "\(step): \(error)", isFault: true)]
         }
