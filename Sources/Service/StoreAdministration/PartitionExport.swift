@@ -17,12 +17,16 @@ package final class PartitionExport {
 
     private struct Target {
         let folder: PartitionFolder
+        /// Where the log is until all partitions are complete.
+        let temporary: PartitionFolder
         let log: PartitionLog
         var manifest: Manifest
     }
 
     /// A running cluster deletes objects while they are read. Each round continues where the one before has ended.
     private static let roundCountMax = 10
+    /// A longer topic name leaves no room for the rest of a temporary name, so the id stands for it.
+    private static let topicBytesMax = 230
 
     private let session: StoreSession
     private let directory: LogDirectory
@@ -45,7 +49,7 @@ package final class PartitionExport {
     }
 
     /// Writes the partitions, whose directories must not exist. They survive a power loss when this returns. After an
-    /// error, they are incomplete.
+    /// error or a crash, incomplete ones have names that end in `.incomplete`, and the next export replaces them.
     package func export(_ partitions: [StoreInventory.Partition]) throws(StoreFailure) -> [Exported] {
         try StoreFailure.catching {
             let folders = try partitions.map { try self.folder(for: $0.manifest) }
@@ -66,6 +70,10 @@ package final class PartitionExport {
                     offsets: target.log.logStartOffset..<target.log.logEndOffset, byteCount: target.log.size)
             }
             try self.directory.write(starts, .logStart)
+            for target in targets {
+                _ = try self.directory.rename(target.temporary, to: .current, id: .zero, durable: false)
+            }
+            try self.directory.synchronize()
             return exported
         }
     }
@@ -82,17 +90,23 @@ package final class PartitionExport {
     }
 
     private func begin(_ folder: PartitionFolder, _ manifest: Manifest) throws -> Target {
-        try self.directory.createFolder(folder, topicID: manifest.partition.topicID)
+        let topic = manifest.topic.utf8.count <= Self.topicBytesMax ? manifest.topic : "\(manifest.partition.topicID)"
+        var temporary = folder
+        temporary.name = "\(topic)-\(folder.partition.partition).incomplete"
+        if try self.directory.content(of: temporary) != nil {
+            try self.directory.fileSystem.removeTree(self.directory.path(of: temporary))
+        }
+        try self.directory.createFolder(temporary, topicID: manifest.partition.topicID)
         // Old timestamps must not roll a segment for each batch.
         var configuration = LogConfiguration()
         configuration.segmentMilliseconds = .max
         let log = try self.directory.openLog(
-            folder, configuration: configuration, recoveryPoint: 0, logStartOffset: 0, isClean: true, isNew: true,
+            temporary, configuration: configuration, recoveryPoint: 0, logStartOffset: 0, isClean: true, isNew: true,
             seed: 0,
             now: self.now)
         let start = manifest.segments.first?.baseOffset ?? manifest.endOffset
         if start > 0 { try log.truncateFully(startingAt: start, now: self.now) }
-        return Target(folder: folder, log: log, manifest: manifest)
+        return Target(folder: folder, temporary: temporary, log: log, manifest: manifest)
     }
 
     private func refresh(_ target: inout Target) throws {

@@ -107,6 +107,20 @@ struct StoreCheckTests {
         }
     }
 
+    @Test("leave no partition directory after an interruption, and can be repeated")
+    func interrupted() throws {
+        let cluster = try StoredCluster()
+        let files = SimulatedFileSystem()
+        let partitions = try StoreInventory(cluster.session).topics.flatMap(\.partitions)
+        let export = try PartitionExport(to: "/export", files: files, session: cluster.session, now: 6)
+        cluster.store.faults.isDown = true
+        #expect(throws: StoreFailure.self) { try export.export(partitions) }
+        #expect(!files.files(under: "/export").contains { $0.hasPrefix("/export/cloud-0/") })
+        cluster.store.faults.isDown = false
+        #expect(try export.export(partitions).first?.offsets == 0..<4)
+        #expect(files.files(under: "/export/cloud-0.incomplete") == [])
+    }
+
     @Test("report a store that is down after three attempts")
     func down() throws {
         let cluster = try StoredCluster()
