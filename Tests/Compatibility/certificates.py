@@ -3,14 +3,14 @@
 import subprocess
 
 
-def certificate(folder, name, subject):
+def certificate(folder, name, subject, days=2):
     """Creates a key and a certificate of the test authority in NAME.pem."""
     def openssl(*arguments):
         subprocess.run(["openssl", *arguments], check=True, capture_output=True, cwd=folder)
 
     openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", f"{name}.key", "-out", f"{name}.csr", "-subj", subject)
     openssl("x509", "-req", "-in", f"{name}.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial",
-            "-out", f"{name}.crt", "-days", "2", "-extfile", "names.txt")
+            "-out", f"{name}.crt", "-days", str(days), "-extfile", "names.txt")
     text = (folder / f"{name}.key").read_text() + (folder / f"{name}.crt").read_text()
     (folder / f"{name}.pem").write_text(text)
     return text

@@ -231,6 +231,18 @@ def test_a_changed_file_is_read_without_a_signal(stores):
     assert ["reloaded keys" in log(stores, node) for node in range(2)] == [False, False]
 
 
+def test_an_expired_certificate_does_not_replace_a_valid_one(stores):
+    before, store = shown_certificate(stores, 2, "serialNumber"), stores.folder / "node.pem"
+    valid, start = store.read_text(), len(log(stores, 2))
+    store.write_text(certificate(stores.folder, "expired", "/CN=localhost", days=0))
+    try:
+        wait_until(lambda: shown_certificate(stores, 2, "serialNumber") != before or "has expired, and" in log(stores, 2)[start:],
+                   10, "the file is read", pause=0.2)
+        assert shown_certificate(stores, 2, "serialNumber") == before
+    finally:
+        store.write_text(valid)
+
+
 def test_a_certificate_that_expires_soon_is_told(stores):
     assert "a certificate expires soon" in log(stores)
     with urllib.request.urlopen(f"http://127.0.0.1:{stores.port + 250}/metrics", timeout=10) as answer:

@@ -1,5 +1,6 @@
 import ApusCore
 import Configuration
+import EventLoop
 import Networking
 import Serving
 import Synchronization
@@ -93,6 +94,13 @@ final class TLSInUse: Sendable {
         }
         if loaded.configuration.identity == nil, self.initial.identity != nil {
             throw Problem(message: "the key store cannot be removed while the node runs")
+        }
+        let now = WallClock.now()
+        if let new = loaded.certificate, current.isValid(at: now), !loaded.isValid(at: now) {
+            let fault = new.expiry <= now ? "or another one in its key store has expired" : "is not valid yet"
+            throw Problem(
+                message: "the new certificate (\(new.subject)) \(fault), and the current one is valid; "
+                    + "use a valid one, or correct the clock of this node")
         }
         guard checksIdentity, let old = current.certificate, let new = loaded.certificate else { return loaded }
         guard

@@ -38,3 +38,14 @@ package struct CertificateFacts: Hashable, Sendable {
             && (namesMayGo || other.alternativeNames.isSuperset(of: self.alternativeNames))
     }
 }
+
+extension LoadedTLS {
+    /// Whether it has a certificate whose validity has begun, and none that has expired.
+    package func isValid(at now: Timestamp) -> Bool {
+        defer { withExtendedLifetime(self.context) {} }
+        guard let certificate = SSL_CTX_get0_certificate(self.context.raw) else { return false }
+        let seconds = now.rawValue / 1000
+        return seconds < self.context.firstExpirySeconds
+            && ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), Int(seconds)) <= 0
+    }
+}
