@@ -61,7 +61,10 @@ extension Registry {
         let version = SubjectVersion(try self.number(for: registration, id: key.id), id: key.id)
         var records =
             self[key] == nil
-            ? [try self.reservation(of: key), .schema(key, registration.schema, owner: registration.owner)] : []
+            ? [
+                self.reservation(of: key, owner: registration.owner),
+                .schema(key, registration.schema, owner: registration.owner),
+            ] : []
         records.append(.version(VersionKey(subject, version.number), (key.id, false), owner: registration.owner))
         if self.has(id: key.id, under: subject) {
             let replaced = self.versions(of: subject).filter {
@@ -142,11 +145,9 @@ extension Registry {
     }
 
     /// The record that keeps an id and all lower ones from new schemas.
-    private func reservation(of key: SchemaKey) throws(RegistryError) -> RegistryRecord {
-        guard self.nextIDs[key.context] != nil || self.nextIDs.count < Self.contextsMax else {
-            throw RegistryError(.tooLarge, "The registry may have \(Self.contextsMax) contexts at most.")
-        }
-        return .nextID(context: key.context, max(self.nextIDs[key.context] ?? 1, key.id.addingClamped(1)))
+    private func reservation(of key: SchemaKey, owner: String = "") -> RegistryRecord {
+        let owner = self.nextIDs[key.context] == nil ? owner : self.usage.owner(of: .context(key.context))
+        return .nextID(context: key.context, max(self.nextIDs[key.context] ?? 1, key.id.addingClamped(1)), owner: owner)
     }
 
     private func checkIsWritable(_ subject: Subject) throws(RegistryError) {
@@ -291,14 +292,14 @@ extension Registry {
         }
         var counts = (versions: 0, configs: 0)
         for (context, id) in highestIDs.sorted(by: { $0.key < $1.key }) where id > draft.highestID(in: context) {
-            _ = try add([try draft.reservation(of: SchemaKey(id, in: context))])
+            _ = try add([draft.reservation(of: SchemaKey(id, in: context))])
         }
         for (key, version, schema) in versions {
             let id = SchemaKey(version.id, in: key.subject.context)
             try key.subject.checkName()
             try draft.checkIsFree(id, for: schema)
             try draft.checkIsFree(key, for: version.id)
-            let new = draft[id] == nil ? [try draft.reservation(of: id), .schema(id, schema)] : []
+            let new = draft[id] == nil ? [draft.reservation(of: id), .schema(id, schema)] : []
             counts.versions += try add(
                 new + (draft[key] == version ? [] : [.version(key, (version.id, version.isDeleted))]))
         }

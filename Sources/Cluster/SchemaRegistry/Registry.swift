@@ -153,7 +153,7 @@ package struct Registry: Sendable {
         case .version(let key, let value, _):
             self.set(value.map { SubjectVersion(key.number, id: $0.id, isDeleted: $0.isDeleted) }, as: key, at: offset)
         case .settings(let scope, let settings, _): self.settings[scope] = settings
-        case .nextID(let context, let id): self.nextIDs[context] = id
+        case .nextID(let context, let id, _): self.nextIDs[context] = id
         case .floor(let id, let epoch): self.floor = (id, epoch)
         }
     }
@@ -186,7 +186,9 @@ package struct Registry: Sendable {
     /// Records that make the same registry. Their floor makes the next leader leap, because this one may go on after them.
     package func backupRecords() -> [RegistryRecord] {
         var records = [RegistryRecord.floor(self.floorID, epoch: .unknown)]
-        records += self.nextIDs.sortedKeys().map { .nextID(context: $0, self.nextIDs[$0] ?? 1) }
+        records += self.nextIDs.sortedKeys().map {
+            .nextID(context: $0, self.nextIDs[$0] ?? 1, owner: self.usage.owner(of: .context($0)))
+        }
         records += self.schemas.sortedKeys().map {
             .schema($0, self.schemas[$0], owner: self.usage.owner(of: .schema($0)))
         }

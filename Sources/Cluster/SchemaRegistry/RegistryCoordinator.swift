@@ -122,7 +122,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
                 switch record {
                 case .schema(let key, _?, _):
                     key.id != before.nextID(in: key.context) && Int64(key.id) > Int64(before.floorID) - Self.leap
-                case .nextID(let context, let id): id > before.nextID(in: context).addingClamped(1)
+                case .nextID(let context, let id, _): id > before.nextID(in: context).addingClamped(1)
                 case .schema, .version, .settings, .floor: false
                 }
             }

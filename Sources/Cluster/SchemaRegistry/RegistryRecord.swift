@@ -13,8 +13,8 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
     case schema(SchemaKey, StoredSchema?, owner: String = "")
     case version(VersionKey, (id: Int32, isDeleted: Bool)?, owner: String = "")
     case settings(Subject, RegistrySettings?, owner: String = "")
-    /// No earlier id of the context is given to a new schema.
-    case nextID(context: ExactText, Int32)
+    /// No earlier id of the context is given to a new schema. The owner has created the context; an empty one is not stored.
+    case nextID(context: ExactText, Int32, owner: String = "")
     /// The same for all contexts. It covers what the log has lost up to the leader epoch.
     case floor(Int32, epoch: LeaderEpoch)
 
@@ -57,10 +57,11 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
             value.writeLongString(owner)
             settings?.encode(into: &value)
             isTombstone = settings == nil
-        case .nextID(let context, let id):
+        case .nextID(let context, let id, let owner):
             key.writeInt8(Kind.nextID.rawValue)
             key.writeLongString(context.text)
             value.writeInt32(id)
+            if !owner.isEmpty { value.writeLongString(owner) }
         case .floor(let id, let epoch):
             key.writeInt8(Kind.floor.rawValue)
             value.writeInt32(id)
@@ -92,7 +93,11 @@ package enum RegistryRecord: CoordinatorRecord, Equatable {
             guard !isTombstone else { return .settings(scope, nil) }
             let owner = try value.readLongString()
             return .settings(scope, try RegistrySettings(from: &value), owner: owner)
-        case .nextID: return .nextID(context: ExactText(try key.readLongString()), try value.readInt32())
+        case .nextID:
+            let context = ExactText(try key.readLongString())
+            let id = try value.readInt32()
+            guard value.remaining > 0 else { return .nextID(context: context, id) }
+            return .nextID(context: context, id, owner: try value.readLongString())
         case .floor: return .floor(try value.readInt32(), epoch: LeaderEpoch(try value.readInt32()))
         }
     }

@@ -6,12 +6,15 @@ struct RegistryUsage: Sendable {
         case schema(SchemaKey)
         case version(VersionKey)
         case settings(Subject)
+        case context(ExactText)
     }
 
     struct Amount {
         /// Versions and settings.
         var count = 0
         var bytes = 0
+        /// A context keeps its next id, so it counts even after its schemas are deleted.
+        var contexts = 0
     }
 
     private var entries = PersistentDictionary<Entry, (owner: ExactText, amount: Amount)>()
@@ -41,6 +44,12 @@ struct RegistryUsage: Sendable {
             let free = limit - self.total[keyPath: part]
             return wanted == 0 || wanted <= (owner.text.isEmpty ? free : (free - own[keyPath: part]) / 2)
         }
+        guard fits(\.contexts, Registry.contextsMax) else {
+            throw RegistryError(
+                .tooLarge,
+                "The registry may have \(Registry.contextsMax) contexts at most, and an account half of what the others "
+                    + "leave. Use an existing context.")
+        }
         guard !fits(\.count, Self.countMax) || !fits(\.bytes, Self.bytesMax) else { return }
         throw RegistryError(
             .tooLarge,
@@ -52,9 +61,11 @@ struct RegistryUsage: Sendable {
         var own = self.held[owner] ?? Amount()
         own.count += sign * amount.count
         own.bytes += sign * amount.bytes
-        self.held[owner] = own.count == 0 && own.bytes == 0 ? nil : own
+        own.contexts += sign * amount.contexts
+        self.held[owner] = own.count == 0 && own.bytes == 0 && own.contexts == 0 ? nil : own
         self.total.count += sign * amount.count
         self.total.bytes += sign * amount.bytes
+        self.total.contexts += sign * amount.contexts
     }
 
     /// The amount is nil for a tombstone.
@@ -66,7 +77,8 @@ struct RegistryUsage: Sendable {
             (.version(key), ExactText(owner), version.map { _ in Amount(count: 1) })
         case .settings(let scope, let settings, let owner):
             (.settings(scope), ExactText(owner), settings.map { _ in Amount(count: 1) })
-        case .nextID, .floor: nil
+        case .nextID(let context, _, let owner): (.context(context), ExactText(owner), Amount(contexts: 1))
+        case .floor: nil
         }
     }
 }

@@ -157,6 +157,19 @@ struct RegistryTests {
         #expect(try harness.register(RegistryHarness.schema(99), under: "b") { $0.owner = "other" } == [1, 3])
     }
 
+    @Test("An account gets half of the contexts, also after deletions and a restore")
+    func contextShares() throws {
+        var harness = RegistryHarness()
+        let schema = RegistryHarness.schema(1)
+        for index in 0..<500 { try harness.register(schema, under: ":.c\(index):a") { $0.owner = "greedy" } }
+        for permanently in [false, true] { try harness.delete(":.c0:a", permanently: permanently) }
+        var restored = RegistryHarness()
+        try restored.apply(harness.registry.backupRecords())
+        #expect(throws: refusal(.tooLarge)) { try restored.register(schema, under: ":.new:a") { $0.owner = "greedy" } }
+        #expect(try restored.register(schema, under: ":.c0:a") { $0.owner = "greedy" } == [1, 2])
+        #expect(try restored.register(schema, under: ":.new:a") { $0.owner = "other" } == [1, 1])
+    }
+
     @Test(
         "A subject has one context, at most 1024 bytes and no control characters",
         arguments: ["a\nb", "", ":.::.other:a", String(repeating: "é", count: 513)])
