@@ -150,6 +150,29 @@ def test_a_record_waits_while_its_id_means_another_schema_here(mirror):
     assert decoded(mirror.target, topic) == [{"paid_cents": 42}]
 
 
+def test_a_record_waits_if_a_source_with_an_older_disk_uses_its_id_again(mirror, tmp_path):
+    source, other = mirror.source, mirror.topic("other")
+    topic, data = begin(mirror, "--schemas"), source.node.folder / "data"
+    source.registry.register("first-value", SHIPPED)
+    source.node.stop()
+    shutil.copytree(data, tmp_path / "older")
+    source.node.start()
+    source.registry.await_leader()
+    lost = write(source, topic, PAID)
+    mirror.await_ends(topic)
+    source.node.stop()
+    shutil.rmtree(data)
+    shutil.copytree(tmp_path / "older", data)
+    source.node.start()
+    source.registry.await_leader()
+
+    assert write(source, other, REFUNDED) == lost
+
+    wait_until(lambda: mirror.target.offsets(other) == [1] or "belongs to another schema" in (mirror.status(other)["problem"] or ""),
+               15, "the record has reached the mirror", pause=0.3)
+    assert mirror.target.offsets(other) == [0]
+
+
 def test_schemas_of_another_registry_come_first_also_beside_keys_that_look_like_ids(mirror):
     mirror.source.shell.run("topics create --topic _schemas")
     topic = begin(mirror, "--schemas")

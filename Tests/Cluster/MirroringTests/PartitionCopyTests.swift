@@ -223,6 +223,10 @@ struct PartitionCopyTests {
         #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [])
         watch.tick(now: now + .seconds(60))
         #expect(watch.needs(of: bytes, in: "t", scratch: scratch) == [needs[1]])
+        // The source may have come back with an older disk.
+        #expect(watch.needs(of: bytes, in: "t", connection: 1, scratch: scratch) == needs)
+        for need in needs { watch.settle(need, isCopied: true, connection: 2, now: now) }
+        #expect(watch.needs(of: bytes, in: "t", connection: 1, scratch: scratch) == [])
     }
 
     @Test("a first copy takes old holes at any retention, but no new ones", arguments: ["none", "copied", "ahead"])

@@ -8,6 +8,9 @@ package import SchemaRegistry
 ///
 /// Any bytes that begin with a zero look like an id. So the keys or the values of a topic pass unread for a minute once they have
 /// named several schemas that the source does not have.
+///
+/// A source that comes back with an older disk hands out ids again. So connections to the source are numbered, and a comparison
+/// holds only for the records of connections that were opened before it began.
 package struct SchemaWatch: Sendable {
     /// A schema that the keys or the values of a topic name.
     package struct Need: Hashable, Sendable {
@@ -27,8 +30,8 @@ package struct SchemaWatch: Sendable {
         let isKey: Bool
     }
 
-    /// Those that mean the same on both sides. The size of our registry limits them.
-    private var copied: Set<SchemaFrame.Name> = []
+    /// Those that mean the same on both sides, with the last connection for which that holds. The size of our registry limits them.
+    private var copied: [SchemaFrame.Name: Int] = [:]
     private var absent: [Field: (names: Set<SchemaFrame.Name>, until: Instant)] = [:]
 
     /// Limits the questions to the source for a field: at a time, and in vain within `absence`.
@@ -38,7 +41,9 @@ package struct SchemaWatch: Sendable {
     package init() {}
 
     /// Some of the schemas that `batches` wait for; none if they can be appended.
-    package func needs(of batches: ByteSlice, in topic: String, scratch: CompressionScratch) -> [Need] {
+    package func needs(of batches: ByteSlice, in topic: String, connection: Int = 0, scratch: CompressionScratch)
+        -> [Need]
+    {
         var (keys, values): ([Need], [Need]) = ([], [])
         for batch in RecordBatchSequence(batches) where !batch.header.isControl {
             let records: ByteSlice
@@ -49,13 +54,13 @@ package struct SchemaWatch: Sendable {
                 // The periodic import brings the schemas of such a batch.
                 continue
             }
-            self.collect(Field(topic: topic, isKey: true), of: records, into: &keys)
-            self.collect(Field(topic: topic, isKey: false), of: records, into: &values)
+            self.collect(Field(topic: topic, isKey: true), of: records, connection: connection, into: &keys)
+            self.collect(Field(topic: topic, isKey: false), of: records, connection: connection, into: &values)
         }
         return keys + values
     }
 
-    private func collect(_ field: Field, of records: ByteSlice, into needs: inout [Need]) {
+    private func collect(_ field: Field, of records: ByteSlice, connection: Int, into needs: inout [Need]) {
         let (absent, header) = (self.absent[field]?.names ?? [], SchemaFrame.headerName(isKey: field.isKey))
         var last: SchemaFrame.Name?
         RawRecord.forEach(in: records) { _, record in
@@ -67,7 +72,8 @@ package struct SchemaWatch: Sendable {
             }
             last = name
             if case .id(let id) = name, id <= 0 { return true }
-            if !self.copied.contains(name), !absent.contains(name), !needs.contains(where: { $0.name == name }) {
+            if let compared = self.copied[name], compared >= connection { return true }
+            if !absent.contains(name), !needs.contains(where: { $0.name == name }) {
                 needs.append(Need(name: name, field: field))
             }
             return true
@@ -75,9 +81,11 @@ package struct SchemaWatch: Sendable {
     }
 
     /// The schema is in our registry now, or the source does not have it.
-    package mutating func settle(_ need: Need, isCopied: Bool, now: Instant) {
+    ///
+    /// - Parameter connection: the newest one when the source was asked.
+    package mutating func settle(_ need: Need, isCopied: Bool, connection: Int = 0, now: Instant) {
         if isCopied {
-            self.copied.insert(need.name)
+            self.copied[need.name] = connection
         } else {
             self.absent[need.field] = ((self.absent[need.field]?.names ?? []).union([need.name]), now + Self.absence)
         }

@@ -135,6 +135,7 @@ extension LinkCopier {
 
     private func send(on line: SourceLine, wait: Interval) {
         guard let channel = self.source?.channel(to: line.node), let version = line.version(on: channel) else { return }
+        if line.closedSince != nil { line.connection = self.schemas.connected() }
         line.closedSince = nil
         guard line.held.isEmpty else { return self.askForRetention(on: line, channel) }
         let now = self.loop.now
@@ -197,7 +198,7 @@ extension LinkCopier {
         for (name, batches) in exchange(&line.held, with: [:]).sorted(by: { $0.key < $1.key }) {
             guard let copy = line.copies[name], copy.machine.phase == .copying else { continue }
             copy.machine.sourceKeepsTombstones(for: retentions[name.topic], copy.rules, time: self.loop.clock.wall)
-            if copy.isWanted { self.append(batches, to: copy) }
+            if copy.isWanted { self.append(batches, to: copy, from: line) }
             if !self.waiting.contains(name) { self.offer(copy) }
         }
     }
@@ -271,7 +272,7 @@ extension LinkCopier {
             return self.unroute(copy)
         case .append(let batches) where copy.machine.needsRetention(for: batches) && self.tellsConfigs(line):
             line.held[copy.name] = batches
-        case .append(let batches): self.append(batches, to: copy)
+        case .append(let batches): self.append(batches, to: copy, from: line)
         case .reroute(let code):
             copy.problem = MirrorProblem(code)
             return self.unroute(copy)
@@ -284,8 +285,11 @@ extension LinkCopier {
         if !self.waiting.contains(copy.name) { self.offer(copy) }
     }
 
-    private func append(_ batches: MirroredBatches, to copy: CopiedPartition) {
-        guard self.schemas.admits(batches.bytes, to: copy.name, of: self.link, scratch: self.scratch) else {
+    private func append(_ batches: MirroredBatches, to copy: CopiedPartition, from line: SourceLine) {
+        guard
+            self.schemas.admits(
+                batches.bytes, to: copy.name, of: self.link, connection: line.connection, scratch: self.scratch)
+        else {
             copy.problem = self.schemas.problems[copy.name]
             return
         }

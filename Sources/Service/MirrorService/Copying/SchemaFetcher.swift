@@ -21,6 +21,10 @@ final class SchemaFetcher: @unchecked Sendable {
     private var watch = SchemaWatch()
     /// Nil while a task uses it.
     private var schemas: SchemaCopy? = SchemaCopy()
+    /// The number of the newest connection to a leader of the source.
+    private var connection = 0
+    /// Its value when the last task began.
+    private var askedConnection = 0
     /// What each waiting partition needs.
     private var pending: [TopicPartition: [SchemaWatch.Need]] = [:]
     /// Why the last attempt for a partition has failed.
@@ -40,6 +44,12 @@ final class SchemaFetcher: @unchecked Sendable {
 
     func tick() { self.watch.tick(now: self.loop.now) }
 
+    /// Returns the number of a connection that has just opened.
+    func connected() -> Int {
+        self.connection += 1
+        return self.connection
+    }
+
     func holds(_ partition: TopicPartition) -> Bool { self.pending[partition] != nil }
 
     func forget(_ partition: TopicPartition) {
@@ -49,10 +59,14 @@ final class SchemaFetcher: @unchecked Sendable {
     }
 
     /// Whether the batches can be appended. If not, fetch them again when it no longer `holds` their partition.
-    func admits(_ batches: ByteSlice, to partition: TopicPartition, of link: MirrorLink, scratch: CompressionScratch)
+    func admits(
+        _ batches: ByteSlice, to partition: TopicPartition, of link: MirrorLink, connection: Int,
+        scratch: CompressionScratch
+    )
         -> Bool
     {
-        let needs = link.copiesSchemas ? self.watch.needs(of: batches, in: partition.topic, scratch: scratch) : []
+        guard link.copiesSchemas else { return true }
+        let needs = self.watch.needs(of: batches, in: partition.topic, connection: connection, scratch: scratch)
         guard !needs.isEmpty else { return true }
         self.pending[partition] = needs
         self.fetch(link)
@@ -60,7 +74,10 @@ final class SchemaFetcher: @unchecked Sendable {
     }
 
     private func fetch(_ link: MirrorLink) {
-        guard !self.pending.isEmpty, let before = self.schemas.take() else { return }
+        guard !self.pending.isEmpty, let kept = self.schemas.take() else { return }
+        // The source may have come back with another `_schemas` than the one that was read.
+        let before = self.askedConnection == self.connection ? kept : SchemaCopy()
+        self.askedConnection = self.connection
         let asked = self.pending
         Task {
             var schemas = before
@@ -105,7 +122,7 @@ final class SchemaFetcher: @unchecked Sendable {
         for need in needs {
             switch outcomes[need.name] {
             case .success(let isCopied):
-                self.watch.settle(need, isCopied: isCopied, now: self.loop.now)
+                self.watch.settle(need, isCopied: isCopied, connection: self.askedConnection, now: self.loop.now)
                 if !isCopied { self.noteAbsence(of: need, in: partition, ours) }
             case .failure(let problem):
                 self.problems[partition] = MirrorProblem(

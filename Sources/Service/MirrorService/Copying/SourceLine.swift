@@ -18,6 +18,8 @@ final class SourceLine {
     var isBusy = false
     /// Since when it waits for its connection; nil once that is open.
     var closedSince: Instant?
+    /// The number of its connection; see `SchemaWatch`.
+    var connection = 0
     /// The end of the source's throttle time.
     var quietUntil = Instant(nanoseconds: 0)
     var answeredAt: Timestamp?
