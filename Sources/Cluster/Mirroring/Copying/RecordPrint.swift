@@ -1,6 +1,8 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaPrimitives
 package import KafkaRecords
+import MirrorMetadata
 
 /// What a record is compared by. Prints are valid only within one process.
 package struct RecordPrint: Equatable, Sendable {
@@ -37,6 +39,18 @@ package struct RecordPrint: Equatable, Sendable {
             }
         }
         return prints
+    }
+}
+
+extension CopyRules {
+    /// Whether a client may have written the first batch of `bytes` to our log, after a failover that the metadata has lost.
+    /// Without a producer id, that holds for any batch from before a recovery of the quorum.
+    package func mayBeLocal(_ bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) -> Bool {
+        var scanner = LogEntryScanner(bytes)
+        guard let batch = try scanner.next()?.asBatch(scratch: scratch) else { return false }
+        if batch.header.producerID >= 0 { return batch.header.producerID < ProducerID.firstMirrored }
+        let age = Int64(self.leaderEpoch.rawValue) - Int64(batch.header.leaderEpoch.rawValue)
+        return age >= Int64(MetadataLeap.epochs / 2)
     }
 }
 
