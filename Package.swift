@@ -540,7 +540,8 @@ let targets: [Target] =
                 "QuorumRecovery",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
-                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports",
+                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports", "BrokerReports",
+                    "MirrorMetadata",
                 ]),
         ])
     + room(

@@ -34,7 +34,8 @@ private struct Copier {
         self.copy.restart()
         let last = try #require(self.log.last)
         let tail = try RecordPrint.tail(of: last.bytes, scratch: CompressionScratch())
-        self.copy.prepared(endOffset: last.header.nextOffset, tail: try #require(tail))
+        let mayBeLocal = try self.rules.mayBeLocal(last.bytes, scratch: CompressionScratch())
+        self.copy.prepared(endOffset: last.header.nextOffset, tail: try #require(tail), mayBeLocal: mayBeLocal)
     }
 
     @discardableResult
@@ -73,6 +74,17 @@ struct PartitionCopyTests {
         #expect(copier.log.map(\.header.leaderEpoch) == [3, 3])
         #expect(copier.log[0].header.producerID >= .firstMirrored && copier.log[1].header.producerID == .none)
         #expect(copier.log.allSatisfy { $0.hasValidChecksum })
+    }
+
+    @Test("after a recovery, the source must have our last record", arguments: [true, false])
+    func recovered(hasRecord: Bool) throws {
+        var copier = Copier()
+        copier.answer(try batch(0, "ab"), end: 2)
+        copier.rules.leaderEpoch = 100_003
+        try copier.restart()
+        copier.answer(try batch(0, hasRecord ? "ab" : "a") + batch(2, "c"), end: 3)
+        #expect(copier.ranges.count == (hasRecord ? 2 : 1))
+        #expect(copier.failure.isEmpty == hasRecord)
     }
 
     @Test("in a cloud topic, empty batches fill the gaps")

@@ -68,6 +68,8 @@ package struct PartitionCopy: Sendable {
 
     /// The last records of our log; nil unless they were read since the last append.
     private var tail: [RecordPrint]?
+    /// The offset of our last record, until the source has shown that it is a copy.
+    private var doubtedOffset: Offset?
     /// Since when the source has had a higher end than our position, without returning records.
     private var emptySince: Instant?
     /// Whether a high watermark has shown, since the last restart, that the source has our end.
@@ -101,9 +103,11 @@ package struct PartitionCopy: Sendable {
         self.position = self.tail?.first?.offset ?? self.endOffset
     }
 
-    package mutating func prepared(endOffset: Offset, tail: [RecordPrint]) {
+    /// - Parameter mayBeLocal: see `CopyRules.mayBeLocal`.
+    package mutating func prepared(endOffset: Offset, tail: [RecordPrint], mayBeLocal: Bool = false) {
         guard self.phase == .preparing else { return }
         (self.endOffset, self.tail) = (endOffset, tail)
+        self.doubtedOffset = mayBeLocal ? tail.last?.offset : nil
         self.restart()
     }
 
@@ -213,7 +217,9 @@ package struct PartitionCopy: Sendable {
         guard let since = self.emptySince, now - since >= Self.gapPatience, rules.tombstoneMilliseconds != nil,
             self.phase == .verifying || self.phase == .copying, let end = self.sourceEnd, end >= self.endOffset
         else { return .none }
-        (self.phase, self.isVerified, self.emptySince) = (.copying, true, nil)
+        self.emptySince = nil
+        self.endVerification()
+        guard self.phase == .copying else { return .none }
         self.position = max(self.position, self.endOffset)
         var start = self.endOffset
         if let check = self.check, check.isReading { start = check.cursor }
@@ -233,6 +239,7 @@ package struct PartitionCopy: Sendable {
                 "the source ends before offset \(self.endOffset), up to which it was copied; it was truncated or created again"
             )
         }
+        if let offset = self.doubtedOffset, offset < start { return self.endVerification() }
         guard start <= self.endOffset || !hasOpenTransaction else {
             return self.fail(
                 "the source has deleted offsets \(self.endOffset) to \(start - 1) before they were copied, which may have "
@@ -273,6 +280,7 @@ package struct PartitionCopy: Sendable {
             let producer = rules.link.producerID(of: batch.header.producerID)
             var records = try RecordIterator(batch, scratch: scratch)
             while let record = try records.next() {
+                if record.offset == self.doubtedOffset, record.offset >= self.position { self.doubtedOffset = nil }
                 guard record.offset >= self.position, let ours = tail.first(where: { $0.offset == record.offset }),
                     ours != RecordPrint(record, producer: producer)
                 else { continue }
@@ -281,7 +289,18 @@ package struct PartitionCopy: Sendable {
             }
             self.position = max(self.position, min(batch.header.nextOffset, self.endOffset))
         }
-        if self.position >= self.endOffset { (self.phase, self.isVerified) = (.copying, true) }
+        if self.position >= self.endOffset { self.endVerification() }
+    }
+
+    /// A copy follows the source's start, which must not delete the records of our own clients.
+    private mutating func endVerification() {
+        if let offset = self.doubtedOffset {
+            return self.fail(
+                "the source lacks our record at offset \(offset), which may have been written here after a failover that the "
+                    + "metadata has lost; fail the topic over to keep its records, or delete it here to copy it again")
+        }
+        self.phase = .copying
+        self.isVerified = true
     }
 
     private mutating func checked(_ batches: MirroredBatches) -> Action {

@@ -122,7 +122,8 @@ extension LinkCopier {
                 let data = try result.get().responses.first?.partitions.first
                 if let code = data?.errorCode, code != .noError { throw MirrorProblem("\(code)") }
                 let tail = try RecordPrint.tail(of: data?.bytes ?? .empty, scratch: self.scratch)
-                if let tail { copy.machine.prepared(endOffset: end, tail: tail) }
+                let mayBeLocal = try copy.rules.mayBeLocal(data?.bytes ?? .empty, scratch: self.scratch)
+                if let tail { copy.machine.prepared(endOffset: end, tail: tail, mayBeLocal: mayBeLocal) }
             } catch {
                 copy.problem = MirrorProblem("the end of our log cannot be read: \(error)")
             }
