@@ -7,6 +7,7 @@ import signal
 import pytest
 from cluster import wait_until
 from manual import Site
+from mirrors import Mirror, mirroring_broker
 
 pytestmark = pytest.mark.long
 CONFIGS = ("min.insync.replicas=1", "apus.log.stray.delete.delay.ms=0", "controlled.shutdown.enable=false")
@@ -192,3 +193,66 @@ def test_a_majority_that_a_mistaken_recovery_has_ended_can_go_on(site):
     site.start(1, 2)
     write(site, "orders", "later")
     assert site.run("apus consume --topic orders --from-beginning -n 3").split() == ["early", "only-there", "later"]
+
+
+@pytest.mark.parametrize("site", ["static"], indirect=True)
+@pytest.mark.parametrize("has_served", [False, True])
+def test_a_voter_that_begins_again_from_an_older_disk_ends(site, has_served):
+    for node in (0, 1, 2):
+        site.end(node)
+    command = f"{plan(site, 0)} {site.file(0)}"
+    if has_served:
+        site.run(command)
+        site.start(0)
+        site.end(0, signal.SIGTERM)
+    for disk in (1, 2):
+        shutil.copytree(site.disk(0, disk), site.folder / f"copy-{disk}")
+    site.run(command)
+    site.start(0)
+    for node in (1, 2):
+        return_empty(site, node)
+        site.run(f"apus quorum add {node}")
+    site.await_ready()
+    write(site, "orders", "first-run")
+    site.end(0)
+    site.create("afterwards", replicas=2)
+    send(site, signal.SIGSTOP, 1, 2)
+    site.wipe(0, 1, 2)
+    for disk in (1, 2):
+        (site.folder / f"copy-{disk}").rename(site.disk(0, disk))
+    site.run(command)
+    site.start(0)
+    write(site, "orders", "second-run", at=0)
+    send(site, signal.SIGCONT, 1, 2)
+    wait_until(lambda: ended(site) == [0], 20, "the single voter ends")
+    return_empty(site, 0)
+    wait_until(lambda: has(site, 0, "orders-0/*.log", "first-run"), 20, "the replica has the leader's record")
+    assert has(site, 0, "orders-0.*-stray/*.log", "second-run")
+
+
+def test_a_mirror_whose_failover_is_lost_keeps_what_was_written_here(apus, tmp_path):
+    with mirroring_broker(apus, tmp_path / "source") as source, mirroring_broker(apus, tmp_path / "standby") as standby:
+        mirror, node = Mirror(source, standby), standby.node
+        topic = mirror.topic()
+        source.write(topic, [b"copied"])
+        mirror.create()
+        mirror.await_ends(topic)
+        log, config, report = node.folder / "data" / "__cluster_metadata-0", node.folder / "server.properties", tmp_path / "report"
+        older = shutil.copytree(log, tmp_path / "older")
+        mirror.run("failover")
+        standby.write(topic, [b"here"])
+        source.write(topic, [b"there"] * 3)
+        source.delete_records(topic, 0, 3)
+        node.stop()
+        shutil.rmtree(log)
+        older.rename(log)
+        config.write_text(config.read_text().replace("quorum.voters=0@", "quorum.bootstrap.servers="))
+        node.run("quorum", "inspect", "-c", config, "-o", report)
+        made = json.loads(node.run("quorum", "recover", report, "--json").stdout)
+        node.run("quorum", "recover", report, "--apply", made["plan"], "-c", config)
+        node.start()
+        assert (mirror.status(topic)["state"], made.get("pausedMirrors")) == ("paused", [mirror.name])
+        mirror.run("resume")
+        assert "written here" in mirror.await_failure(topic)
+        mirror.run("failover")
+        assert standby.values(topic) == [b"copied", b"here"]

@@ -11,6 +11,9 @@ package import KafkaStoredMessages
 /// broker that cannot read it would take its own logs for those of a rival.
 package struct QuorumLineage: Equatable, Sendable {
     /// The ids of the plans, the oldest first; empty if the quorum was never recovered.
+    ///
+    /// A copy of the voter's disk can begin a plan again, with the same offsets and epochs. So the first record after the
+    /// plan's snapshot adds a dot and a random number to its id. A node that lacks this record may join any beginning.
     package var plans: [String]
     /// Where the metadata log of the last plan begins.
     package var startOffset: Offset
@@ -64,6 +67,23 @@ package struct QuorumLineage: Equatable, Sendable {
 
     package var isRecovered: Bool { !self.plans.isEmpty }
 
+    /// The id of the last plan as the operator knows it.
+    package var planID: String? { self.plans.last.map { Self.id(of: $0) } }
+
+    /// The lineage with which the voter begins the last plan.
+    package func begun(random: UInt64) -> QuorumLineage {
+        var begun = self
+        if let id = begun.plans.popLast() { begun.plans.append("\(id).\(String(random, radix: 36))") }
+        return begun
+    }
+
+    /// False for different plans, and for two beginnings of one.
+    package static func matches(_ one: String, _ other: String) -> Bool {
+        one == other || Self.id(of: one) == other || one == Self.id(of: other)
+    }
+
+    private static func id(of plan: String) -> String { String(plan.prefix(while: { $0 != "." })) }
+
     /// Whether a metadata log with this offset was recovered or restored. A restore and Apus 0.3.0 write no lineage.
     package static func hasLeapt(to offset: Offset) -> Bool { MetadataLeap.separates(1, from: offset) }
 
@@ -76,8 +96,9 @@ package struct QuorumLineage: Equatable, Sendable {
 
     /// - Parameter plan: the last plan of the other side; nil if it has none.
     package func relation(of plan: String?) -> Relation {
-        guard plan != self.plans.last else { return .same }
-        return plan.map { self.plans.contains($0) } == false ? .rival : .ancestor
+        guard let plan else { return self.isRecovered ? .ancestor : .same }
+        guard let index = self.plans.lastIndex(where: { Self.matches($0, plan) }) else { return .rival }
+        return index == self.plans.count - 1 ? .same : .ancestor
     }
 }
 

@@ -50,11 +50,14 @@ package struct QuorumStanding: Equatable, Sendable {
             ? "a recovered or restored quorum" : "the original quorum"
     }
 
+    /// See `QuorumLineage.matches`.
+    package func hasPlans(_ plans: [String]) -> Bool { self.plans.elementsEqual(plans, by: QuorumLineage.matches) }
+
     /// Whether `other` is in another quorum of this cluster. Only the offsets show a recovery by Apus 0.3.0.
     package func competes(with other: QuorumStanding) -> Bool {
         let lower = min(self.endOffset, other.endOffset)
         guard other.clusterID == self.clusterID, lower > 0 else { return false }
-        return other.plans != self.plans || MetadataLeap.separates(lower, from: max(self.endOffset, other.endOffset))
+        return !self.hasPlans(other.plans) || MetadataLeap.separates(lower, from: max(self.endOffset, other.endOffset))
     }
 
     /// A node whose quorum keeps this voter from beginning, because it has a leader or can elect one.
@@ -65,7 +68,7 @@ package struct QuorumStanding: Equatable, Sendable {
             case .serving: return true
             case .waiting: return self.precedence < other.precedence
             case .leaderless:
-                let voters = competitors.filter { $0.isVoter && $0.plans == other.plans }
+                let voters = competitors.filter { $0.isVoter && $0.hasPlans(other.plans) }
                 return other.isVoter && Set(voters.map(\.node)).count > other.voterCount / 2
             }
         }
@@ -75,7 +78,7 @@ package struct QuorumStanding: Equatable, Sendable {
     /// quorum, that with more voters goes on.
     package func isReplaced(by other: QuorumStanding) -> Bool {
         guard self.competes(with: other), self.phase != .waiting, other.phase == .serving else { return false }
-        if self.plans.starts(with: other.plans) || other.plans.starts(with: self.plans) {
+        if zip(self.plans, other.plans).allSatisfy({ QuorumLineage.matches($0.0, $0.1) }) {
             // The offset also leaps in a restore from the object store, which forgets the plans.
             return MetadataLeap.separates(self.endOffset, from: other.endOffset)
         }

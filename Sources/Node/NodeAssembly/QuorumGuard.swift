@@ -79,7 +79,8 @@ final class QuorumGuard: NodeComponent, @unchecked Sendable {
             guard !self.isStopped else { return }
             let others = answers + self.callers.sorted { $0.key < $1.key }.map(\.value)
             guard let other = own.obstacle(among: others) else { return self.quorum.begin() }
-            let hasServed = own.endOffset > self.quorum.lineage.startOffset
+            // The first record only tells the beginnings of a plan apart.
+            let hasServed = own.endOffset.rawValue - 1 > self.quorum.lineage.startOffset.rawValue
             // Without a lineage, nothing shows where its log began.
             let past = own.plans.isEmpty ? "was recovered or restored" : "has served since its recovery"
             let join = "replace the metadata directory of this node like a lost disk"

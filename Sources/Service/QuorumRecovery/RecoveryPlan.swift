@@ -1,10 +1,12 @@
 package import ApusCore
+import BrokerReports
 import ClusterMetadata
 import Configuration
 import KafkaPrimitives
 import KafkaRecords
 import KafkaStoredMessages
 package import LossReports
+import MirrorMetadata
 package import Raft
 
 /// The metadata with which a recovered quorum begins, and what the operator must know about it. No side effects.
@@ -34,6 +36,8 @@ package struct RecoveryPlan: Sendable {
     package private(set) var corrected: [TopicPartition] = []
     /// Partitions that need an in-sync replica on a broker without a report.
     package private(set) var waiting: [TopicPartition] = []
+    /// The mirrors that were active. The lost metadata may have had their failover.
+    package private(set) var pausedMirrors: [String] = []
     /// That of the new quorum.
     package private(set) var lineage = QuorumLineage()
 
@@ -97,7 +101,7 @@ package struct RecoveryPlan: Sendable {
             endOffset: self.start.offset)
         // Without a lineage, only their offsets show the nodes that have this plan.
         let written = QuorumLineage(self.image).plans
-        let others = running.filter { $0.plans != written || $0.endOffset < self.start.offset }
+        let others = running.filter { !$0.hasPlans(written) || $0.endOffset < self.start.offset }
         guard let other = own.obstacle(among: others) else { return }
         throw RecoveryError(
             .liveQuorum,
@@ -230,12 +234,28 @@ package struct RecoveryPlan: Sendable {
         }
         if self.writesLineage {
             records += LossReportStore.records(adding: self.losses, to: self.image).map { MetadataRecord.config($0) }
+            records += self.pauseMirrors()
         }
         try self.add(records)
         self.unknownLogs = self.reports.flatMap { report in
             report.logs.filter { !self.explains($0.name, topicID: $0.topicID, on: report.id) }
                 .map { UnknownLog(node: report.id, log: $0) }
         }
+    }
+
+    private mutating func pauseMirrors() -> [MetadataRecord] {
+        var records: [MetadataRecord] = []
+        for var link in MirrorLink.all(in: self.image) where link.state == .active {
+            link.state = .paused
+            var record = ConfigRecord()
+            record.resourceType = MirrorLink.resource.kind.rawValue
+            record.resourceName = MirrorLink.resource.name
+            record.name = link.key
+            record.value = link.hexadecimal
+            records.append(.config(record))
+            self.pausedMirrors.append(link.name)
+        }
+        return records
     }
 
     private mutating func add(_ records: [MetadataRecord]) throws(RecoveryError) {

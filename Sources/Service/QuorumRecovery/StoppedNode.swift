@@ -242,7 +242,7 @@ package struct StoppedNode {
         if current.end.epoch >= plan.start.epoch {
             // The copy alone may be from before a later plan.
             let lineages = try current.metadata.compactMap { QuorumLineage(record: try MetadataRecord(decoding: $0)) }
-            if (lineages.last ?? QuorumLineage()) == QuorumLineage(plan.image), try self.exists(copy) { return false }
+            if lineages.last?.planID == QuorumLineage(plan.image).planID, try self.exists(copy) { return false }
             throw RecoveryError(
                 .otherPlan,
                 "node \(self.id) already has the metadata of a recovered quorum, but not from plan \(plan.id). If that "

@@ -198,6 +198,18 @@ struct RecoveryPlanTests {
         #expect(!behind.isReplaced(by: ascending[1]))
     }
 
+    @Test("Two beginnings of one plan are rivals, and a node that has only the plan joins either")
+    func begunTwice() {
+        let lineage = QuorumLineage(plans: ["a"]).begun(random: 1)
+        let plans = ["a", "a.1", "a.2"]
+        #expect(plans.map { lineage.relation(of: $0) } == [.same, .same, .rival])
+        let own = QuorumStanding(clusterID: "one", node: 1, plans: lineage.plans, phase: .serving, endOffset: 9)
+        let others = plans.map {
+            QuorumStanding(clusterID: "one", node: 2, plans: [$0], phase: .serving, endOffset: 9, voterCount: 3)
+        }
+        #expect(others.map(own.isReplaced) == [false, false, true])
+    }
+
     @Test("A voter that has served yields to every quorum that serves")
     func restartedVoter() {
         let leap = Offset(MetadataLeap.offsets)

@@ -177,7 +177,9 @@ extension RaftNode {
         guard case .follower(var state) = self.role else { return }
         let local = self.log.end(forEpoch: end.epoch)
         let offset = local.epoch == end.epoch ? min(local.offset, end.offset) : local.offset
-        let highWatermark = self.highWatermark ?? 0
+        // A restart forgets the high watermark, but the voters change only after their previous set is committed.
+        let proven: Offset = self.voterHistory.entries.dropLast().last?.offset ?? .unknown
+        let highWatermark: Offset = max(self.highWatermark ?? 0, Offset(proven.rawValue + 1))
         guard offset >= highWatermark, offset < self.log.endOffset else {
             if offset < highWatermark {
                 effects.append(.report(.truncationOfCommitted(to: offset, highWatermark: highWatermark)))

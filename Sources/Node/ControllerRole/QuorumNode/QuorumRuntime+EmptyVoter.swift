@@ -28,10 +28,13 @@ extension QuorumRuntime {
         if state.isLeader || state.hasCaughtUp { self.mayHaveForgotten = false }
     }
 
-    func reportLostMetadata(from offset: Offset) {
+    /// The node would serve with metadata that never changes again, and a restart would truncate its log.
+    func endForLostMetadata(from offset: Offset) {
         self.log.error(
-            "the leader lacks committed metadata, as after the vote of a voter with a new disk; this node keeps its log",
+            "shutting down because the leader lacks committed metadata, as after a voter got a new or older disk",
             ["from": LogValue(offset), "remedy": LogValue(Self.lostMetadataRemedy)])
+        self.markReplaced()
+        self.halt()
     }
 
     /// An empty candidate founds the cluster.

@@ -11,7 +11,8 @@ import Telemetry
 /// Keeps quorums with one cluster id apart. Raft would take the higher epoch of another quorum for news of its own.
 extension QuorumRuntime {
     private static let rejoinRemedy =
-        "apply the plan of the running quorum with 'apus quorum recover', or remove __cluster_metadata-0 from this node"
+        "remove __cluster_metadata-0 from this node, or apply the plan of the running quorum with 'apus quorum recover' "
+        + "if the node lacks it"
 
     package var standing: QuorumStanding {
         let state = self.driver.state
@@ -37,17 +38,50 @@ extension QuorumRuntime {
                             + "if it exists, and start this node")
                 ])
         }
+        if self.driver.state.isVoter { self.markReplaced() }
+        self.halt()
+    }
+
+    /// Keeps the node from starting with its metadata log, also after a power loss.
+    func markReplaced() {
         do throws(LogError) {
-            if self.driver.state.isVoter { try self.disks.directory.writeReplacedMark() }
+            try self.disks.directory.writeReplacedMark()
         } catch {
-            self.log.error("cannot keep this voter from starting again", ["error": LogValue(error.message)])
+            self.log.error("cannot keep this node from starting again", ["error": LogValue(error.message)])
+        }
+    }
+
+    /// Whether a later leader answers a node that has led as the only voter. No election could succeed without this node,
+    /// so its disk is from before other voters were added.
+    func showsFork(_ response: QuorumResponse) -> Bool {
+        let state = self.driver.state
+        guard state.isOnlyVoter, state.log.lastEpoch == self.leaderEpoch else { return false }
+        let translator = QuorumTranslator(clusterID: self.disks.clusterID, listenerName: "")
+        guard case .fetch(let header, _)? = translator.raft(response)?.response else { return false }
+        return header.error == .noError && header.epoch > self.leaderEpoch
+    }
+
+    /// Ends the process for good. Its partition logs count as those of a rival from now on, also after a power loss.
+    func endAsFork() {
+        self.log.error(
+            "shutting down because this node has led alone from an older disk, and the quorum has another leader",
+            ["remedy": "remove __cluster_metadata-0 from this node; its partitions then become stray directories"])
+        self.markReplaced()
+        for path in self.logDirectories {
+            do throws(LogError) {
+                try self.disks.directory.setRecoveryPlan("fork-\(self.standing.node)", of: path)
+            } catch {
+                self.log.error(
+                    "cannot mark a log directory; move its partitions away before this node starts again",
+                    ["path": LogValue(path), "error": LogValue(error.message)])
+            }
         }
         self.halt()
     }
 
     /// Keeps the plan from being applied here again, also after a power loss. Returns false if the voter must not begin.
     func noteBegunPlan() -> Bool {
-        guard let plan = self.lineage.plans.last else { return true }
+        guard let plan = self.lineage.planID else { return true }
         do throws(LogError) {
             if try self.disks.directory.begunPlan() != plan { try self.disks.directory.setBegunPlan(plan) }
             return true
@@ -62,7 +96,8 @@ extension QuorumRuntime {
         guard try directory.hasReplacedMark() else { return }
         throw LogError(
             .corruptFile,
-            "the quorum was recovered without this voter, as \(directory.replacedMarkPath) shows; \(Self.rejoinRemedy)")
+            "the quorum went on without this node's metadata, as \(directory.replacedMarkPath) shows. The node logged the "
+                + "cause when it shut down. To give that metadata up, \(Self.rejoinRemedy)")
     }
 
     /// The response to a request that Raft must not see; nil for all others.

@@ -32,6 +32,8 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private let follower: any QuorumFollower
     package let metadataLog: LogStorage.MetadataLog
     let disks: MetadataDirectory
+    /// Empty without the broker role.
+    let logDirectories: [String]
     package private(set) var lineage = QuorumLineage()
     /// Whether this node is the only voter of a recovered quorum, and `begin` was not called yet.
     private(set) var isWaiting = false
@@ -70,6 +72,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.layers = configuration.layers
         self.log = log
         self.disks = disks
+        self.logDirectories = configuration.roles.contains(.broker) ? configuration.log.directories : []
         do throws(LogError) {
             try Self.checkNotReplaced(disks.directory)
             self.metadataLog = try LogStorage.MetadataLog.open(
@@ -84,9 +87,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
             location: location, network: network, loop: loop, localID: configuration.nodeID,
             clusterID: disks.clusterID, timeout: configuration.quorum.requestTimeout, log: log)
         do throws(QuorumError) {
-            self.made = try QuorumDriver(
-                Self.configuration(configuration, disks), log: self.metadataLog, port: self, seed: seed)
-            self.lineage = try QuorumLineage(storedIn: self.metadataLog)
+            try self.makeDriver(Self.configuration(configuration, disks), seed: seed)
         } catch {
             throw StartError(.storage, "cannot open the metadata log in \(disks.directory.path): \(error)")
         }
@@ -96,6 +97,18 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.mayHaveForgotten = self.endOffset == 0
         self.driver.setSilenceMax(FailoverConfiguration(self.layers).quorumSilence)
         self.publishVoters()
+    }
+
+    /// The voter of a new plan first gives it a random number, which is durable before any other node learns it.
+    private func makeDriver(_ configuration: Quorum.QuorumConfiguration, seed: UInt64) throws(QuorumError) {
+        self.made = try QuorumDriver(configuration, log: self.metadataLog, port: self, seed: seed)
+        self.lineage = try QuorumLineage(storedIn: self.metadataLog)
+        guard self.lineage.isRecovered, self.driver.state.isOnlyVoter, self.endOffset == self.lineage.startOffset
+        else { return }
+        self.lineage = self.lineage.begun(random: seed >> 16)
+        try StoredMetadata.append(
+            self.lineage.record, epoch: self.lineage.startEpoch, to: self.metadataLog, now: self.wallClock)
+        self.made = try QuorumDriver(configuration, log: self.metadataLog, port: self, seed: seed)
     }
 
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
@@ -300,6 +313,7 @@ extension QuorumRuntime {
             guard let self else { return }
             switch result {
             case .success(let response):
+                if self.showsFork(response) { return self.endAsFork() }
                 self.noteRefusal(in: response)
                 self.driver.receive(response, to: id)
             case .failure(.unsupported): self.driver.requestIsUnsupported(id)
@@ -360,12 +374,19 @@ extension QuorumRuntime {
         self.log.info("loading a metadata snapshot", ["end": LogValue(id.offset), "epoch": LogValue(id.epoch)])
         var records: [MetadataRecord] = []
         try snapshot.forEachBatch { records.append(contentsOf: $0.records) }
-        self.lineage = records.compactMap(QuorumLineage.init(record:)).last ?? QuorumLineage()
-        self.peers.plan = self.lineage.plans.last
+        self.adopt(records.compactMap(QuorumLineage.init(record:)).last ?? QuorumLineage())
         try self.follower.loaded(records, endOffset: id.offset, epoch: id.epoch)
     }
 
+    private func adopt(_ lineage: QuorumLineage) {
+        // The snapshot of a plan lacks the number that the stored log has added.
+        guard lineage.plans.last != self.lineage.planID else { return }
+        self.lineage = lineage
+        self.peers.plan = lineage.plans.last
+    }
+
     func committed(_ batch: MetadataBatch) throws(QuorumError) {
+        if let begun = batch.records.first.flatMap(QuorumLineage.init(record:)) { self.adopt(begun) }
         if self.mayHaveForgotten { self.noteProgress() }
         let records = batch.records.enumerated().map { index, record in
             CommittedRecord(record: record, offset: batch.baseOffset + Int64(index), epoch: batch.epoch)
@@ -428,7 +449,10 @@ extension QuorumRuntime {
     }
 
     func report(_ anomaly: RaftAnomaly) {
-        if case .truncationOfCommitted(let offset, _) = anomaly { return self.reportLostMetadata(from: offset) }
+        if case .truncationOfCommitted(let offset, _) = anomaly { return self.endForLostMetadata(from: offset) }
+        if case .snapshotBelowCommitted(let id, let committed) = anomaly, id.offset > 0, id.offset < committed {
+            return self.endForLostMetadata(from: id.offset)
+        }
         guard case .silentOwnAddress(let endpoint) = anomaly else {
             return self.log.warn("protocol violation by another replica", ["what": LogValue("\(anomaly)")])
         }

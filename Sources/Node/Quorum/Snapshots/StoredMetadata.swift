@@ -1,6 +1,7 @@
 package import ApusCore
 import KafkaPrimitives
 import KafkaRecords
+package import KafkaStoredMessages
 package import LogStorage
 import Raft
 
@@ -22,6 +23,23 @@ package enum StoredMetadata {
         let scratch = CompressionScratch()
         return try self.scan(log, from: offset) { (batch) throws(QuorumError) in
             try body(try MetadataBatch(batch, scratch: scratch))
+        }
+    }
+
+    /// Appends a record to the log of an only voter whose driver is yet to be created. It survives a power loss when this
+    /// returns.
+    package static func append(
+        _ record: MetadataRecord, epoch: LeaderEpoch, to log: MetadataLog, now: Timestamp
+    ) throws(QuorumError) {
+        var records: ArraySlice<MetadataRecord> = [record]
+        let batch = try MetadataBatchBuilding.batch(
+            taking: &records, bytes: self.pieceBytes, at: log.log.logEndOffset, epoch: epoch, timestamp: now,
+            scratch: CompressionScratch())
+        do throws(LogError) {
+            _ = try log.log.appendAsFollower(batch, now: now)
+            try log.log.flush()
+        } catch {
+            throw .storage(error)
         }
     }
 

@@ -49,6 +49,9 @@ extension RecoveryPlan {
             self.unknownLogs.map {
                 "\($0.log.name) on node \($0.node): topic id \($0.log.topicID), up to offset \($0.log.end.offset)"
             })
+        section(
+            "These mirrors are paused, because the metadata may lack a promotion or failover. If it does, run "
+                + "'apus mirror failover', and otherwise 'apus mirror resume':", self.pausedMirrors)
         section("Before you apply it:", self.warnings)
         return lines + ["", "Nothing was changed. On each node above, add: --apply \(self.id) --config FILE"]
     }
@@ -91,6 +94,7 @@ extension RecoveryPlan {
             "missingBrokers": AdminOutput.json(self.missingBrokers),
             "correctedPartitions": .array(self.corrected.map { AdminOutput.json($0) }),
             "waitingPartitions": .array(self.waiting.map { AdminOutput.json($0) }),
+            "pausedMirrors": .array(self.pausedMirrors.map { JSONValue.string($0) }),
             "unknownLogs": .array(
                 self.unknownLogs.map {
                     AdminOutput.json(

@@ -5,13 +5,13 @@ import KafkaPrimitives
 extension LogDirectory {
     private static let planBytesMax = 4096
 
-    private var planPath: String { "\(self.path)/.apus_recovery" }
+    private static func planPath(in directory: String) -> String { "\(directory)/.apus_recovery" }
     private var begunPlanPath: String { "\(self.path)/.apus_recovery_begun" }
 
     /// The last plan of the quorum under which the partition logs were written; nil without a valid file.
     ///
     /// Format: like the checkpoints, with one line `plan`.
-    package func recoveryPlan() throws(LogError) -> String? { try self.plan(at: self.planPath) }
+    package func recoveryPlan() throws(LogError) -> String? { try self.plan(at: Self.planPath(in: self.path)) }
 
     /// The last plan under which this node has elected itself, in the same format. It outlasts the metadata log.
     package func begunPlan() throws(LogError) -> String? { try self.plan(at: self.begunPlanPath) }
@@ -24,10 +24,12 @@ extension LogDirectory {
     }
 
     /// Survives a power loss when it returns.
-    package func setRecoveryPlan(_ plan: String?) throws(LogError) {
+    ///
+    /// - Parameter other: the path of another log directory of this node.
+    package func setRecoveryPlan(_ plan: String?, of other: String? = nil) throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.replaceContents(
-                of: self.planPath, with: CheckpointText.encode(plan.map { [$0] } ?? []))
+                of: Self.planPath(in: other ?? self.path), with: CheckpointText.encode(plan.map { [$0] } ?? []))
         }
     }
 
@@ -46,7 +48,7 @@ extension LogDirectory {
         }
     }
 
-    /// An empty file that keeps a voter from starting after another quorum has ended its own. It goes with the metadata log.
+    /// An empty file that keeps a node from starting after another quorum has ended its own. It goes with the metadata log.
     package var replacedMarkPath: String { "\(self.path)/\(MetadataLog.folderName)/quorum-replaced" }
 
     package func hasReplacedMark() throws(LogError) -> Bool {

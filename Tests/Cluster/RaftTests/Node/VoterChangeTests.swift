@@ -281,6 +281,19 @@ struct VoterChangeTests {
         #expect(scene.node.voters == Self.set(1, 2, 3))
     }
 
+    @Test("a voter set that another one follows is committed, and is never truncated")
+    func provenVoters() {
+        var scene = Self.formatted(2)
+        _ = scene.receive(.beginQuorumEpoch(.init(epoch: 1, leaderID: 1, voter: nil)))
+        _ = scene.receive(.fetched(1, 1, .records(0..<3)), to: 1)
+        _ = scene.append(0..<3, Self.set(1, 2, 3)) + scene.flush()
+        _ = scene.receive(.fetched(1, 1, .records(3..<4)), to: 2)
+        _ = scene.append(3..<4, Self.set(1, 3)) + scene.flush()
+        _ = scene.receive(.beginQuorumEpoch(.init(epoch: 2, leaderID: 3, voter: nil)))
+        _ = scene.receive(.fetched(3, 2, .divergingEpoch(OffsetAndEpoch(offset: 0, epoch: 0))), to: 4)
+        #expect(scene.node.voters == Self.set(1, 3))
+    }
+
     @Test("a leader that removes itself leads without counting itself, resigns at the commit, and stays an observer")
     func removedLeader() {
         var scene = Self.leader()
