@@ -6,9 +6,9 @@ package struct DiskCopy {
     private let directories: [String]
     private let files: [(path: String, content: [UInt8])]
 
-    package init(of node: SimulatedNode) {
+    package init(of node: SimulatedNode, withMetadata: Bool = false) {
         precondition(node.shape.hasMetadataDirectory, "the checks need a metadata log that never goes back")
-        self.directories = node.shape.logDirectories
+        self.directories = node.shape.logDirectories + (withMetadata ? [ClusterShape.metadataDirectory] : [])
         let paths = self.directories.flatMap { root in node.disk.files(under: root).filter { $0.hasPrefix(root + "/") }
         }
         self.files = paths.map { ($0, node.disk.content(of: $0) ?? []) }

@@ -25,6 +25,8 @@ final class RecoveryRun {
     private var random: SeededRandom
     private var phase = Outcome.Phase.starting
     private var faults: [String: Int] = [:]
+    /// The plans that were begun twice. Applying one does not move a node to its other beginning.
+    private var repeated: Set<String> = []
 
     /// What happens to the nodes that the operator takes for lost.
     private enum Loss: CaseIterable { case stopped, frozen, cutOff, mistaken }
@@ -113,9 +115,13 @@ final class RecoveryRun {
         case .cutOff: self.isolate(survivors)
         case .mistaken: break
         }
+        let planCount = self.commands.plans.count
         let groups = self.chance() ? [survivors] : survivors.map { [$0] }
         for group in groups { self.recover(group) }
         if self.chance(oneIn: 4) { self.recover(survivors) }
+        if groups.count == 1, self.commands.plans.count > planCount, self.chance(oneIn: 4) {
+            try self.serveAndRestoreVoter(among: survivors)
+        }
         if self.chance(oneIn: 4) {
             try self.startBesideHealthyQuorum(survivors)
         } else {
@@ -152,6 +158,21 @@ final class RecoveryRun {
         }
     }
 
+    /// The voter gets its disk back as the plan has left it, so it begins that plan again.
+    private func serveAndRestoreVoter(among nodes: [SimulatedNode]) throws(Violation) {
+        guard let plan = self.commands.plans.last, let voter = nodes.first(where: { $0.id == plan.voter.key.id }),
+            self.commands.apply(plan, on: voter)
+        else { return }
+        let copy = DiskCopy(of: voter, withMetadata: true)
+        for node in nodes { node.start() }
+        try self.work()
+        self.stop(nodes)
+        self.ledger.wiping(voter)
+        copy.restore(on: voter)
+        self.repeated.insert(plan.id)
+        self.faults["recovery-repeated", default: 0] += 1
+    }
+
     private func treat(_ node: SimulatedNode) {
         // Without a recovery, empty voters are faults that the quorum need not survive.
         guard self.cluster.activeController.map(self.plans)?.isEmpty == false else { return }
@@ -173,7 +194,8 @@ final class RecoveryRun {
     private func reunite() throws(Violation) {
         if let leader = self.cluster.activeController, !self.chance(oneIn: 4) {
             let plans = self.plans(of: leader)
-            let plan = self.commands.plans.last { $0.id == plans.last }
+            let id = QuorumLineage(plans: plans).planID
+            let plan = self.commands.plans.last { $0.id == id && !self.repeated.contains($0.id) }
             for node in self.cluster.nodes
             where node.node?.health.controller != leader.id || self.plans(of: node) != plans {
                 node.kill()
