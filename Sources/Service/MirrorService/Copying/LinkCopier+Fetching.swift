@@ -206,7 +206,16 @@ extension LinkCopier {
     private func located(_ copy: CopiedPartition, start: Offset?, on line: SourceLine) {
         guard let start, let log = copy.log else { return self.unroute(copy) }
         let skipped = copy.machine.skippedCount
+        let wasLocating = copy.machine.phase == .locating
         copy.machine.located(start: start, hasOpenTransaction: log.openTransaction != nil)
+        let (first, end) = (log.bounds.startOffset, log.bounds.endOffset)
+        // No refusal, because a true copy looks the same after the source's retention has passed it.
+        if wasLocating, copy.machine.phase == .verifying, first < end, start >= end {
+            self.services.log.warn(
+                "a mirror deletes records that its source no longer has to compare; if older metadata has undone a "
+                    + "failover, they include those written here",
+                ["partition": LogValue(copy.name), "from": LogValue(first), "to": LogValue(end - 1)])
+        }
         if copy.machine.skippedCount > skipped {
             self.services.log.warn(
                 "the source of a mirror has deleted records before they were copied",
