@@ -122,7 +122,8 @@ extension LinkCopier {
                 let data = try result.get().responses.first?.partitions.first
                 if let code = data?.errorCode, code != .noError { throw MirrorProblem("\(code)") }
                 let tail = try RecordPrint.tail(of: data?.bytes ?? .empty, scratch: self.scratch)
-                if let tail { copy.machine.prepared(endOffset: end, tail: tail) }
+                let mayBeLocal = try copy.rules.mayBeLocal(data?.bytes ?? .empty, scratch: self.scratch)
+                if let tail { copy.machine.prepared(endOffset: end, tail: tail, mayBeLocal: mayBeLocal) }
             } catch {
                 copy.problem = MirrorProblem("the end of our log cannot be read: \(error)")
             }
@@ -206,7 +207,16 @@ extension LinkCopier {
     private func located(_ copy: CopiedPartition, start: Offset?, on line: SourceLine) {
         guard let start, let log = copy.log else { return self.unroute(copy) }
         let skipped = copy.machine.skippedCount
+        let wasLocating = copy.machine.phase == .locating
         copy.machine.located(start: start, hasOpenTransaction: log.openTransaction != nil)
+        let (first, end) = (log.bounds.startOffset, log.bounds.endOffset)
+        // No refusal, because a true copy looks the same after the source's retention has passed it.
+        if wasLocating, copy.machine.phase == .verifying, first < end, start >= end {
+            self.services.log.warn(
+                "a mirror deletes records that its source no longer has to compare; if older metadata has undone a "
+                    + "failover, they include those written here",
+                ["partition": LogValue(copy.name), "from": LogValue(first), "to": LogValue(end - 1)])
+        }
         if copy.machine.skippedCount > skipped {
             self.services.log.warn(
                 "the source of a mirror has deleted records before they were copied",
