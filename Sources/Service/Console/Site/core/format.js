@@ -62,8 +62,8 @@ export function dateTime(time, { hasSeconds = true } = {}) {
   return text ? `${hasSeconds ? text : text.slice(0, -3)} ${zoneOffset(date)}` : time;
 }
 
-/** @param {number} number @param {string} noun */
-export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
+/** @param {Figure} number @param {string} noun */
+export const plural = (number, noun) => `${count(number)} ${noun}${Number(number) === 1 ? "" : "s"}`;
 
 /** `PREPARING_REBALANCE` or `PreparingRebalance` as "Preparing rebalance". @param {string} name */
 export function words(name) {

@@ -24,8 +24,14 @@ import {
 
 const SOFTWARE_SHOWN = 6;
 
-/** @param {string | null} title @param {string | null} version */
-const software = (title, version) => title === null ? "Not stated" : `${title} ${version ?? ""}`;
+/** @param {API.ConnectedClient | API.PushingClient} one */
+const software = (one) => `${one.software_name ?? "Not stated"} ${one.software_version ?? ""}`;
+
+/** @type {Column<API.ConnectedClient | API.PushingClient>[]} */
+const identity = [
+  { title: "Software", cell: (one) => h("span.clipped", software(one)) },
+  { title: "Principal", minor: true, cell: (one) => h("span.clipped", one.principal) },
+];
 
 /** @param {{ client_id: string | null }} client */
 const clientId = ({ client_id }) => client_id === null ? "No client id" : name(client_id);
@@ -33,7 +39,7 @@ const clientId = ({ client_id }) => client_id === null ? "No client id" : name(c
 /** @param {API.ConnectedClient} one */
 function showConnection(one) {
   const about = facts([
-    ["Software", software(one.software_name, one.software_version)],
+    ["Software", software(one)],
     ["Principal", one.principal],
     ["From", `${one.address}, port ${one.port}`],
     ["To", [brokerLink(one.broker), `, listener ${one.listener}`]],
@@ -59,8 +65,7 @@ const columns = [
     kind: "wide",
     cell: (one) => h("button.link", { type: "button", onclick: () => showConnection(one) }, clientId(one)),
   },
-  { title: "Software", cell: (one) => h("span.clipped", software(one.software_name, one.software_version)) },
-  { title: "Principal", minor: true, cell: (one) => h("span.clipped", one.principal) },
+  ...identity,
   { title: "Address", minor: true, cell: (one) => mono(one.address) },
   { title: "Broker", kind: "number", minor: true, cell: (one) => one.broker },
   { title: "Connected", minor: true, cell: (one) => muted(relative(one.connected_at)) },
@@ -134,8 +139,7 @@ function metricsTab(view) {
       kind: "wide",
       cell: (one) => h("button.link", { type: "button", onclick: () => showMetrics(view, one) }, clientId(one)),
     },
-    { title: "Software", cell: (one) => h("span.clipped", software(one.software_name, one.software_version)) },
-    { title: "Principal", minor: true, cell: (one) => h("span.clipped", one.principal) },
+    ...identity,
     { title: "Broker", kind: "number", minor: true, cell: (one) => one.broker },
     {
       title: "Pushed",

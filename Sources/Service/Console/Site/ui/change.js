@@ -127,10 +127,10 @@ export function change(spec) {
   (first instanceof HTMLElement ? first : spec.destructive ? cancel : submit).focus();
 }
 
-/** Throws the first failure of a request that has an outcome for each partition. @param {API.PartitionOutcome[]} outcomes */
-export function checkOutcomes(outcomes) {
-  const failed = outcomes.filter(({ error }) => error);
-  if (failed.length === 0) return;
+/** A `done` that throws the first failure of a partition. @param {(data: API.PartitionOutcome[]) => string} success */
+export const ifAllDone = (success) => (/** @type {API.PartitionOutcomeList} */ { data }) => {
+  const failed = data.filter(({ error }) => error);
+  if (failed.length === 0) return success(data);
   const [{ topic, partition, error }] = failed;
-  throw new ApiError(409, `${failed.length} of ${outcomes.length} partitions failed. ${topic}-${partition}: ${error}`);
-}
+  throw new ApiError(409, `${failed.length} of ${data.length} partitions failed. ${topic}-${partition}: ${error}`);
+};

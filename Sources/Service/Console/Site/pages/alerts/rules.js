@@ -118,7 +118,7 @@ function deleteRule(rule) {
 /** @param {API.AlertRule} rule */
 function condition({ measure, threshold, for_seconds }) {
   const text = {
-    records: `Lag above ${plural(Number(threshold), "record")}`,
+    records: `Lag above ${plural(threshold, "record")}`,
     bytes: `Lag above ${bytes(threshold)}`,
     seconds: `Lag above ${duration(threshold)}`,
     stalled: `Stalled for ${duration(threshold ?? 300)}`,

@@ -4,7 +4,7 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, duration, plural } from "../../core/format.js";
 import { go } from "../../core/router.js";
-import { change, checkOutcomes } from "../../ui/change.js";
+import { change, ifAllDone } from "../../ui/change.js";
 import { notice } from "../../ui/widgets.js";
 
 /** @param {string} zone */
@@ -38,10 +38,7 @@ export function cancelMoves() {
     submit: "Cancel moves",
     destructive: true,
     call: () => ({ method: "POST", path: "reassignments/cancel", body: { all: true } }),
-    done(/** @type {API.PartitionOutcomeList} */ { data }) {
-      checkOutcomes(data);
-      return `Cancelled ${plural(data.length, "move")}.`;
-    },
+    done: ifAllDone((data) => `Cancelled ${plural(data.length, "move")}.`),
   });
 }
 

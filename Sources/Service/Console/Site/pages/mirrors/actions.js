@@ -191,7 +191,7 @@ export function promote(name) {
 /** @param {API.MirrorTopic} topic */
 function missing({ partitions, unknown_partitions: unknown, open_transactions: open, ...topic }) {
   if (topic.state === "failed") return `an unknown number, because it has failed: ${topic.problem}`;
-  const lag = plural(Number(topic.last_known_lag_records), "record");
+  const lag = plural(topic.last_known_lag_records, "record");
   const skipped = Number(topic.skipped_records);
   const upstream = Number(topic.upstream_skipped_records);
   return [

@@ -38,7 +38,7 @@ function summary(mirror) {
     // The last of those is the producer that still writes to the source.
     late.length > 0 && `It writes to ${plural(late.length, "promoted topic")}, such as ${late[0]}.`,
     faults > 0 && `"Not copied" lists ${plural(faults, "fault")}. A fault stops a promotion.`,
-    Number(skipped) > 0 && `The source deleted ${plural(Number(skipped), "record")} before the mirror had them.`,
+    Number(skipped) > 0 && `The source deleted ${plural(skipped, "record")} before the mirror had them.`,
     upstream > 0 && `Earlier mirrors of the chain skipped up to ${plural(upstream, "record")}.`,
   ].filter(Boolean);
   const progress = progressOf(mirror);

@@ -6,7 +6,7 @@ import { dictionary, instant, integer, integers } from "../../core/input.js";
 import { go } from "../../core/router.js";
 import { inUnit, unitOf } from "../../core/units.js";
 import { plainly } from "../../core/wording.js";
-import { change, checkOutcomes } from "../../ui/change.js";
+import { change, ifAllDone } from "../../ui/change.js";
 import { table } from "../../ui/table.js";
 import { deletedCount, shortRetention } from "./losses.js";
 
@@ -53,7 +53,7 @@ export function createTopic() {
 /** @param {API.Topic} topic */
 export function deleteTopic({ name, records, bytes: local, remote_bytes: remote }) {
   const size = bytes(Math.max(Number(local), Number(remote)));
-  const amount = records === null ? "" : ` (${plural(Number(records), "record")} with ${size} at its last report)`;
+  const amount = records === null ? "" : ` (${plural(records, "record")} with ${size} at its last report)`;
   change({
     title: `Delete ${name}`,
     text: `This deletes all records of the topic${amount}, and the offsets that groups have committed for it. ` +
@@ -165,10 +165,7 @@ export function deleteRecords(name) {
       ],
     },
     call: (values) => call(values, false),
-    done(/** @type {API.PartitionOutcomeList} */ { data }) {
-      checkOutcomes(data);
-      return "Deleted the records.";
-    },
+    done: ifAllDone(() => "Deleted the records."),
   });
 }
 
@@ -213,10 +210,7 @@ export function reassign({ name, replication_factor }) {
         additional: true,
       },
     }),
-    done(/** @type {API.PartitionOutcomeList} */ { data }) {
-      checkOutcomes(data);
-      return `Started to reassign ${name}.`;
-    },
+    done: ifAllDone(() => `Started to reassign ${name}.`),
   });
 }
 
@@ -227,9 +221,6 @@ export function electLeaders(topic) {
     text: `The first replica of each partition${topic ? ` of ${topic}` : ""} becomes its leader, if it is in sync.`,
     submit: "Elect leaders",
     call: () => ({ method: "POST", path: "elections", body: topic ? { topics: [topic] } : { all: true } }),
-    done(/** @type {API.PartitionOutcomeList} */ { data }) {
-      checkOutcomes(data);
-      return `Changed ${plural(data.filter(({ changed }) => changed).length, "leader")}.`;
-    },
+    done: ifAllDone((data) => `Changed ${plural(data.filter(({ changed }) => changed).length, "leader")}.`),
   });
 }
