@@ -6,7 +6,8 @@ import KafkaRecords
 /// The part of a file name that marks records which a truncation has removed after an unclean election.
 ///
 /// The files are named `N.log.tail_LASTEPOCH_LEADEREPOCH_HIGHWATERMARK[_DIVERGENCE].set-aside`, and have the format of a
-/// segment. Apus and Kafka ignore them, and they stay until an operator deletes them or their partition is deleted.
+/// segment. Kafka ignores them. Apus serves no record from them, but reads them for loss reports, and their names for
+/// `trustedHighWatermark`. They stay until an operator deletes them or their partition is deleted.
 package struct TailMark: Hashable, Sendable {
     /// The latest epoch of the log before the truncation.
     package let lastEpoch: LeaderEpoch
@@ -105,6 +106,7 @@ extension PartitionLog {
     /// The high watermark with which the log opens. A checkpoint from before a truncation of committed records says nothing
     /// about the records that have their offsets now.
     package func trustedHighWatermark(checkpointed: Offset) -> Offset {
+        // The highest tail comes first, because it can lower the mark into the tail of a later truncation.
         self.replacedOffsets.sorted { $0.upperBound > $1.upperBound }.reduce(checkpointed) { mark, replaced in
             mark <= replaced.upperBound ? min(mark, replaced.lowerBound) : mark
         }

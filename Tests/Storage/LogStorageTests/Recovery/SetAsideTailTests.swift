@@ -67,6 +67,16 @@ struct SetAsideTailTests {
         #expect([3, 5, 8, 9].map(found.trustedHighWatermark(checkpointed:)) == [3, 4, 4, 9])
     }
 
+    @Test("lowers a checkpoint through all truncations since")
+    func repeatedTruncation() throws {
+        let fileSystem = SimulatedFileSystem()
+        let log = try Self.filled(fileSystem)
+        try Self.truncate(log, .end(4))
+        let second = TailMark(lastEpoch: 1, leaderEpoch: 6, highWatermark: 4)
+        try log.completeTruncation(log.prepareTruncation(.end(2), keeping: second).perform())
+        #expect(try Self.fixture(fileSystem).open().trustedHighWatermark(checkpointed: 8) == 2)
+    }
+
     @Test("counts from the divergence in its mark, wherever its files begin", arguments: [2, 6] as [Offset])
     func divergence(offset: Offset) throws {
         let log = try Self.filled(SimulatedFileSystem())
