@@ -258,6 +258,13 @@ package final class ReplicaAssigner: Sendable {
                 self.services.log.debug("cannot open log yet", ["error": LogValue("\(error)")])
             }
         }
+        let opened: [Partition] = found.joined().compactMap { self.services.replicas[$0.id] }
+        do throws(LogError) {
+            try self.store.lowerHighWatermarks(of: opened)
+        } catch {
+            self.services.log.error("cannot write checkpoint files", ["error": LogValue(error)])
+            self.services.storageWork.failures.report(nil)
+        }
     }
 
     private struct FoundLog: Sendable {

@@ -356,6 +356,23 @@ package final class LogStore: Sendable {
         }
     }
 
+    /// Lowers the checkpointed high watermarks to those with which the partitions were opened. After another crash, a higher
+    /// checkpoint would commit the records that replace lost ones. Survives a power loss when it returns.
+    package func lowerHighWatermarks(of opened: [Partition]) throws(LogError) {
+        try self.forEachInService { (index, place) throws(LogError) in
+            let lowered = opened.filter { partition in
+                let stored: Offset = place.highWatermarks[partition.topicPartition] ?? 0
+                return self.directoryIndex(of: partition.id) == index && partition.checkpoint.highWatermark < stored
+            }
+            guard !lowered.isEmpty else { return }
+            try self.checkpointing.withLock { _ throws(LogError) in
+                var offsets = try place.directory.offsets(.highWatermark, reportingTo: self.log)
+                for partition in lowered { offsets[partition.topicPartition] = partition.checkpoint.highWatermark }
+                try place.directory.write(offsets, .highWatermark)
+            }
+        }
+    }
+
     /// Removes the offsets of deleted logs from the checkpoint files, before a new log with the name of one of them is
     /// created. After a crash, the new log would otherwise get the old offsets. Survives a power loss when it returns.
     func removeOutdatedOffsets(of name: TopicPartition, in index: Int) throws(LogError) {

@@ -122,4 +122,25 @@ struct LogStoreTests {
             last.delete([try #require(try last.retire(try open(3, in: last), random: &random))])
         }
     }
+
+    @Test("A checkpoint beyond the end of a recovered log is lowered on the disk")
+    func lostEnd() throws {
+        let directory = try LogDirectory(
+            path: "/data", cache: OpenFileCache(fileSystem: SimulatedFileSystem(), capacity: 10))
+        try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 1, low: 1)))
+        let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 2)), partition: 0)
+        let name = TopicPartition(topic: "t", partition: 0)
+        try directory.createFolder(PartitionFolder(name), topicID: id.topicID)
+        try directory.write([(name, 9)], .highWatermark)
+        let log = LogSink(levels: LogLevels(.error)).logger("test")
+        let store = try LogStore(directories: [directory], clusterID: "c", nodeID: 1, log: log)
+        let policy = TopicPolicy(
+            log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
+            validation: BatchValidator(rules: TopicRecordRules()))
+        let partition = try store.open(
+            id, name: name, directoryID: nil, localID: 1, policy: policy, time: 1_700_000_000_000, seed: 1,
+            effectHandler: RecordedEffects())
+        try store.lowerHighWatermarks(of: [partition])
+        #expect(try directory.offsets(.highWatermark)[name] == Offset(0))
+    }
 }
