@@ -92,4 +92,17 @@ import Testing
         test.batches.append(ShareBatch(5, 7))
         #expect(test.fetch() == fetched)
     }
+
+    @Test("Alternating failures of the coordinator are logged once each")
+    func alternatingFailures() {
+        let test = PartitionHarness(sizes: [5], settles: false)
+        for round in 0..<3 {
+            for error: ErrorCode in [.notCoordinator, .coordinatorNotAvailable] {
+                test.answer(error)
+                let expected: ShareEffects.Notice? = round == 0 ? .coordinatorFailed(error, nil) : nil
+                #expect(test.takeEffects().notice == expected)
+                test.advance(by: .milliseconds(50))
+            }
+        }
+    }
 }

@@ -29,7 +29,7 @@ package struct ShareEffects: Equatable, Sendable {
         case skipped(from: Offset, to: Offset)
         /// The share coordinator has no state: the group has not subscribed, or the state was lost.
         case stateless
-        /// The first call in a row has failed.
+        /// A call has failed for a cause that is new since the last success.
         case coordinatorFailed(ErrorCode, String?)
     }
 

@@ -50,13 +50,14 @@ package struct SharePartition: Sendable {
     private var call: ShareEffects.Call?
     private var hasJustRead = false
     private var retryAt: Instant?
-    /// The last answer, if it was a failure. Each new cause is logged.
-    private var failure: ShareAnswer?
+    /// The failures that were logged since the last success. A read does not end the failure of a write.
+    private var failures: Set<ShareAnswer> = []
     private var timer = Instant.distantFuture
     private var stall: (start: Offset, since: Instant)?
     private var redeliveredCount: Int64 = 0
 
     private static let retryPause = Interval.milliseconds(50)
+    private static let failuresMax = 16
 
     package init(leaderEpoch: LeaderEpoch, policy: SharePolicy) {
         self.leaderEpoch = leaderEpoch
@@ -279,10 +280,12 @@ extension SharePartition {
             effects.notice = .stateless
             self.end(ShareRefusal(.unknownTopicOrPartition, message), &effects)
         default:
-            if self.failure != answer { effects.notice = .coordinatorFailed(answer.error, answer.message) }
+            if self.failures.count < Self.failuresMax, self.failures.insert(answer).inserted {
+                effects.notice = .coordinatorFailed(answer.error, answer.message)
+            }
             self.retryAt = now + Self.retryPause
         }
-        self.failure = self.retryAt == nil ? nil : answer
+        if self.retryAt == nil, !self.mustWrite || operation == .write { self.failures = [] }
         self.proceed(now, &effects)
     }
 
