@@ -53,6 +53,12 @@ package enum LossReportStore {
         }
     }
 
+    /// The brokers that a report waits for, without those whose replicas were removed since.
+    package static func awaited(by report: LossReport, in image: MetadataImage) -> [NodeID] {
+        let replicas = image.partition(report.partition)?.replicas ?? []
+        return report.replicas.filter { report.awaits($0) && replicas.contains($0.id) }.map(\.id)
+    }
+
     /// Whether a partition has no report, and none can have been dropped for lack of room.
     package static func provesNoElection(of partition: TopicIDPartition, in image: MetadataImage) -> Bool {
         image.configurations[self.resource]?.count ?? 0 < self.countMax
