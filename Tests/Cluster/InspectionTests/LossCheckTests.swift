@@ -48,4 +48,24 @@ struct LossCheckTests {
         #expect(try self.seen(self.report(.lastLeader), at: 1) == [])
         #expect(try self.seen(self.report(.lastLeader, completedAt: 1), at: 1).first == "critical")
     }
+
+    @Test("speaks of returning replicas only while the partition has them", arguments: [true, false])
+    func remedy(isAssigned: Bool) throws {
+        let report = self.report(.config)
+        var topic = TopicRecord()
+        (topic.name, topic.topicId) = (report.topic, report.partition.topicID)
+        let state = PartitionState(
+            replicas: [0, isAssigned ? 1 : 2], directories: [.zero, .zero], isr: [0], leader: 0)
+        var records: [MetadataRecord] = [.topic(topic)]
+        for index: PartitionIndex in [0, 1, 2] {
+            records.append(.partition(state.record(topic: topic.topicId, partition: index)))
+        }
+        records.append(.config(try #require(LossReportStore.record(report))))
+        var image = MetadataImage()
+        for record in records { try image.apply(record, at: image.lastOffset + 1, epoch: 1) }
+        let pace = Pace(interval: .seconds(60))
+        let view = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 1, minInsyncReplicas: 2)
+        let seen = ClusterChecks(view, pace: pace).results.observations.first { $0.check == "data-loss" }
+        #expect(seen?.remedy.hasSuffix("complete the reports.") == isAssigned)
+    }
 }

@@ -23,7 +23,7 @@ enum LossCheck {
             (recent.count >= LossReportStore.countMax ? "at least " : "")
             + Wording.count(Set((certain.isEmpty ? recent : certain).map(\.partition)).count, "partition")
         let shown = (certain + recent.filter { $0.verdict != .certain }).prefix(Self.consequencesMax)
-        let isWaiting = recent.contains { $0.replicas.contains(where: $0.awaits) }
+        let isWaiting = recent.contains { !LossReportStore.awaited(by: $0, in: image).isEmpty }
         var seen = Observation(
             check: Self.name, subject: "unclean elections", severity: certain.isEmpty ? .warning : .critical,
             value: certain.isEmpty

@@ -38,8 +38,7 @@ package struct RecoveryRoutes: Sendable {
             let overrun = self.byPartition[report.name, default: []].filter {
                 isSameTopic && report.isOverrun(byCommit: $0.offset, at: $0.time)
             }
-            let replicas = image.partition(report.partition)?.replicas ?? []
-            let awaited = report.replicas.filter { report.awaits($0) && replicas.contains($0.id) }.map(\.id)
+            let awaited = LossReportStore.awaited(by: report, in: image)
             return ShownReport(
                 report: report, awaited: awaited, groups: Array(overrun.prefix(RecoveryRoutes.groupsMax)),
                 areGroupsComplete: self.isComplete && overrun.count <= RecoveryRoutes.groupsMax)
