@@ -30,6 +30,8 @@ package final class Partition: Sendable {
     package let isInternal: Bool
     /// Whether this process has created the log.
     let isNew: Bool
+    /// Where the log ended when it was opened after a crash; nil without a crash.
+    package let recoveredEnd: Offset?
     /// The id of this broker.
     package let localID: NodeID
     /// What clients have written to this replica and read from it.
@@ -85,12 +87,14 @@ package final class Partition: Sendable {
     ///   - effectHandler: must not own the partition.
     package init(
         id: TopicIDPartition, topicPartition: TopicPartition, localID: NodeID, policy: TopicPolicy,
-        highWatermark: Offset, log: sending PartitionLog, isNew: Bool = false, effectHandler: any ReplicaEffectHandler
+        highWatermark: Offset, log: sending PartitionLog, isNew: Bool = false, hasCrashed: Bool = false,
+        effectHandler: any ReplicaEffectHandler
     ) {
         self.id = id
         self.topicPartition = topicPartition
         self.isInternal = InternalTopic.isInternal(topicPartition.topic)
         self.isNew = isNew
+        self.recoveredEnd = hasCrashed ? log.logEndOffset : nil
         self.localID = localID
         self.effectHandler = effectHandler
         let replica = PartitionReplica(
