@@ -197,8 +197,7 @@ package final class LogStore: Sendable {
         return Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
             highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
-            log: log, isNew: !exists,
-            effectHandler: effectHandler)
+            log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
     }
 
     /// Selects the log directory of the partition.

@@ -140,6 +140,7 @@ struct LogStoreTests {
         let partition = try store.open(
             id, name: name, directoryID: nil, localID: 1, policy: policy, time: 1_700_000_000_000, seed: 1,
             effectHandler: RecordedEffects())
+        #expect(partition.recoveredEnd == Offset(0))
         try store.lowerHighWatermarks(of: [partition])
         #expect(try directory.offsets(.highWatermark)[name] == Offset(0))
     }
