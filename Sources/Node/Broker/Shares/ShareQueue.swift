@@ -68,6 +68,7 @@ final class ShareQueue: Sendable {
         case .chooseStart: self.services.storageWork.perform { self.chooseStart() }
         case .coordinator(let operation, let argument):
             self.leader.coordinators.send(operation, self.key, argument, patience: Self.patience) { answer in
+                if operation == .read, answer.error == .noError { self.leader.checkOverrun(of: self, answer.state) }
                 self.resume { machine, logEnd, now, effects in
                     machine.coordinatorAnswered(answer, logEnd: logEnd, now: now, effects: &effects)
                 }
