@@ -94,7 +94,13 @@ final class MirrorCheck: Check {
         // A transaction that its coordinator has lost stays open.
         return self.source.hasLostRecords(of: InternalTopic.transactions)
             && self.source.committed.contains { id, log in
-                id.topicID == mirror.sourceID && log.batches.contains(where: \.isTransactional)
+                guard id.topicID == mirror.sourceID, log.batches.contains(where: \.isTransactional) else {
+                    return false
+                }
+                // A batch that was not observed may have begun a transaction.
+                var observedEnd: Offset = 0
+                for batch in log.batches where batch.baseOffset == observedEnd { observedEnd = batch.endOffset }
+                return !log.openProducers.isEmpty || observedEnd < self.source.claimedEnd(id)
             }
     }
 
@@ -124,9 +130,11 @@ final class MirrorCheck: Check {
 
 extension BatchList {
     /// The producers of another cluster that have a transaction without a marker.
-    var openForeignProducers: Set<ProducerID> {
+    var openForeignProducers: Set<ProducerID> { self.openProducers.filter { $0 >= .firstMirrored } }
+
+    fileprivate var openProducers: Set<ProducerID> {
         self.batches.reduce(into: []) { open, batch in
-            guard batch.isTransactional, batch.producer >= .firstMirrored else { return }
+            guard batch.isTransactional else { return }
             if batch.isMarker { open.remove(batch.producer) } else { open.insert(batch.producer) }
         }
     }
