@@ -197,8 +197,7 @@ package final class LogStore: Sendable {
         return Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
             highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
-            log: log, isNew: !exists,
-            effectHandler: effectHandler)
+            log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
     }
 
     /// Selects the log directory of the partition.
@@ -353,6 +352,23 @@ package final class LogStore: Sendable {
             var offsets = try directory.offsets(.logStart, reportingTo: self.log)
             guard offsets.updateValue(logStartOffset, forKey: name) != logStartOffset else { return }
             try directory.write(offsets, .logStart)
+        }
+    }
+
+    /// Lowers the checkpointed high watermarks to those with which the partitions were opened. After another crash, a higher
+    /// checkpoint would commit the records that replace lost ones. Survives a power loss when it returns.
+    package func lowerHighWatermarks(of opened: [Partition]) throws(LogError) {
+        try self.forEachInService { (index, place) throws(LogError) in
+            let lowered = opened.filter { partition in
+                let stored: Offset = place.highWatermarks[partition.topicPartition] ?? 0
+                return self.directoryIndex(of: partition.id) == index && partition.checkpoint.highWatermark < stored
+            }
+            guard !lowered.isEmpty else { return }
+            try self.checkpointing.withLock { _ throws(LogError) in
+                var offsets = try place.directory.offsets(.highWatermark, reportingTo: self.log)
+                for partition in lowered { offsets[partition.topicPartition] = partition.checkpoint.highWatermark }
+                try place.directory.write(offsets, .highWatermark)
+            }
         }
     }
 
