@@ -1,8 +1,7 @@
 package import ApusCore
-package import KafkaPrimitives
 
 /// A broker's report on its replicas.
-package struct BrokerReport: Hashable, ReportPart {
+package struct BrokerReport: Hashable, Sendable {
     package var version: String
     /// By the broker's clock.
     package var time: Timestamp
@@ -26,30 +25,10 @@ package struct BrokerReport: Hashable, ReportPart {
         self.partitions = partitions
         self.figures = figures
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.version = try reader.part()
-        self.time = try reader.part()
-        self.traffic = try reader.part()
-        self.replicas = try reader.part()
-        self.logBytes = try reader.part()
-        self.partitions = try reader.part()
-        self.figures = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.version)
-        writer.put(self.time)
-        writer.put(self.traffic)
-        writer.put(self.replicas)
-        writer.put(self.logBytes)
-        writer.put(self.partitions)
-        writer.put(self.figures)
-    }
 }
 
 /// The log of a partition's leader.
-package struct PartitionReport: Hashable, ReportPart {
+package struct PartitionReport: Hashable, Sendable {
     package var id: TopicIDPartition
     package var start: Offset
     /// The high watermark.
@@ -71,28 +50,10 @@ package struct PartitionReport: Hashable, ReportPart {
         self.remote = remote
         self.traffic = traffic
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.id = try reader.part()
-        self.start = try reader.part()
-        self.end = try reader.part()
-        self.bytes = try reader.part()
-        self.remote = try reader.part()
-        self.traffic = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.id)
-        writer.put(self.start)
-        writer.put(self.end)
-        writer.put(self.bytes)
-        writer.put(self.remote)
-        writer.put(self.traffic)
-    }
 }
 
 /// A measured value that another component adds to the reports.
-package struct Figure: Hashable, ReportPart {
+package struct Figure: Hashable, Sendable {
     package var name: String
     /// What was measured, such as a directory or a listener; empty for the whole broker.
     package var subject: String
@@ -102,17 +63,5 @@ package struct Figure: Hashable, ReportPart {
         self.name = name
         self.subject = subject
         self.value = value
-    }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.name = try reader.part()
-        self.subject = try reader.part()
-        self.value = try reader.readFloat64()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.name)
-        writer.put(self.subject)
-        writer.writeFloat64(self.value)
     }
 }

@@ -1,8 +1,7 @@
 package import ApusCore
-package import KafkaPrimitives
 
 /// The totals of a broker. They cost next to nothing, so they also show quickly whether it responds.
-package struct BrokerTotals: Hashable, ReportPart {
+package struct BrokerTotals: Hashable, Sendable {
     /// By the broker's clock.
     package var time: Timestamp
     package var traffic: Traffic
@@ -16,24 +15,10 @@ package struct BrokerTotals: Hashable, ReportPart {
         self.requests = requests
         self.connections = connections
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.time = try reader.part()
-        self.traffic = try reader.part()
-        self.requests = try reader.part()
-        self.connections = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.time)
-        writer.put(self.traffic)
-        writer.put(self.requests)
-        writer.put(self.connections)
-    }
 }
 
 /// What clients have produced and consumed since a broker started or opened a replica.
-package struct Traffic: Hashable, ReportPart {
+package struct Traffic: Hashable, Sendable {
     package var bytesIn: Int64
     package var recordsIn: Int64
     package var bytesOut: Int64
@@ -42,18 +27,6 @@ package struct Traffic: Hashable, ReportPart {
         self.bytesIn = bytesIn
         self.recordsIn = recordsIn
         self.bytesOut = bytesOut
-    }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.bytesIn = try reader.part()
-        self.recordsIn = try reader.part()
-        self.bytesOut = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.bytesIn)
-        writer.put(self.recordsIn)
-        writer.put(self.bytesOut)
     }
 }
 

@@ -1,8 +1,7 @@
 package import ApusCore
-package import KafkaPrimitives
 
 /// A connection that a broker has accepted.
-package struct ConnectedClient: Hashable, ReportPart {
+package struct ConnectedClient: Hashable, Sendable {
     package var listener: String
     package var principal: String
     package var address: String
@@ -33,38 +32,10 @@ package struct ConnectedClient: Hashable, ReportPart {
         self.bytesOut = bytesOut
         self.apis = apis
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.listener = try reader.part()
-        self.principal = try reader.part()
-        self.address = try reader.part()
-        self.port = try reader.part()
-        self.clientID = try String?(from: &reader)
-        self.softwareName = try String?(from: &reader)
-        self.softwareVersion = try String?(from: &reader)
-        self.connectedAt = try reader.part()
-        self.bytesIn = try reader.part()
-        self.bytesOut = try reader.part()
-        self.apis = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.listener)
-        writer.put(self.principal)
-        writer.put(self.address)
-        writer.put(self.port)
-        writer.put(self.clientID)
-        writer.put(self.softwareName)
-        writer.put(self.softwareVersion)
-        writer.put(self.connectedAt)
-        writer.put(self.bytesIn)
-        writer.put(self.bytesOut)
-        writer.put(self.apis)
-    }
 }
 
 /// An API that a client has used, with the version of its last request.
-package struct UsedAPI: Hashable, ReportPart {
+package struct UsedAPI: Hashable, Sendable {
     package var key: Int
     package var version: Int
 
@@ -72,20 +43,10 @@ package struct UsedAPI: Hashable, ReportPart {
         self.key = key
         self.version = version
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.key = try reader.part()
-        self.version = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.key)
-        writer.put(self.version)
-    }
 }
 
 /// The connections of a broker.
-package struct ClientsReport: Hashable, ReportPart {
+package struct ClientsReport: Hashable, Sendable {
     package var clients: [ConnectedClient]
     /// The number of further connections.
     package var omitted: Int
@@ -93,15 +54,5 @@ package struct ClientsReport: Hashable, ReportPart {
     package init(clients: [ConnectedClient], omitted: Int) {
         self.clients = clients
         self.omitted = omitted
-    }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.clients = try reader.part()
-        self.omitted = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.clients)
-        writer.put(self.omitted)
     }
 }

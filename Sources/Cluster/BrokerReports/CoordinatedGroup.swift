@@ -1,8 +1,8 @@
 package import ApusCore
-package import KafkaPrimitives
+package import Lag
 
 /// A group in the report of its coordinator.
-package struct CoordinatedGroup: Hashable, ReportPart {
+package struct CoordinatedGroup: Hashable, Sendable {
     package var id: String
     package var type: String
     /// As in ListGroups.
@@ -30,52 +30,17 @@ package struct CoordinatedGroup: Hashable, ReportPart {
         self.lastRebalance = lastRebalance
         self.commits = commits
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.id = try reader.part()
-        self.type = try reader.part()
-        self.state = try reader.part()
-        self.protocolType = try reader.part()
-        self.members = try reader.part()
-        self.rebalances = try reader.part()
-        self.lastRebalance = try Rebalance?(from: &reader)
-        self.commits = try [ReportedCommit]?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.id)
-        writer.put(self.type)
-        writer.put(self.state)
-        writer.put(self.protocolType)
-        writer.put(self.members)
-        writer.put(self.rebalances)
-        writer.put(self.lastRebalance)
-        writer.put(self.commits)
-    }
 }
 
 /// A coordinator's answer. The left topics follow all groups, because 0.3.0 neither sends nor reads them.
-package struct CoordinatedGroups: Equatable, ReportPart {
+package struct CoordinatedGroups: Equatable, Sendable {
     package var groups: [CoordinatedGroup]
 
     package init(_ groups: [CoordinatedGroup]) { self.groups = groups }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.groups = try reader.part()
-        guard reader.remaining > 0 else { return }
-        for (index, topics) in zip(self.groups.indices, try [[String]](from: &reader)) {
-            self.groups[index].leftTopics = topics
-        }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.groups)
-        writer.put(self.groups.map(\.leftTopics))
-    }
 }
 
 /// A committed offset.
-package struct ReportedCommit: Hashable, ReportPart {
+package struct ReportedCommit: Hashable, Sendable {
     package var position: LogPlace
     package var time: Timestamp
 
@@ -83,20 +48,10 @@ package struct ReportedCommit: Hashable, ReportPart {
         self.position = position
         self.time = time
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.position = try reader.part()
-        self.time = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.position)
-        writer.put(self.time)
-    }
 }
 
 /// An offset in a partition, from which a leader is asked to measure its log.
-package struct LogPlace: Hashable, ReportPart {
+package struct LogPlace: Hashable, Sendable {
     package var partition: TopicIDPartition
     package var offset: Offset
 
@@ -104,20 +59,17 @@ package struct LogPlace: Hashable, ReportPart {
         self.partition = partition
         self.offset = offset
     }
+}
 
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.partition = try reader.part()
-        self.offset = try reader.part()
-    }
+/// A leader's answer about some `LogPlace`s, in their order.
+package struct UnreadLogs: Equatable, Sendable {
+    package var logs: [UnreadLog?]
 
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.partition)
-        writer.put(self.offset)
-    }
+    package init(_ logs: [UnreadLog?]) { self.logs = logs }
 }
 
 /// Why a group rebalanced.
-package struct Rebalance: Hashable, ReportPart {
+package struct Rebalance: Hashable, Sendable {
     package var time: Timestamp
     /// The generation or the group epoch that it leads to.
     package var epoch: Int32
@@ -133,21 +85,5 @@ package struct Rebalance: Hashable, ReportPart {
         self.cause = cause
         self.reason = reason
         self.duration = duration
-    }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.time = try reader.part()
-        self.epoch = try reader.part()
-        self.cause = try reader.part()
-        self.reason = try reader.part()
-        self.duration = try Int64?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.time)
-        writer.put(self.epoch)
-        writer.put(self.cause)
-        writer.put(self.reason)
-        writer.put(self.duration)
     }
 }

@@ -3,7 +3,7 @@ package import ClusterMetadata
 package import KafkaPrimitives
 
 /// What a broker knows of share groups: as a share coordinator, and as the leader of partitions that they read.
-package struct QueueReport: Hashable, ReportPart {
+package struct QueueReport: Hashable, Sendable {
     /// The partitions of `__share_group_state` from which `positions` are.
     package var coordinated: [PartitionIndex]
     package var positions: [ReportedQueue<QueuePosition>]
@@ -19,22 +19,10 @@ package struct QueueReport: Hashable, ReportPart {
         self.positions = positions
         self.deliveries = deliveries
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(coordinated: try reader.part(), positions: try reader.part(), deliveries: try reader.part())
-        if reader.remaining > 0 { self.givenUp = try reader.part() }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.coordinated)
-        writer.put(self.positions)
-        writer.put(self.deliveries)
-        writer.put(self.givenUp)
-    }
 }
 
 /// The entries of one share group in a report, one for each partition.
-package struct ReportedQueue<Entry: Hashable & ReportPart>: Hashable, ReportPart {
+package struct ReportedQueue<Entry: Hashable & ReportPart>: Hashable, Sendable {
     package var id: String
     /// Nil if the broker has too many to report them.
     package var entries: [Entry]?
@@ -53,19 +41,10 @@ package struct ReportedQueue<Entry: Hashable & ReportPart>: Hashable, ReportPart
         self.id = id
         self.entries = entries
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(id: try reader.part(), entries: try [Entry]?(from: &reader))
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.id)
-        writer.put(self.entries)
-    }
 }
 
 /// How far a share group has come in a partition, as its share coordinator has stored it.
-package struct QueuePosition: Hashable, ReportPart {
+package struct QueuePosition: Hashable, Sendable {
     /// All earlier records are finished.
     package var start: LogPlace
     /// The finished offsets from `start` on; negative if that is unknown.
@@ -75,19 +54,10 @@ package struct QueuePosition: Hashable, ReportPart {
         self.start = start
         self.finishedCount = finishedCount
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(start: try reader.part(), finishedCount: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.start)
-        writer.put(self.finishedCount)
-    }
 }
 
 /// What the leader of a partition is delivering to a share group. All counts are 0 while no member has a session there.
-package struct QueueDelivery: Hashable, ReportPart {
+package struct QueueDelivery: Hashable, Sendable {
     package var partition: TopicIDPartition
     /// The records that members hold.
     package var inFlightCount: Int64 = 0
@@ -101,24 +71,10 @@ package struct QueueDelivery: Hashable, ReportPart {
     package var givenUp: GivenUp?
 
     package init(partition: TopicIDPartition) { self.partition = partition }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.partition = try reader.part()
-        self.inFlightCount = try reader.part()
-        self.finishedCount = try reader.part()
-        self.redeliveredCount = try reader.part()
-        self.stalledFor = try Int64?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.partition)
-        for count in [self.inFlightCount, self.finishedCount, self.redeliveredCount] { writer.put(count) }
-        writer.put(self.stalledFor)
-    }
 }
 
 /// The records of a partition that have reached a share group's limit of deliveries.
-package struct GivenUp: Hashable, ReportPart {
+package struct GivenUp: Hashable, Sendable {
     package var count: Int64
     package var last: LogPlace
     /// The milliseconds since the last one was given up.
@@ -129,12 +85,6 @@ package struct GivenUp: Hashable, ReportPart {
         self.last = last
         self.age = age
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(count: try reader.part(), last: try reader.part(), age: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) { writer.put(self.count, self.last, self.age) }
 
     /// The sums of what several brokers have reported for one group.
     package static func totals(_ parts: [GivenUp]) -> [TopicIDPartition: GivenUp] {

@@ -1,8 +1,7 @@
 import ApusCore
-package import KafkaPrimitives
 
 /// What a tiered or cloud partition, or all partitions of a topic, have in the object store.
-package struct RemoteFigures: Hashable, ReportPart {
+package struct RemoteFigures: Hashable, Sendable {
     /// The size of the uploaded segments.
     package var bytes: Int64
     /// What is not uploaded. A cloud partition has it in a write-ahead log.
@@ -13,14 +12,6 @@ package struct RemoteFigures: Hashable, ReportPart {
         self.bytes = bytes
         self.lagBytes = lagBytes
         self.lagRecords = lagRecords
-    }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(bytes: try reader.part(), lagBytes: try reader.part(), lagRecords: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        for number in [self.bytes, self.lagBytes, self.lagRecords] { writer.put(number) }
     }
 
     func adding(_ other: RemoteFigures?) -> RemoteFigures {

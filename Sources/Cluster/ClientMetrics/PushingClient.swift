@@ -1,9 +1,7 @@
 package import ApusCore
-import BrokerReports
-package import KafkaPrimitives
 
 /// A client that has pushed metrics to a broker. Its texts are cut to 255 bytes, and have no control characters.
-package struct PushingClient: Hashable, ReportPart {
+package struct PushingClient: Hashable, Sendable {
     package let instanceID: KafkaUUID
     package let principal: String
     package let address: String
@@ -33,42 +31,18 @@ package struct PushingClient: Hashable, ReportPart {
         self.softwareVersion = client.softwareVersion.map(Self.shown)
     }
 
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.instanceID = try reader.readUUID()
-        self.principal = try reader.part()
-        self.address = try reader.part()
-        self.clientID = try String?(from: &reader)
-        self.softwareName = try String?(from: &reader)
-        self.softwareVersion = try String?(from: &reader)
-        self.pushedAt = try Timestamp?(from: &reader)
-        self.isTerminated = try reader.readBoolean()
-        self.seriesCount = try reader.part()
-        self.droppedCount = try reader.part()
-        self.series = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.writeUUID(self.instanceID)
-        for text in [self.principal, self.address] { writer.put(text) }
-        for text in [self.clientID, self.softwareName, self.softwareVersion] { writer.put(text) }
-        writer.put(self.pushedAt)
-        writer.writeBoolean(self.isTerminated)
-        for count in [self.seriesCount, self.droppedCount] { writer.put(count) }
-        writer.put(self.series)
-    }
-
     static func shown(_ text: String) -> String { String(inOneLine: text.utf8.prefix(Self.textBytesMax)) }
 }
 
 /// One metric of a client with one set of attributes, and its latest value.
-package struct ClientSeries: Hashable, ReportPart {
+package struct ClientSeries: Hashable, Sendable {
     package struct Key: Hashable, Sendable {
         package let name: String
         /// Sorted by name. The names are distinct.
         package let attributes: [Attribute]
     }
 
-    package struct Attribute: Hashable, ReportPart {
+    package struct Attribute: Hashable, Sendable {
         /// Lower-case letters, digits and underscores.
         package let name: String
         /// Never empty.
@@ -82,32 +56,6 @@ package struct ClientSeries: Hashable, ReportPart {
     package let isCounter: Bool
     /// Whether the client pushes changes, which the broker adds up.
     package let isDelta: Bool
-}
-
-extension ClientSeries {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.key = Key(name: try reader.part(), attributes: try reader.part())
-        self.value = try reader.readFloat64()
-        self.isCounter = try reader.readBoolean()
-        self.isDelta = try reader.readBoolean()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.key.name)
-        writer.put(self.key.attributes)
-        writer.writeFloat64(self.value)
-        for flag in [self.isCounter, self.isDelta] { writer.writeBoolean(flag) }
-    }
-}
-
-extension ClientSeries.Attribute {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(name: try reader.part(), value: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        for text in [self.name, self.value] { writer.put(text) }
-    }
 }
 
 extension String {

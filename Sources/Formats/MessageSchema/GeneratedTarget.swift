@@ -10,7 +10,16 @@ public struct GeneratedTarget: Sendable {
     package enum Catalog: Sendable {
         case apiTable
         case metadataRecords
+        /// The codecs of Apus's own values. Such a target has no messages of Kafka.
+        case codecs
     }
+
+    /// The folders in `Sources` that have a `Schemas/Values.schema`.
+    private static let withCodecs = [
+        "Formats/KafkaPrimitives", "Cluster/Alerts", "Cluster/BrokerReports", "Cluster/ClientMetrics",
+        "Cluster/ClusterMetadata",
+        "Cluster/Inspection", "Cluster/Liveness", "Cluster/LossReports", "Cluster/Mirroring", "Service/Inspector",
+    ]
 
     /// The targets of the package at `root`.
     public static func all(packageAt root: URL) -> [GeneratedTarget] {
@@ -18,11 +27,12 @@ public struct GeneratedTarget: Sendable {
         return [
             GeneratedTarget(folder: sources.appending(path: "KafkaProtocol"), catalog: .apiTable),
             GeneratedTarget(folder: sources.appending(path: "KafkaStoredMessages"), catalog: .metadataRecords),
-        ]
+        ] + Self.withCodecs.map { GeneratedTarget(folder: root.appending(path: "Sources/\($0)"), catalog: .codecs) }
     }
 
     /// All messages of the target's schemas with the subfolder each stands in, in order of their paths.
     package func messages() throws -> [(folder: String, message: MessageDefinition)] {
+        guard self.catalog != .codecs else { return [] }
         let schemas = self.folder.appending(path: "Schemas")
         return try Self.files(below: schemas).flatMap { path in
             guard path.hasSuffix(".schema") else { throw SchemaError("\(path) is not a schema") }
@@ -33,6 +43,17 @@ public struct GeneratedTarget: Sendable {
             } catch {
                 throw SchemaError("\(path): \(error)", line: 0)
             }
+        }
+    }
+
+    /// Nil if the target has no such schema.
+    private func valueSchema() throws -> ValueSchema? {
+        let path = self.folder.appending(path: "Schemas/Values.schema").path
+        guard let bytes = FileManager.default.contents(atPath: path) else { return nil }
+        do {
+            return try ValueSchema(String(decoding: bytes, as: UTF8.self))
+        } catch {
+            throw SchemaError("\(path): \(error)")
         }
     }
 
@@ -59,6 +80,8 @@ public struct GeneratedTarget: Sendable {
         case .metadataRecords:
             files["Metadata/MetadataRecord.swift"] = CatalogRenderer.metadataRecords(messages.map(\.message))
             files["StoredMessages.swift"] = CatalogRenderer.storedMessages(messages.map(\.message))
+        case .codecs:
+            files["Codecs.swift"] = try self.valueSchema()?.source
         }
         return files
     }
@@ -108,6 +131,7 @@ extension GeneratedTarget {
     public func brokenPromises() throws -> [String] {
         guard FileManager.default.fileExists(atPath: self.baseline.path) else { return [] }
         let text = try String(contentsOf: self.baseline, encoding: .utf8)
+        if let schema = try self.valueSchema() { return schema.problems(since: try ValueSchema(text)) }
         let promised = try SchemaParser.messages(in: text)
         return SchemaEvolution(from: promised, to: try self.messages().map(\.message)).problems
     }

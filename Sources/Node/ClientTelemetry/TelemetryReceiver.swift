@@ -1,6 +1,5 @@
 import ApusCore
 import Authorization
-import BrokerReports
 import ClientMetrics
 package import ClusterMetadata
 package import Configuration

@@ -1,5 +1,4 @@
 package import ApusCore
-import BrokerReports
 import EventLoop
 import KafkaPrimitives
 package import LossReports

@@ -1,5 +1,4 @@
 import ApusCore
-import BrokerReports
 import ClientMetrics
 import Configuration
 import KafkaPrimitives

@@ -1,5 +1,4 @@
 import ApusCore
-import BrokerReports
 import KafkaPrimitives
 import TestSupport
 import Testing

@@ -37,11 +37,11 @@ package struct HelpCall: Sendable {
     /// What a broker keeps across restarts.
     package struct Memory: Hashable, Sendable {
         /// The last committed inspection that the broker knows of.
-        package fileprivate(set) var inspectedAt: Timestamp?
-        fileprivate var finding: Finding?
-        fileprivate var calledAt = Timestamp.none
+        package internal(set) var inspectedAt: Timestamp?
+        var finding: Finding?
+        var calledAt = Timestamp.none
         /// The notifications that receivers have not accepted yet, the oldest first.
-        fileprivate var unsent: [Notification] = []
+        var unsent: [Notification] = []
 
         package init() {}
     }
@@ -159,20 +159,5 @@ package struct HelpCall: Sendable {
             if waiting.count >= Self.queueMax { self.memory.unsent.remove(at: waiting[0]) }
             self.memory.unsent.append(Notification(receiver: receiver, findings: [finding], createdAt: time))
         }
-    }
-}
-
-extension HelpCall.Memory: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "inspected": Stored.time(self.inspectedAt), "finding": self.finding?.json ?? .null,
-            "called": Stored.time(self.calledAt), "unsent": self.unsent.json,
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        self.init()
-        (self.inspectedAt, self.finding) = (json.time("inspected"), json.value("finding"))
-        (self.calledAt, self.unsent) = (json.time("called") ?? .none, json.values("unsent"))
     }
 }

@@ -46,21 +46,6 @@ package struct Notification: Hashable, Sendable {
     package var storedID: String { "\(self.receiver)/\(self.id)" }
 }
 
-extension Notification: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "receiver": .string(self.receiver), "findings": self.findings.json, "created": Stored.time(self.createdAt),
-            "regraded": Stored.texts(self.regraded),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let receiver = json.text("receiver"), let createdAt = json.time("created") else { return nil }
-        self.init(receiver: receiver, findings: json.values("findings"), createdAt: createdAt)
-        self.regraded = json.texts("regraded")
-    }
-}
-
 /// What waits to be sent.
 package struct PendingNotifications: Equatable, Sendable {
     /// The oldest notification of each receiver.

@@ -48,7 +48,7 @@ package struct ManagementRecord: CoordinatorRecord, Hashable {
 }
 
 /// How far the inspectors have come.
-package struct InspectionProgress: Hashable, StoredValue {
+package struct InspectionProgress: Hashable, Sendable {
     package var inspectedAt: Timestamp?
     package var origins = ProbeOrigins()
     /// The last day whose report is stored.
@@ -57,25 +57,11 @@ package struct InspectionProgress: Hashable, StoredValue {
     package var notInspected: [NodeID] = []
 
     package init() {}
-
-    package var json: JSONValue {
-        .object([
-            "inspected": Stored.time(self.inspectedAt), "origins": self.origins.json,
-            "reported": Stored.text(self.reportedThrough?.description),
-            "others": .array(self.notInspected.map(Stored.node)),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        (self.inspectedAt, self.origins) = (json.time("inspected"), json.value("origins") ?? ProbeOrigins())
-        self.reportedThrough = json.text("reported").flatMap { CivilDate($0) }
-        self.notInspected = (json["others"]?.array ?? []).compactMap { $0.integer.map { NodeID(Int32(clamping: $0)) } }
-    }
 }
 
 /// The note of a topic, with an offset of the metadata log at which the topic existed. Metadata from that offset on which
 /// lacks the topic proves that it was deleted.
-package struct StoredNote: Hashable, StoredValue {
+package struct StoredNote: Hashable, Sendable {
     package var topic: TopicID
     package var note: TopicNote
     package var existedAt: Offset
@@ -84,19 +70,5 @@ package struct StoredNote: Hashable, StoredValue {
         self.topic = topic
         self.note = note
         self.existedAt = existedAt
-    }
-
-    package var json: JSONValue {
-        .object([
-            "topic": .string(self.topic.description), "note": self.note.json,
-            "existed": .integer(self.existedAt.rawValue),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let id = json.text("topic").flatMap({ KafkaUUID($0) }), let note: TopicNote = json.value("note"),
-            let offset = json.integer("existed")
-        else { return nil }
-        self.init(topic: TopicID(id), note: note, existedAt: Offset(offset))
     }
 }

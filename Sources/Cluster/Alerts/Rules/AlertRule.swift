@@ -99,41 +99,6 @@ package struct AlertRule: Hashable, Sendable {
     }
 }
 
-extension AlertRule.Owner: StoredValue {
-    package var json: JSONValue {
-        .object(["principal": .string(self.principal), "host": .array(self.host.map { .integer(Int64($0)) })])
-    }
-
-    package init?(json: JSONValue) {
-        guard let principal = json.text("principal"), let host = json["host"]?.array else { return nil }
-        self.init(principal: principal, host: host.compactMap { $0.integer.flatMap { UInt8(exactly: $0) } })
-    }
-}
-
-extension AlertRule: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "name": .string(self.name), "owner": self.owner.json, "group": .string(self.group),
-            "prefix": .boolean(self.isPrefix), "topic": Stored.text(self.topic),
-            "measure": .string(self.measure.rawValue),
-            "threshold": Stored.integer(self.threshold), "for": .integer(self.duration.milliseconds),
-            "severity": .string(self.severity.rawValue), "receivers": Stored.texts(self.receivers),
-            "defaults": .boolean(self.usesDefaultReceivers),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let name = json.text("name"), let owner: Owner = json.value("owner"), let group = json.text("group"),
-            let measure = json.text("measure").flatMap(Measure.init)
-        else { return nil }
-        self.init(name: name, owner: owner, group: group, measure: measure, threshold: json.integer("threshold"))
-        (self.isPrefix, self.topic) = (json.flag("prefix"), json.text("topic"))
-        self.duration = .milliseconds(max(0, json.integer("for") ?? 0))
-        self.severity = json.text("severity").flatMap(Severity.init) ?? .warning
-        (self.receivers, self.usesDefaultReceivers) = (json.texts("receivers"), json.flag("defaults"))
-    }
-}
-
 /// Holds back the notifications of some findings until it ends. The findings themselves remain.
 package struct Silence: Hashable, Sendable {
     package var id: String
@@ -163,25 +128,5 @@ package struct Silence: Hashable, Sendable {
     package func covers(_ seen: Observation, at now: Timestamp) -> Bool {
         now < self.endsAt && self.check == seen.check && (self.rule == nil || self.rule == seen.rule)
             && self.subject.map { ExactText($0) == ExactText(seen.subject) } ?? true
-    }
-}
-
-extension Silence: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "id": .string(self.id), "owner": self.owner.json, "check": .string(self.check),
-            "rule": Stored.text(self.rule),
-            "subject": Stored.text(self.subject), "comment": .string(self.comment), "ends": Stored.time(self.endsAt),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let id = json.text("id"), let owner: AlertRule.Owner = json.value("owner"),
-            let check = json.text("check"),
-            let endsAt = json.time("ends")
-        else { return nil }
-        self.init(
-            id: id, owner: owner, check: check, rule: json.text("rule"), subject: json.text("subject"), endsAt: endsAt)
-        self.comment = json.text("comment") ?? ""
     }
 }

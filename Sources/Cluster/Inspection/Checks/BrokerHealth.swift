@@ -19,26 +19,6 @@ package struct BrokerHealth: Hashable, Sendable {
     package init(time: Timestamp) { self.time = time }
 }
 
-extension BrokerHealth: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "time": Stored.time(self.time), "observations": self.observations.json,
-            "unknown": Stored.texts(self.unknownChecks), "disks": self.disks.json, "advice": self.advice.json,
-            "bytes": .integer(self.logBytes), "probed": Stored.time(self.firstGoodRound),
-            "inspected": Stored.time(self.inspectedAt), "waiting": Stored.time(self.waitingSince),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let time = json.time("time") else { return nil }
-        self.init(time: time)
-        (self.observations, self.unknownChecks) = (json.values("observations"), json.texts("unknown"))
-        (self.disks, self.advice) = (json.values("disks"), json.values("advice"))
-        (self.logBytes, self.firstGoodRound) = (json.integer("bytes") ?? 0, json.time("probed"))
-        (self.inspectedAt, self.waitingSince) = (json.time("inspected"), json.time("waiting"))
-    }
-}
-
 /// The volume of a log directory.
 package struct DiskForecast: Hashable, Sendable {
     package var broker: NodeID
@@ -62,23 +42,6 @@ package struct DiskForecast: Hashable, Sendable {
     }
 }
 
-extension DiskForecast: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "broker": Stored.node(self.broker), "path": .string(self.path), "total": .integer(self.totalBytes),
-            "usable": .integer(self.usableBytes), "left": Stored.integer(self.millisecondsLeft),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let broker = json.node("broker"), let path = json.text("path"), let total = json.integer("total"),
-            let usable = json.integer("usable")
-        else { return nil }
-        self.init(
-            broker: broker, path: path, totalBytes: total, usableBytes: usable, millisecondsLeft: json.integer("left"))
-    }
-}
-
 /// A hint in the daily report. It never alerts.
 package struct Advice: Hashable, Sendable {
     package var kind: String
@@ -90,16 +53,5 @@ package struct Advice: Hashable, Sendable {
         self.kind = kind
         self.text = text
         self.topics = topics
-    }
-}
-
-extension Advice: StoredValue {
-    package var json: JSONValue {
-        .object(["kind": .string(self.kind), "text": .string(self.text), "topics": Stored.texts(self.topics)])
-    }
-
-    package init?(json: JSONValue) {
-        guard let kind = json.text("kind"), let text = json.text("text") else { return nil }
-        self.init(kind: kind, text: text, topics: json.texts("topics"))
     }
 }

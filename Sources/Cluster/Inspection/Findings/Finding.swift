@@ -49,29 +49,6 @@ package struct Finding: Hashable, Sendable {
     }
 }
 
-extension Finding: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "observation": self.observation.json, "since": Stored.time(self.since),
-            "resolved": Stored.time(self.resolvedAt), "peak": .string(self.peak.rawValue),
-            "announced": Stored.text(self.announced?.rawValue), "announcements": Stored.count(self.announcements),
-            "receivers": Stored.texts(self.receivers),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let observation: Observation = json.value("observation"), let since = json.time("since") else {
-            return nil
-        }
-        self.init(observation, since: since)
-        self.resolvedAt = json.time("resolved")
-        self.peak = json.text("peak").flatMap(Severity.init) ?? observation.severity
-        self.announced = json.text("announced").flatMap(Severity.init)
-        self.receivers = json.texts("receivers")
-        self.announcements = json.count("announcements") ?? 0
-    }
-}
-
 extension Finding {
     /// The finding without the topics that a reader may not describe; nil if it is about such a group.
     package func redacted(mayDescribeGroup: (String) -> Bool, mayDescribeTopic: (String) -> Bool) -> Finding? {

@@ -97,36 +97,6 @@ package struct Observation: Hashable, Sendable {
     }
 }
 
-extension Observation: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "check": .string(self.check), "subject": .string(self.subject), "severity": .string(self.severity.rawValue),
-            "value": .string(self.value), "cause": .string(self.cause), "remedy": .string(self.remedy),
-            "after": .integer(self.after.milliseconds), "since": Stored.time(self.since),
-            "consequences": Stored.texts(self.consequences), "rule": Stored.text(self.rule),
-            "witness": Stored.node(self.witness), "group": Stored.text(self.group), "topics": Stored.texts(self.topics),
-            "tenant": Stored.text(self.tenant), "volume": Stored.text(self.volume),
-            "stopsReplicas": .boolean(self.stopsReplicas),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let check = json.text("check"), let subject = json.text("subject"),
-            let severity = json.text("severity").flatMap(Severity.init)
-        else { return nil }
-        self.init(
-            check: check, subject: subject, severity: severity, value: json.text("value") ?? "",
-            cause: json.text("cause") ?? "", remedy: json.text("remedy") ?? "",
-            after: .milliseconds(max(0, json.integer("after") ?? 0)))
-        (self.since, self.rule, self.witness) = (json.time("since"), json.text("rule"), json.node("witness"))
-        (self.consequences, self.topics) = (json.texts("consequences"), json.texts("topics"))
-        self.group = json.text("group")
-        self.tenant = json.text("tenant")
-        self.volume = json.text("volume")
-        self.stopsReplicas = json.flag("stopsReplicas")
-    }
-}
-
 /// All that one inspection has seen, and what it could not see.
 package struct CheckResults: Equatable, Sendable {
     package var observations: [Observation]

@@ -1,21 +1,14 @@
-package import ApusCore
+import ApusCore
 package import ClusterMetadata
 
 /// The client traffic of one broker since its previous sample.
-package struct TrafficSample: Hashable, StoredValue {
+package struct TrafficSample: Hashable, Sendable {
     package var bytesIn: Int64
     package var bytesOut: Int64
 
     package init(bytesIn: Int64, bytesOut: Int64) {
         self.bytesIn = bytesIn
         self.bytesOut = bytesOut
-    }
-
-    package var json: JSONValue { .object(["in": .integer(self.bytesIn), "out": .integer(self.bytesOut)]) }
-
-    package init?(json: JSONValue) {
-        guard let bytesIn = json.integer("in"), let bytesOut = json.integer("out") else { return nil }
-        self.init(bytesIn: max(0, bytesIn), bytesOut: max(0, bytesOut))
     }
 
     static func += (sum: inout TrafficSample, part: TrafficSample) {
@@ -25,20 +18,13 @@ package struct TrafficSample: Hashable, StoredValue {
 }
 
 /// The records that a group has not read.
-package struct GroupBacklog: Hashable, StoredValue {
+package struct GroupBacklog: Hashable, Sendable {
     package var group: String
     package var records: Int64
 
     package init(group: String, records: Int64) {
         self.group = group
         self.records = records
-    }
-
-    package var json: JSONValue { .object(["group": .string(self.group), "records": .integer(self.records)]) }
-
-    package init?(json: JSONValue) {
-        guard let group = json.text("group"), let records = json.integer("records") else { return nil }
-        self.init(group: group, records: records)
     }
 
     /// The ten groups with the largest backlog, each once.
@@ -52,20 +38,12 @@ package struct GroupBacklog: Hashable, StoredValue {
 }
 
 /// What the inspector notes for the daily report besides findings.
-package struct Assessment: Hashable, StoredValue {
+package struct Assessment: Hashable, Sendable {
     package var disks: [DiskForecast] = []
     package var lags: [GroupBacklog] = []
     package var advice: [Advice] = []
 
     package init() {}
-
-    package var json: JSONValue {
-        .object(["disks": self.disks.json, "lags": self.lags.json, "advice": self.advice.json])
-    }
-
-    package init?(json: JSONValue) {
-        (self.disks, self.lags, self.advice) = (json.values("disks"), json.values("lags"), json.values("advice"))
-    }
 }
 
 /// Makes the assessment of an inspection. It remembers since when topics have had no new records.

@@ -1,5 +1,3 @@
-package import ApusCore
-
 /// The remark and the tags of a topic.
 package struct TopicNote: Hashable, Sendable {
     package var remark: String
@@ -19,17 +17,5 @@ package struct TopicNote: Hashable, Sendable {
         guard self.tags.allSatisfy({ (1...128).contains($0.key.utf8.count) && $0.value.utf8.count <= 256 }) else {
             throw .invalid("tags", "a name must have 1 to 128 bytes, and a value at most 256")
         }
-    }
-}
-
-extension TopicNote: StoredValue {
-    package var json: JSONValue {
-        let tags = self.tags.sorted { $0.key < $1.key }.map { JSONValue.Member(name: $0.key, value: .string($0.value)) }
-        return .object(["remark": .string(self.remark), "tags": .object(tags)])
-    }
-
-    package init?(json: JSONValue) {
-        guard let remark = json.text("remark"), case .object(let tags) = json["tags"] else { return nil }
-        self.init(remark: remark, tags: Dictionary(tags.map { ($0.name, $0.value.string ?? "") }) { $1 })
     }
 }

@@ -25,23 +25,13 @@ package struct Availability: Hashable, Sendable {
         return "\((Double(self.good * 100_000 / self.due) / 1000).text(places: 3)) %"
     }
 
+    /// Refuses counts that are impossible, or whose products would overflow.
+    func checkDecoded() -> Bool { (0..<1 << 40).contains(self.due) && (0...self.due).contains(self.good) }
+
     package static func += (sum: inout Availability, part: Availability) {
         sum.good += part.good
         sum.due += part.due
         sum.downtimeMilliseconds = sum.downtimeMilliseconds.addingClamped(part.downtimeMilliseconds)
-    }
-}
-
-extension Availability: StoredValue {
-    package var json: JSONValue {
-        .array([Stored.count(self.good), Stored.count(self.due), .integer(self.downtimeMilliseconds)])
-    }
-
-    package init?(json: JSONValue) {
-        guard let numbers = json.array?.compactMap(\.integer), numbers.count == 3, (0..<1 << 40).contains(numbers[1]),
-            (0...numbers[1]).contains(numbers[0])
-        else { return nil }
-        (self.good, self.due, self.downtimeMilliseconds) = (Int(numbers[0]), Int(numbers[1]), max(0, numbers[2]))
     }
 }
 
@@ -65,16 +55,5 @@ package struct AvailabilityTarget: Hashable, Sendable {
     /// The downtime that the target allows in a period.
     package func allowedDowntime(inMilliseconds period: Int64) -> Int64 {
         period / 1000 * Int64(1_000_000 - self.partsPerMillion) / 1000
-    }
-}
-
-extension AvailabilityTarget: StoredValue {
-    package var json: JSONValue {
-        .object(["edition": .string(self.edition), "ppm": Stored.count(self.partsPerMillion)])
-    }
-
-    package init?(json: JSONValue) {
-        guard let edition = json.text("edition"), let parts = json.count("ppm") else { return nil }
-        self.init(edition: edition, partsPerMillion: parts)
     }
 }

@@ -60,27 +60,12 @@ package struct RoundSummary: Hashable, Sendable {
         self.milliseconds = times.reduce(0, +)
         self.millisecondsMax = times.max() ?? 0
     }
-}
 
-extension RoundSummary: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "zone": Stored.text(self.zone), "interval": .integer(self.interval.milliseconds),
-            "partitions": Stored.count(self.partitions), "failed": .array(self.failed.sorted().map(Stored.count)),
-            "ms": Stored.count(self.milliseconds), "max": Stored.count(self.millisecondsMax),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let interval = json.count("interval"), let partitions = json.count("partitions"), partitions > 0 else {
-            return nil
-        }
-        self.zone = json.text("zone")
-        self.interval = .milliseconds(Int64(interval))
-        self.partitions = partitions
-        self.failed = Set(
-            (json["failed"]?.array ?? []).compactMap { $0.integer.map { Int($0) } }.filter((0..<partitions).contains))
-        self.milliseconds = json.count("ms") ?? 0
-        self.millisecondsMax = json.count("max") ?? 0
+    /// Refuses a round without partitions, and keeps its other numbers within their bounds.
+    mutating func checkDecoded() -> Bool {
+        guard self.partitions > 0 else { return false }
+        self.interval = min(self.interval, .milliseconds(Int64(Int32.max)))
+        self.failed = self.failed.filter((0..<self.partitions).contains)
+        return true
     }
 }

@@ -58,68 +58,6 @@ package struct DailyReport: Hashable, Sendable {
     }
 }
 
-extension DailyReport: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "date": .string(self.date.description), "zone": .string(self.timeZone), "cluster": .string(self.clusterID),
-            "start": Stored.time(self.start), "end": Stored.time(self.end), "complete": .boolean(self.isComplete),
-            "target": self.target?.json ?? .null, "availability": self.availability.json, "zones": self.zones.json,
-            "points": self.points.json, "traffic": self.traffic.json, "findings": self.findings.json,
-            "omitted": Stored.count(self.omittedFindings), "outlook": self.assessment.json,
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let date = json.text("date").flatMap({ CivilDate($0) }), let start = json.time("start"),
-            let end = json.time("end")
-        else {
-            return nil
-        }
-        self.init(
-            date: date, timeZone: json.text("zone") ?? "UTC", clusterID: json.text("cluster") ?? "", start: start,
-            end: end,
-            isComplete: json.flag("complete"), target: json.value("target"))
-        self.availability = json.value("availability") ?? self.availability
-        (self.zones, self.points, self.findings) = (
-            json.values("zones"), json.values("points"), json.values("findings")
-        )
-        self.traffic = json.value("traffic") ?? self.traffic
-        self.omittedFindings = json.count("omitted") ?? 0
-        self.assessment = json.value("outlook") ?? self.assessment
-    }
-}
-
-extension DailyReport.Zone: StoredValue {
-    package var json: JSONValue { .object(["name": .string(self.name), "availability": self.availability.json]) }
-
-    package init?(json: JSONValue) {
-        guard let name = json.text("name"), let availability: Availability = json.value("availability") else {
-            return nil
-        }
-        self.init(name: name, availability: availability)
-    }
-}
-
-extension DailyReport.Point: StoredValue {
-    package var json: JSONValue {
-        func number(_ value: Double?) -> JSONValue { value.map { .double(($0 * 10).rounded() / 10) } ?? .null }
-        return .object([
-            "time": Stored.time(self.time), "availability": self.availability.json,
-            "ms": number(self.probeMilliseconds),
-            "max": Stored.count(self.probeMillisecondsMax), "in": number(self.bytesIn), "out": number(self.bytesOut),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let time = json.time("time"), let availability: Availability = json.value("availability") else {
-            return nil
-        }
-        self.init(
-            time: time, availability: availability, probeMilliseconds: json["ms"]?.number,
-            probeMillisecondsMax: json.count("max"), bytesIn: json["in"]?.number, bytesOut: json["out"]?.number)
-    }
-}
-
 /// The availability of a month, from the reports of its days.
 package struct MonthlyAvailability: Sendable {
     package let days: [DailyReport]

@@ -22,9 +22,9 @@ package struct ReportCalendar: Sendable {
 }
 
 /// Since when rounds of probes are due: since the first one that completed. A cluster that starts is not down.
-package struct ProbeOrigins: Hashable, StoredValue {
-    package private(set) var cluster: Timestamp?
-    package private(set) var zones: [String: Timestamp] = [:]
+package struct ProbeOrigins: Hashable, Sendable {
+    package internal(set) var cluster: Timestamp?
+    package internal(set) var zones: [String: Timestamp] = [:]
 
     package init() {}
 
@@ -35,19 +35,6 @@ package struct ProbeOrigins: Hashable, StoredValue {
             if let zone, self.zones[zone] == nil { self.zones[zone] = time }
         }
         self.zones = self.zones.filter { existing.contains($0.key) }
-    }
-
-    package var json: JSONValue {
-        let zones = self.zones.sorted { $0.key < $1.key }.map {
-            JSONValue.Member(name: $0.key, value: Stored.time($0.value))
-        }
-        return .object(["cluster": Stored.time(self.cluster), "zones": .object(zones)])
-    }
-
-    package init?(json: JSONValue) {
-        guard case .object(let zones) = json["zones"] else { return nil }
-        self.cluster = json.time("cluster")
-        for zone in zones { self.zones[zone.name] = zone.value.integer.map { Timestamp($0) } }
     }
 }
 

@@ -1,5 +1,3 @@
-package import ApusCore
-
 /// Why the inspector did not do what a caller asked for.
 package struct InspectorError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: String, Sendable {
@@ -27,17 +25,4 @@ package struct InspectorError: Error, Hashable, Sendable, CustomStringConvertibl
     }
 
     package var description: String { self.field.map { "\($0): \(self.message)" } ?? self.message }
-}
-
-extension InspectorError: StoredValue {
-    package var json: JSONValue {
-        .object([
-            "code": .string(self.code.rawValue), "message": .string(self.message), "field": Stored.text(self.field),
-        ])
-    }
-
-    package init?(json: JSONValue) {
-        guard let message = json.text("message") else { return nil }
-        self.init(json.text("code").flatMap(Code.init) ?? .unavailable, message, field: json.text("field"))
-    }
 }

@@ -1,6 +1,4 @@
 package import ApusCore
-import BrokerReports
-package import KafkaPrimitives
 
 /// What keeps a link from copying.
 package struct MirrorProblem: Error, Hashable, CustomStringConvertible {
@@ -74,76 +72,4 @@ package struct MirrorReport: Equatable, Sendable {
     package var round: RoundReport?
 
     package init() {}
-}
-
-// MARK: - Payloads
-
-extension MirrorProblem: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(try reader.part(), isRefusal: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) { writer.put(self.text, self.isRefusal) }
-}
-
-extension PartitionProgress: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(id: try reader.part(), leaderEpoch: try reader.part())
-        self.logStartOffset = try reader.part()
-        self.highWatermark = try reader.part()
-        self.logEndOffset = try reader.part()
-        self.openTransaction = try Offset?(from: &reader)
-        self.sourceStart = try Offset?(from: &reader)
-        self.sourceEnd = try Offset?(from: &reader)
-        self.isVerified = try reader.part()
-        self.silentMilliseconds = try reader.part()
-        self.behindMilliseconds = try reader.part()
-        self.safeSince = try reader.part()
-        self.skippedCount = try reader.part()
-        self.problem = try MirrorProblem?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.id, self.leaderEpoch, self.logStartOffset, self.highWatermark, self.logEndOffset)
-        writer.put(self.openTransaction, self.sourceStart, self.sourceEnd, self.isVerified)
-        writer.put(self.silentMilliseconds, self.behindMilliseconds, self.safeSince, self.skippedCount, self.problem)
-    }
-}
-
-extension Omission.Kind: ReportPart {}
-
-extension Omission: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(try reader.part(), try reader.part(), try reader.part(), isFault: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) { writer.put(self.kind, self.name, self.reason, self.isFault) }
-}
-
-extension RoundReport: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.problem = try MirrorProblem?(from: &reader)
-        self.createdTopics = try reader.part()
-        self.equalGroupCount = try reader.part()
-        self.omissions = try reader.part()
-        self.lateTopics = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.problem, self.createdTopics, self.equalGroupCount, self.omissions, self.lateTopics)
-    }
-}
-
-extension MirrorReport: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.partitions = try reader.part()
-        self.problem = try MirrorProblem?(from: &reader)
-        self.bytesPerSecond = try reader.part()
-        self.gainPerSecond = try reader.part()
-        self.round = try RoundReport?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.partitions, self.problem, self.bytesPerSecond, self.gainPerSecond, self.round)
-    }
 }

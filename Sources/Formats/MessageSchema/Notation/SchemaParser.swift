@@ -1,14 +1,7 @@
 /// Parses schema files. The README of this target describes the notation.
 package struct SchemaParser {
-    private var lines: [Line]
+    private var lines: [SchemaLine]
     private var position = 0
-
-    private struct Line {
-        var number: Int
-        var words: [Substring]
-        /// Whether the line ends with `{`.
-        var opens: Bool
-    }
 
     /// The messages in `text`, in order.
     package static func messages(in text: String) throws(SchemaError) -> [MessageDefinition] {
@@ -20,17 +13,7 @@ package struct SchemaParser {
         return messages
     }
 
-    private init(text: String) {
-        self.lines = []
-        for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
-            let content = line.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false).first ?? ""
-            var words = content.split(separator: " ")
-            if words.isEmpty { continue }
-            let opens = words.last == "{"
-            if opens { words.removeLast() }
-            self.lines.append(Line(number: index + 1, words: words, opens: opens))
-        }
-    }
+    private init(text: String) { self.lines = SchemaLine.all(in: text) }
 
     private mutating func message() throws(SchemaError) -> MessageDefinition {
         let line = self.lines[self.position]
@@ -64,7 +47,7 @@ package struct SchemaParser {
 
     /// The lines up to the closing brace of `line`.
     private mutating func body(
-        of line: Line, allowsStructures: Bool
+        of line: SchemaLine, allowsStructures: Bool
     ) throws(SchemaError) -> ([FieldDefinition], [StructureDefinition]) {
         guard line.opens else { throw SchemaError("missing brace", line: line.number) }
         self.position += 1
@@ -139,8 +122,27 @@ package struct SchemaParser {
     }
 }
 
+/// A line of a schema without its comment.
+struct SchemaLine {
+    var number: Int
+    var words: [Substring]
+    /// Whether the line ends with `{`.
+    var opens: Bool
+
+    /// The lines that are not empty.
+    static func all(in text: String) -> [SchemaLine] {
+        text.split(separator: "\n", omittingEmptySubsequences: false).enumerated().compactMap { index, line in
+            var words = line.prefix { $0 != "#" }.split(separator: " ")
+            if words.isEmpty { return nil }
+            let opens = words.last == "{"
+            if opens { words.removeLast() }
+            return SchemaLine(number: index + 1, words: words, opens: opens)
+        }
+    }
+}
+
 /// The words of a line.
-private struct Words {
+struct Words {
     private var rest: ArraySlice<Substring>
     private let line: Int
 

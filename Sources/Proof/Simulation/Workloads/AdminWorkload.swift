@@ -1,8 +1,8 @@
 package import ApusCore
-import BrokerReports
 import EventLoop
 import KafkaAdmin
 import KafkaClient
+import KafkaPrimitives
 import LossReports
 import Serving
 

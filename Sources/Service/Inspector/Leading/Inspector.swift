@@ -267,7 +267,7 @@ final class Inspector: @unchecked Sendable {
         let image = self.parts.image
         for broker in image.brokerIDs where image.brokers[broker]?.isFenced == false {
             self.parts.calls.call(
-                .inspected, ByteSlice(Stored.time(time).stored), to: broker, timeout: Self.callTimeout
+                .inspected, ByteSlice(time.stored), to: broker, timeout: Self.callTimeout
             ) { _ in }
         }
         self.notificationSender.work()

@@ -1,0 +1,31 @@
+import MessageSchema
+import Testing
+
+struct ValueSchemaTests {
+    private func schema(_ fields: String, kind: String = "part") throws -> ValueSchema {
+        try ValueSchema("\(kind) Thing version 1 {\n\(fields)\n}")
+    }
+
+    @Test("A codec has the version and the tags of its type") func source() throws {
+        let source = try self.schema("a: Int = 7 tag 0").source
+        #expect(source.contains("layoutVersion: Int8 { 1 }"))
+        #expect(source.contains(#"self.a = try reader.tagged("Thing.0", or: 7 as Int)"#))
+        #expect(source.contains(#"writer.put(self.a as Int, tagged: "Thing.0")"#))
+    }
+
+    @Test(
+        "A promised layout only grows by fields that may be absent",
+        arguments: [
+            ("part", "a: Int\nb: Int? tag 0", true), ("part", "a: Int\nb: Int?", false), ("part", "a: Bool", false),
+            ("json", "a: Int\nb: Int = 0", true), ("json", "a: Int\nb: Int", false), ("json", "a: Int key b", false),
+        ])
+    func evolution(kind: String, fields: String, isAllowed: Bool) throws {
+        let promised = try self.schema("a: Int", kind: kind)
+        #expect(try self.schema(fields, kind: kind).problems(since: promised).isEmpty == isAllowed)
+    }
+
+    @Test("Invalid fields are refused", arguments: ["a Int", "a: Int tag 0", "a: Int? tag 0\nb: Int? tag 0"])
+    func invalid(fields: String) {
+        #expect(throws: SchemaError.self) { try self.schema(fields) }
+    }
+}
