@@ -1,6 +1,5 @@
 package import ApusCore
 package import Broker
-import BrokerReports
 package import ClusterMetadata
 import Configuration
 package import EventLoop
