@@ -52,10 +52,6 @@ extension Controller {
     }
 
     static func clusterMinInsyncReplicas(_ value: Int) -> ConfigRecord {
-        var record = ConfigRecord()
-        record.resourceType = ConfigResource.Kind.broker.rawValue
-        record.name = PartitionPolicy.minInsyncReplicasKey
-        record.value = String(value)
-        return record
+        ConfigResource.defaultBroker.record(key: PartitionPolicy.minInsyncReplicasKey, value: String(value))
     }
 }

@@ -2,7 +2,6 @@ package import ApusCore
 package import ClusterMetadata
 package import KafkaStoredMessages
 import Liveness
-import LossReports
 package import Quotas
 import StateMachine
 

@@ -1,7 +1,6 @@
 import ApusCore
 import ClusterMetadata
 import KafkaStoredMessages
-import LossReports
 import StateMachine
 
 /// The records of a command, and the image that results from them.
@@ -40,10 +39,7 @@ struct RecordDraft {
 
     /// Sets a config without any check; nil deletes it.
     mutating func set(_ name: String, to value: String?, of resource: ConfigResource) {
-        var record = ConfigRecord()
-        (record.resourceType, record.resourceName) = (resource.kind.rawValue, resource.name)
-        (record.name, record.value) = (name, value)
-        self.append(.config(record))
+        self.append(.config(resource.record(key: name, value: value)))
     }
 
     /// The result of the command with the records of this draft.

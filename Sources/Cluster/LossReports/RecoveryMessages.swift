@@ -1,5 +1,6 @@
 package import ApusCore
 import BrokerReports
+package import ClusterMetadata
 package import KafkaPrimitives
 
 /// What a broker states to the controller about one of its replicas.

@@ -20,8 +20,6 @@ package struct StatementQueue: Sendable {
     private var controller = NodeID.none
     private var state = State.idle
     private var due: Set<TopicIDPartition> = []
-    /// The leader epochs of the reports that wait for this broker.
-    private var awaited: [TopicIDPartition: [LeaderEpoch]] = [:]
     private var pause = Self.pauseMin
 
     /// Each has its own queue, because reading what was set aside may take long.
@@ -84,15 +82,7 @@ package struct StatementQueue: Sendable {
             before?.lastEpoch != image.lastEpoch
             || before?.brokers[self.localID]?.epoch != image.brokers[self.localID]?.epoch
         let hasNewReports =
-            self.subject == .returns
-            && (before == nil || publication.delta.changedConfigurations.contains(LossReportStore.resource))
-        if hasNewReports {
-            self.awaited = [:]
-            for report in LossReportStore.all(in: image)
-            where report.replicas.contains(where: { $0.id == self.localID && report.awaits($0) }) {
-                self.awaited[report.partition, default: []].append(report.leaderEpoch)
-            }
-        }
+            self.subject == .returns && publication.delta.changedConfigurations.contains(LossReportStore.resource)
         if isForgotten || hasNewReports { return self.addAll() }
         self.add(publication.delta.changedPartitions)
     }
@@ -133,9 +123,10 @@ package struct StatementQueue: Sendable {
     }
 
     private mutating func addAll() {
-        guard self.subject == .logs else { return self.add(Array(self.awaited.keys)) }
+        guard let image = self.image else { return }
+        guard self.subject == .logs else { return self.add(image.lossReports.all.map(\.partition)) }
         var leaderless: [TopicIDPartition] = []
-        self.image?.topics.forEach { id, topic in
+        image.topics.forEach { id, topic in
             for (index, state) in zip(topic.partitionIndexes, topic.partitions) where !state.hasLeader {
                 leaderless.append(TopicIDPartition(topicID: id, partition: index))
             }
@@ -156,10 +147,11 @@ package struct StatementQueue: Sendable {
             return [Question(partition: partition, leaderEpoch: state.leaderEpoch)]
         case .returns:
             // A replica in the ISR has truncated all that the leader lacks.
-            guard let epochs = self.awaited[partition],
+            guard let reports = self.image?.lossReports.reports(of: partition), !reports.isEmpty,
                 self.image?.partition(partition)?.isr.contains(self.localID) == true
             else { return [] }
-            return epochs.map { Question(partition: partition, leaderEpoch: $0) }
+            let waiting = reports.filter { $0.awaits(broker: self.localID) }
+            return waiting.reversed().map { Question(partition: partition, leaderEpoch: $0.leaderEpoch) }
         }
     }
 }

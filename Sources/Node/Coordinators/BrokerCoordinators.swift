@@ -4,7 +4,6 @@ package import EventLoop
 package import Groups
 import KafkaPrimitives
 import KafkaProtocol
-import MirrorMetadata
 package import Replicas
 package import Serving
 import Shares
@@ -109,9 +108,9 @@ package final class BrokerCoordinators: NodeComponent {
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (delta, image) = (publication.delta, publication.image)
         func wasMirror(_ topic: String?) -> Bool {
-            topic.flatMap { MirrorTopic(of: $0, in: image) }?.state == .promoted
+            topic.flatMap { image.mirrorTopic(named: $0) }?.state == .promoted
         }
-        guard self.foreignTimer != nil, image.configurations[MirrorLink.resource] != nil,
+        guard self.foreignTimer != nil, image.hasMirrorLinks,
             delta.changedConfigurations.contains(where: { $0.kind == .topic && wasMirror($0.name) })
                 || Set(delta.changedPartitions.map(\.topicID)).contains(where: { wasMirror(image.topic(id: $0)?.name) })
         else { return }

@@ -3,7 +3,6 @@ package import ClusterMetadata
 import Configuration
 package import EventLoop
 package import LogStorage
-import LossReports
 package import ObjectStore
 package import Replicas
 package import StoredObjects

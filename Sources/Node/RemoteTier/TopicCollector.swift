@@ -1,7 +1,6 @@
 import ApusCore
 package import ClusterMetadata
 import EventLoop
-import LossReports
 import ObjectStore
 import StoredObjects
 import Telemetry
@@ -87,7 +86,7 @@ final class TopicCollector: @unchecked Sendable {
         precondition(self.isListing, "a pass has one listing")
         self.isListing = false
         let image = self.fence.image
-        if QuorumLineage.mayLackTopics(image) { self.topics.keepStrays() }
+        if image.mayLackTopics { self.topics.keepStrays() }
         let absent = folders.compactMap(ObjectKeys.topicID(ofFolder:)).filter { image.topic(id: $0) == nil }
         let plan = self.topics.plan(absent: absent, marks: marks, now: self.clock.monotonic, time: self.clock.wall)
         for topic in plan.newStrays { self.warn(ofStray: topic) }

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 package import Configuration
 package import EventLoop
 package import Replication
@@ -40,7 +41,8 @@ package final class ReplicaServices: Sendable {
     /// Limits the rate at which this broker copies replicas that are added to it.
     let moveThrottle: MoveThrottle
     let producerTally = ProducerTally()
-    let uncleanElections = UncleanElections()
+    /// The reports of the image that the replicas follow. Fetchers need them before the image is published.
+    let lossReports = Mutex(LossReportStore())
     package let suspicions = PeerSuspicions()
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()

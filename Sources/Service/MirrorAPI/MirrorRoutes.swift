@@ -4,7 +4,6 @@ import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
 package import ManagementAPI
-import MirrorMetadata
 package import MirrorService
 import Mirroring
 import Networking
@@ -60,7 +59,7 @@ package final class MirrorRoutes: Sendable {
             let name = r.path("mirror", Self.name)
             return declare(&r) { call in
                 try call.require(method == .get ? .describe : .alter, on: .cluster)
-                guard let link = MirrorLink.named(call[name], in: call.node.image) else {
+                guard let link = call.node.image.mirrorLink(named: call[name]) else {
                     throw APIError.notFound(
                         "mirror '\(call[name])' does not exist; 'apus mirror list' shows the mirrors")
                 }
@@ -89,7 +88,7 @@ package final class MirrorRoutes: Sendable {
         Route(.get, "/apus/v1/mirrors", id: "listMirrors", tag: Self.tag, "List the mirrors with their lag.") { r in
             r.returns(MirrorShapes.list) { call in
                 try call.require(.describe, on: .cluster)
-                let links = await MirrorLink.all(in: call.node.image).concurrentMap {
+                let links = await call.node.image.mirrorLinks.concurrentMap {
                     await self.mirrors.status(of: $0)
                 }
                 return (self.mirrors.isEnabled, links)
@@ -119,8 +118,8 @@ package final class MirrorRoutes: Sendable {
                 "wait_seconds", .int(0...6), default: 0, "Ask the sources for their ends, and wait this long for them.")
             return r.returns(MirrorShapes.upstream.data("MirroredTopics")) { call in
                 let image = call.node.image
-                let links = MirrorLink.all(in: image).filter { link in
-                    MirrorTopic.all(of: link.name, in: image).contains {
+                let links = image.mirrorLinks.filter { link in
+                    image.mirrorTopics(of: link.name).contains {
                         call.allows(.describe, on: .topic, $0.topic.name)
                     }
                 }
@@ -164,7 +163,7 @@ package final class MirrorRoutes: Sendable {
 
     /// Refuses now what would keep every topic from being created.
     private static func check(new link: MirrorLink, _ call: Call) async throws {
-        guard MirrorLink.named(link.name, in: call.node.image) == nil else {
+        guard call.node.image.mirrorLink(named: link.name) == nil else {
             throw APIError.conflict("mirror '\(link.name)' exists already")
         }
         if let broker = MirrorFeature.lacking(in: call.node.image).first {
@@ -262,7 +261,7 @@ package final class MirrorRoutes: Sendable {
 
     /// A pattern that matches nothing is a mistake, unless an earlier request has promoted its topics.
     private static func requireMatch(_ patterns: [String]?, of link: MirrorLink, _ call: Call) throws(APIError) {
-        let names = MirrorTopic.all(of: link.name, in: call.node.image).map(\.topic.name)
+        let names = call.node.image.mirrorTopics(of: link.name).map(\.topic.name)
         for pattern in patterns ?? []
         where RegularExpression(pattern).map({ names.contains(where: $0.matches) }) != true {
             throw .notFound("no topic of mirror '\(link.name)' matches '\(pattern.excerpt)'", field: "topics")

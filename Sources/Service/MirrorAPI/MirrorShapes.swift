@@ -1,6 +1,6 @@
 import ApusCore
+import ClusterMetadata
 import ManagementAPI
-import MirrorMetadata
 import MirrorService
 import Mirroring
 

@@ -1,12 +1,10 @@
 package import ApusCore
-import BrokerReports
-import ClusterMetadata
+package import ClusterMetadata
 import Configuration
 import KafkaPrimitives
 import KafkaRecords
 import KafkaStoredMessages
 package import LossReports
-import MirrorMetadata
 package import Raft
 
 /// The metadata with which a recovered quorum begins, and what the operator must know about it. No side effects.
@@ -81,7 +79,7 @@ package struct RecoveryPlan: Sendable {
             throw Self.invalid(source, error)
         }
         self.nextProducerID = MetadataLeap.raised(max(self.image.nextProducerID(at: self.time), used.max() ?? 0))
-        self.lineage = QuorumLineage(self.image)
+        self.lineage = self.image.quorumLineage
         try self.rewrite()
         self.seal()
         self.lineage = QuorumLineage(
@@ -100,7 +98,7 @@ package struct RecoveryPlan: Sendable {
             clusterID: self.source.clusterID, node: self.voter.key.id, plans: self.lineage.plans, phase: .waiting,
             endOffset: self.start.offset)
         // Without a lineage, only their offsets show the nodes that have this plan.
-        let written = QuorumLineage(self.image).plans
+        let written = self.image.quorumLineage.plans
         let others = running.filter { !$0.hasPlans(written) || $0.endOffset < self.start.offset }
         guard let other = own.obstacle(among: others) else { return }
         throw RecoveryError(
@@ -233,7 +231,7 @@ package struct RecoveryPlan: Sendable {
             }
         }
         if self.writesLineage {
-            records += LossReportStore.records(adding: self.losses, to: self.image).map { MetadataRecord.config($0) }
+            records += self.image.lossReports.records(adding: self.losses).map { MetadataRecord.config($0) }
             records += self.pauseMirrors()
         }
         try self.add(records)
@@ -245,14 +243,9 @@ package struct RecoveryPlan: Sendable {
 
     private mutating func pauseMirrors() -> [MetadataRecord] {
         var records: [MetadataRecord] = []
-        for var link in MirrorLink.all(in: self.image) where link.state == .active {
+        for var link in self.image.mirrorLinks where link.state == .active {
             link.state = .paused
-            var record = ConfigRecord()
-            record.resourceType = MirrorLink.resource.kind.rawValue
-            record.resourceName = MirrorLink.resource.name
-            record.name = link.key
-            record.value = link.hexadecimal
-            records.append(.config(record))
+            records.append(.config(link.record))
             self.pausedMirrors.append(link.name)
         }
         return records

@@ -5,7 +5,6 @@ package import FileSystem
 import KafkaPrimitives
 import KafkaStoredMessages
 import LogStorage
-import LossReports
 import Quorum
 import Raft
 
@@ -242,7 +241,7 @@ package struct StoppedNode {
         if current.end.epoch >= plan.start.epoch {
             // The copy alone may be from before a later plan.
             let lineages = try current.metadata.compactMap { QuorumLineage(record: try MetadataRecord(decoding: $0)) }
-            if lineages.last?.planID == QuorumLineage(plan.image).planID, try self.exists(copy) { return false }
+            if lineages.last?.planID == plan.image.quorumLineage.planID, try self.exists(copy) { return false }
             throw RecoveryError(
                 .otherPlan,
                 "node \(self.id) already has the metadata of a recovered quorum, but not from plan \(plan.id). If that "

@@ -4,7 +4,6 @@ import Groups
 import KafkaPrimitives
 import KafkaStoredMessages
 import Liveness
-import MirrorMetadata
 import StateMachine
 package import StoredObjects
 
@@ -213,9 +212,6 @@ package struct RestorePlanner {
     }
 
     private static func config(_ resource: ConfigResource, _ name: String, _ value: String) -> MetadataRecord {
-        var record = ConfigRecord()
-        (record.resourceType, record.resourceName) = (resource.kind.rawValue, resource.name)
-        (record.name, record.value) = (name, value)
-        return .config(record)
+        .config(resource.record(key: name, value: value))
     }
 }

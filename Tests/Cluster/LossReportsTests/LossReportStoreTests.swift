@@ -1,14 +1,13 @@
 import ApusCore
 import ClusterMetadata
 import KafkaStoredMessages
-import LossReports
 import Testing
 
 struct LossReportStoreTests {
     private let logs = [log([0: 0], end: 5), nil]
 
     private func add(_ reports: [LossReport], to image: inout MetadataImage) throws -> Int {
-        let records = LossReportStore.records(adding: reports, to: image)
+        let records = image.lossReports.records(adding: reports)
         for record in records { try image.apply(.config(record), at: image.lastOffset + 1, epoch: 1) }
         return records.count
     }
@@ -22,9 +21,9 @@ struct LossReportStoreTests {
         var later = try #require(LossReportStore.record(report(self.logs, partition: 1)))
         later.value = later.value.map { "01" + $0.dropFirst(2) }
         try image.apply(.config(later), at: image.lastOffset + 1, epoch: 1)
-        #expect(LossReportStore.all(in: image) == [second, report(self.logs)])
-        #expect(LossReportStore.report(of: id(0), leaderEpoch: 11, in: image) == second)
-        #expect(LossReportStore.lastElections(in: image) == [id(0): 11, id(1): 9])
+        #expect(image.lossReports.all == [second, report(self.logs)])
+        #expect(image.lossReports.report(of: id(0), leaderEpoch: 11) == second)
+        #expect([id(0), id(1), id(2)].map(image.lossReports.lastElection) == [11, 9, .unknown])
     }
 
     @Test("The number of reports is bounded, and harmless ones never displace recent alarming ones")
@@ -37,7 +36,7 @@ struct LossReportStoreTests {
         #expect(try self.add([report(self.logs, partition: 2002, time: 99_000)], to: &image) == 2)
         let late = report(self.logs, partition: 2003, trigger: .lastLeader, time: Timestamp(31 * 86_400_000))
         #expect(try self.add([late], to: &image) == 2)
-        let kept = LossReportStore.all(in: image)
+        let kept = image.lossReports.all
         #expect(kept.count == LossReportStore.countMax)
         #expect(kept.prefix(2).map(\.partition) == [id(2003), id(2002)])
     }

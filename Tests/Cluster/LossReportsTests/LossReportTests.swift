@@ -1,5 +1,6 @@
 import ApusCore
 import BrokerReports
+import ClusterMetadata
 import KafkaPrimitives
 import LossReports
 import Testing

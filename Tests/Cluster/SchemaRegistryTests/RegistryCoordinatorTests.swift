@@ -2,7 +2,6 @@ import ApusCore
 import BrokerReports
 import ClusterMetadata
 import KafkaStoredMessages
-import LossReports
 import SchemaRegistry
 import StateMachine
 import Testing

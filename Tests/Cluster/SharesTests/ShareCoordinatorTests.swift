@@ -2,7 +2,6 @@ import ApusCore
 import ClusterMetadata
 import KafkaPrimitives
 import KafkaStoredMessages
-import LossReports
 import StateMachine
 import Testing
 

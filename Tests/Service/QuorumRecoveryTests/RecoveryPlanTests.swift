@@ -147,7 +147,7 @@ struct RecoveryPlanTests {
     @Test("A partition has a loss report unless all its replicas are known to have a prefix of the leader's log")
     func lossReports() throws {
         func losses(_ state: PartitionState, _ logs: [NodeID: (LeaderEpoch, Offset)?]) throws -> [LossReport] {
-            LossReportStore.all(in: try self.plan(state, logs: logs).image)
+            try self.plan(state, logs: logs).image.lossReports.all
         }
         #expect(try losses(Sample.inSync, [1: (5, 9), 2: (5, 8), 3: (5, 9)]).isEmpty)
         let report = try #require(try losses(Sample.inSync, [1: (5, 9), 2: (4, 12)]).first)
@@ -165,7 +165,7 @@ struct RecoveryPlanTests {
         reports[1].logs[0].plan = "b"
         let plan = try RecoveryPlan(reports)
         #expect(plan.unknownLogs.map(\.node) == [plans.isEmpty ? 1 : 2])
-        #expect(QuorumLineage(plan.image).plans == plans + [plan.id])
+        #expect(plan.image.quorumLineage.plans == plans + [plan.id])
     }
 
     @Test("A plan is refused while another quorum of its cluster has a leader or a majority")
@@ -247,7 +247,7 @@ struct RecoveryPlanTests {
         let offset: Int64 = Int64(leaps) * MetadataLeap.offsets + 9
         try image.apply(.config(record), at: Offset(offset), epoch: 1)
         let isUnexplained = leaps > (isRestored ? 1 : 0)
-        #expect(QuorumLineage.mayLackTopics(image) == isUnexplained)
+        #expect(image.mayLackTopics == isUnexplained)
     }
 
     @Test("A report of version 1 is read, and gives the plan of its release")
@@ -262,7 +262,7 @@ struct RecoveryPlanTests {
         #expect(try NodeReport(decoding: ByteSlice(bytes), name: "file") == report)
         #expect(report.encoded() == bytes)
         let plan = try RecoveryPlan([report])
-        #expect(!QuorumLineage(plan.image).isRecovered && LossReportStore.all(in: plan.image).isEmpty)
+        #expect(!plan.image.quorumLineage.isRecovered && plan.image.lossReports.all.isEmpty)
         var other = QuorumStanding(clusterID: "one", node: 2, plans: [], phase: .serving, endOffset: plan.start.offset)
         try plan.check(against: [other])
         other.endOffset = 9

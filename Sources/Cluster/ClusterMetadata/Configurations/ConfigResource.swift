@@ -1,4 +1,5 @@
 package import ApusCore
+package import KafkaStoredMessages
 
 /// A resource that has configs: a type and a name.
 ///
@@ -37,6 +38,16 @@ package struct ConfigResource: Hashable, Sendable, Comparable {
 
     /// The dynamic defaults of all brokers.
     package static let defaultBroker = ConfigResource(kind: .broker, name: "")
+
+    /// The record that sets a config of this resource. A nil value deletes the config.
+    package func record(key: String, value: String?) -> ConfigRecord {
+        var record = ConfigRecord()
+        record.resourceType = self.kind.rawValue
+        record.resourceName = self.name
+        record.name = key
+        record.value = value
+        return record
+    }
 
     package static func < (lhs: ConfigResource, rhs: ConfigResource) -> Bool {
         (lhs.kind, ExactText(lhs.name)) < (rhs.kind, ExactText(rhs.name))

@@ -1,4 +1,5 @@
 import ApusCore
+import KafkaPrimitives
 import KafkaStoredMessages
 
 extension MetadataImage {
@@ -13,6 +14,21 @@ extension MetadataImage {
         }
         if isEmpty == true { self.configurations[resource] = nil }
         if isEmpty == nil, let value { self.configurations[resource] = [record.name: value] }
+        self.decode(value, key: record.name, of: resource)
+    }
+
+    /// Updates the typed part that a config stores, if there is one. A nil text means that the config was deleted.
+    private mutating func decode(_ text: String?, key: String, of resource: ConfigResource) {
+        if resource.kind == .topic, key == MirrorTopic.key {
+            self.decodedMirrorTopics[resource] = text.map(Decoded<MirrorTopic>.init(hexadecimal:))
+        } else if resource == MirrorLink.resource {
+            self.decodedMirrorLinks[key] = text.map(Decoded<MirrorLink>.init(hexadecimal:))
+        } else if resource == QuorumLineage.resource, key == QuorumLineage.key {
+            self.quorumLineage = text.flatMap(QuorumLineage.init(hexadecimal:)) ?? QuorumLineage()
+        } else if resource == LossReportStore.resource {
+            self.lossReports.set(key, to: text)
+            if key == RegistryMark.key { self.registryMark = text.flatMap(RegistryMark.init(hexadecimal:)) }
+        }
     }
 
     mutating func apply(_ record: FeatureLevelRecord) throws(MetadataError) {

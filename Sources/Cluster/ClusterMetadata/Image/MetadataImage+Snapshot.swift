@@ -48,12 +48,7 @@ extension MetadataImage {
         for resource in self.configurations.sortedKeys() {
             let configuration = self.configuration(of: resource)
             for key in configuration.keys.sorted() {
-                var record = ConfigRecord()
-                record.resourceType = resource.kind.rawValue
-                record.resourceName = resource.name
-                record.name = key
-                record.value = configuration[key]
-                records.append(.config(record))
+                records.append(.config(resource.record(key: key, value: configuration[key])))
             }
         }
     }

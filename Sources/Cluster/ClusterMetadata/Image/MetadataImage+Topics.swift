@@ -17,6 +17,7 @@ extension MetadataImage {
         self.topicIDs.removeValue(forKey: topic.name)
         // The configs of a topic are deleted without a record of their own.
         self.configurations.removeValue(forKey: .topic(topic.name))
+        self.decodedMirrorTopics.removeValue(forKey: .topic(topic.name))
     }
 
     mutating func apply(_ record: PartitionRecord) throws(MetadataError) {

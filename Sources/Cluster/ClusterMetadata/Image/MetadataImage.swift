@@ -26,6 +26,15 @@ package struct MetadataImage: Equatable, Sendable {
     /// The first producer id that was not allocated; nil if none was allocated.
     package internal(set) var nextProducerID: ProducerID?
 
+    // The following parts are decoded from `configurations`, which keeps their texts for snapshots.
+
+    package internal(set) var lossReports = LossReportStore()
+    package internal(set) var quorumLineage = QuorumLineage()
+    package internal(set) var registryMark: RegistryMark?
+    /// By `MirrorLink.key`.
+    var decodedMirrorLinks: [String: Decoded<MirrorLink>] = [:]
+    var decodedMirrorTopics = PersistentDictionary<ConfigResource, Decoded<MirrorTopic>>()
+
     /// The image of an empty log.
     package init() {}
 }

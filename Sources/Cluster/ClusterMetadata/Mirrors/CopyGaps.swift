@@ -1,5 +1,4 @@
 package import ApusCore
-import BrokerReports
 package import KafkaPrimitives
 
 /// What the copy of a topic lacks. The metadata keeps it, so that it outlives the leaders that have noticed it.

@@ -1,6 +1,5 @@
 package import ApusCore
 package import Authorization
-import BrokerReports
 package import KafkaPrimitives
 
 /// A change that a broker asks of the controller. Each can be repeated.

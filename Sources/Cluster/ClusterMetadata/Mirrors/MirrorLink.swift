@@ -1,8 +1,6 @@
 package import ApusCore
-package import Authorization
-import BrokerReports
-package import ClusterMetadata
 package import KafkaPrimitives
+package import KafkaStoredMessages
 
 /// A source cluster, and what this cluster copies from it.
 ///
@@ -42,7 +40,7 @@ package struct MirrorLink: Hashable, Sendable {
 
     package static let resource = ConfigResource.broker(-2)
     package static let countMax = 20
-    private static let prefix = "apus.mirror.link."
+    static let keyPrefix = "apus.mirror.link."
 
     package init(name: String, id: Int64, file: String) {
         self.name = name
@@ -59,15 +57,11 @@ package struct MirrorLink: Hashable, Sendable {
     /// Whether the link has added the ACL with this id. It never removes another one.
     package func owns(_ id: KafkaUUID) -> Bool { id.high == UInt64(bitPattern: self.id) }
 
-    /// Whether all of `entries` exist, and the link has added no others.
-    package func hasGranted(_ entries: [AccessControlEntry], in image: MetadataImage) -> Bool {
-        let wanted = Set(entries)
-        return entries.allSatisfy(image.accessControl.contains)
-            && !image.accessControl.entries.contains { self.owns($0.key) && !wanted.contains($0.value) }
-    }
-
     /// The name of its config.
-    package var key: String { Self.prefix + self.name }
+    package var key: String { Self.keyPrefix + self.name }
+
+    /// The record that stores the link.
+    package var record: ConfigRecord { Self.resource.record(key: self.key, value: self.hexadecimal) }
 
     /// The configs of a new topic that choose its storage.
     package var storageConfigs: [String: String] {
@@ -84,19 +78,6 @@ package struct MirrorLink: Hashable, Sendable {
         guard source >= 0 else { return source }
         var hash = SeededRandom(seed: UInt64(bitPattern: self.id ^ source.rawValue))
         return .firstMirrored + Int64(hash.next() >> 2)
-    }
-
-    /// The links that this release can read, by name.
-    package static func all(in image: MetadataImage) -> [MirrorLink] {
-        image.configuration(of: Self.resource).values.compactMap(Self.init(hexadecimal:)).sorted { $0.name < $1.name }
-    }
-
-    package static func with(id: Int64, in image: MetadataImage) -> MirrorLink? {
-        Self.all(in: image).first { $0.id == id }
-    }
-
-    package static func named(_ name: String, in image: MetadataImage) -> MirrorLink? {
-        image.configuration(of: Self.resource)[Self.prefix + name].flatMap(Self.init(hexadecimal:))
     }
 }
 
@@ -132,25 +113,5 @@ extension MirrorLink: ReportPart {
         writer.put(self.name, self.id, self.file, self.sourceClusterID, self.state)
         writer.put(self.topics, self.excludedTopics, self.groups, self.copiesACLs, self.copiesSchemas)
         writer.put(self.throttle, self.storage, self.replicationFactor)
-    }
-}
-
-/// The feature that a broker with `apus.mirror.credentials.dir` registers. It is never finalized.
-package enum MirrorFeature {
-    package static let name = "apus.mirror"
-    package static let range = FeatureRange(min: 0, max: 2)
-
-    /// Whether all group coordinators know `LeaderEpoch.copied` and `rewound`. Those of 0.3.0 would pass them to consumers.
-    package static func marksCommits(in image: MetadataImage) -> Bool {
-        image.brokerIDs.allSatisfy { image.brokers[$0]?.features[Self.name]?.contains(2) == true }
-    }
-
-    /// The brokers that would not copy their partitions. Those of Kafka and of 0.2.0 would also accept writes.
-    package static func lacking(in image: MetadataImage) -> [NodeID] {
-        image.brokerIDs.filter { image.brokers[$0]?.features[Self.name]?.contains(1) != true }
-    }
-
-    package static func refusal(for broker: NodeID) -> String {
-        "broker \(broker) cannot mirror; every broker must run Apus 0.3 or later with apus.mirror.credentials.dir"
     }
 }

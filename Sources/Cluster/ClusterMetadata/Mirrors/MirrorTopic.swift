@@ -1,7 +1,6 @@
 package import ApusCore
-import BrokerReports
-package import ClusterMetadata
 package import KafkaPrimitives
+package import KafkaStoredMessages
 
 /// What a link knows about a topic that it has created.
 ///
@@ -48,22 +47,9 @@ package struct MirrorTopic: Hashable, Sendable {
         self.safeSince = time
     }
 
-    /// Nil unless a link has created the topic.
-    package init?(of topic: String, in image: MetadataImage) {
-        guard let value = image.configurations[.topic(topic)]?[Self.key] else { return nil }
-        self.init(hexadecimal: value)
-    }
-
-    /// The topics of a link, by name.
-    package static func all(of link: String, in image: MetadataImage) -> [(topic: TopicImage, mirror: MirrorTopic)] {
-        var found: [(topic: TopicImage, mirror: MirrorTopic)] = []
-        image.configurations.forEach { resource, configs in
-            guard resource.kind == .topic, let mirror = configs[Self.key].flatMap(Self.init(hexadecimal:)),
-                mirror.link == link, let topic = image.topic(named: resource.name)
-            else { return }
-            found.append((topic, mirror))
-        }
-        return found.sorted { $0.topic.name < $1.topic.name }
+    /// The record that stores this state for a topic.
+    package func record(topic: String) -> ConfigRecord {
+        ConfigResource.topic(topic).record(key: Self.key, value: self.hexadecimal)
     }
 
     /// Whether its records, partitions, configs and group offsets follow the source, unless the link is paused.
@@ -112,18 +98,6 @@ package enum TopicWriters: Sendable {
     case mirror
     /// The mirror, and soon clients. They should try again.
     case mirrorUntilPromoted
-
-    package init(_ configs: [String: String]) {
-        guard let value = configs[MirrorTopic.key] else {
-            self = .clients
-            return
-        }
-        switch MirrorTopic(hexadecimal: value)?.state {
-        case .promoted: self = .clients
-        case .promoting: self = .mirrorUntilPromoted
-        case .mirroring, .failed, nil: self = .mirror
-        }
-    }
 }
 
 extension MirrorTopic: ReportPart {

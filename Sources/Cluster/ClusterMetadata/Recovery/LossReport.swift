@@ -1,5 +1,4 @@
 package import ApusCore
-import BrokerReports
 package import KafkaPrimitives
 
 /// An unclean election of one partition, and the records that its new leader lacks.
@@ -154,6 +153,9 @@ package struct LossReport: Hashable, Sendable {
         guard let answer = replica.answer, let divergence = answer.divergence else { return true }
         return divergence < answer.endOffset
     }
+
+    /// Whether the report waits for the return of a broker's replica.
+    package func awaits(broker: NodeID) -> Bool { self.replicas.contains { $0.id == broker && self.awaits($0) } }
 
     /// The first offset at which the leader is known to have other records than the earlier leaders, or none.
     private var firstReusedOffset: Offset? {

@@ -1,6 +1,4 @@
 package import ApusCore
-import BrokerReports
-package import ClusterMetadata
 package import KafkaPrimitives
 package import KafkaStoredMessages
 
@@ -32,8 +30,8 @@ package struct QuorumLineage: Equatable, Sendable {
 
     /// That many of the longest addresses fit into a config.
     package static let controllersMax = 48
-    private static let resource = ConfigResource.broker(-3)
-    private static let key = "apus.quorum.lineage"
+    static let resource = ConfigResource.broker(-3)
+    static let key = "apus.quorum.lineage"
 
     package init(
         plans: [String] = [], startOffset: Offset = 0, startEpoch: LeaderEpoch = 0, formerControllers: [String] = []
@@ -44,10 +42,6 @@ package struct QuorumLineage: Equatable, Sendable {
         self.formerControllers = formerControllers
     }
 
-    package init(_ image: MetadataImage) {
-        self = image.configurations[Self.resource]?[Self.key].flatMap(Self.init(hexadecimal:)) ?? Self()
-    }
-
     /// Nil for all other records.
     package init?(record: MetadataRecord) {
         guard case .config(let config) = record, config.name == Self.key, config.resourceName == Self.resource.name,
@@ -56,14 +50,7 @@ package struct QuorumLineage: Equatable, Sendable {
         self.init(hexadecimal: value)
     }
 
-    package var record: MetadataRecord {
-        var record = ConfigRecord()
-        record.resourceType = Self.resource.kind.rawValue
-        record.resourceName = Self.resource.name
-        record.name = Self.key
-        record.value = self.hexadecimal
-        return .config(record)
-    }
+    package var record: MetadataRecord { .config(Self.resource.record(key: Self.key, value: self.hexadecimal)) }
 
     package var isRecovered: Bool { !self.plans.isEmpty }
 
@@ -86,13 +73,6 @@ package struct QuorumLineage: Equatable, Sendable {
 
     /// Whether a metadata log with this offset was recovered or restored. A restore and Apus 0.3.0 write no lineage.
     package static func hasLeapt(to offset: Offset) -> Bool { MetadataLeap.separates(1, from: offset) }
-
-    /// Whether a recovery may have lost the creation of topics. A restore finds those of the store, and begins with empty
-    /// disks. Its config explains only one leap, so a second restore counts as a recovery.
-    package static func mayLackTopics(_ image: MetadataImage) -> Bool {
-        let explained: Int64 = image.firstRestoredProducerID == nil ? 1 : MetadataLeap.offsets
-        return Self(image).isRecovered || MetadataLeap.separates(Offset(explained), from: image.lastOffset)
-    }
 
     /// - Parameter plan: the last plan of the other side; nil if it has none.
     package func relation(of plan: String?) -> Relation {

@@ -1,7 +1,6 @@
 package import ApusCore
-import BrokerReports
-package import ClusterMetadata
 package import KafkaPrimitives
+package import KafkaStoredMessages
 
 /// How far the schema registry had come with its last new id. A log that ends earlier has lost changes, also if no election
 /// shows that, as when older copies of all its replicas were put back.
@@ -24,11 +23,8 @@ package struct RegistryMark: Equatable, Sendable {
         (self.floorID, self.endOffset, self.highestID) = (floorID, endOffset, highestID)
     }
 
-    /// Nil if the metadata has none.
-    package init?(in image: MetadataImage) {
-        guard let value = image.configurations[LossReportStore.resource]?[Self.key] else { return nil }
-        self.init(hexadecimal: value)
-    }
+    /// The record that stores the mark.
+    package var record: ConfigRecord { LossReportStore.resource.record(key: Self.key, value: self.hexadecimal) }
 
     /// Whether it is of a later state of the registry.
     package func isBeyond(_ other: RegistryMark) -> Bool {

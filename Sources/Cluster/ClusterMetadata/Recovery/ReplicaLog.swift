@@ -1,5 +1,4 @@
 package import ApusCore
-import BrokerReports
 package import KafkaPrimitives
 
 /// The end of a replica's log while its partition has no leader.

@@ -79,10 +79,6 @@ extension RecordDraft {
     /// Sets a config of all brokers. An empty text removes it.
     fileprivate mutating func set(_ key: String, to text: String) {
         guard text != self.image.configuration(of: .defaultBroker)[key] ?? "" else { return }
-        var record = ConfigRecord()
-        record.resourceType = ConfigResource.Kind.broker.rawValue
-        record.name = key
-        record.value = text.isEmpty ? nil : text
-        self.append(.config(record))
+        self.set(key, to: text.isEmpty ? nil : text, of: .defaultBroker)
     }
 }

@@ -97,12 +97,7 @@ extension Controller {
         for change in whole.entries {
             // Write a broker config even if the value is unchanged, because the broker may have to reload a file.
             guard change.value != current[change.key] || resource.kind == .broker else { continue }
-            var record = ConfigRecord()
-            record.resourceType = resource.kind.rawValue
-            record.resourceName = resource.name
-            record.name = change.key
-            record.value = change.value
-            records.append(record)
+            records.append(resource.record(key: change.key, value: change.value))
         }
         if let tooLong = Self.valueTooLong(whole.assigned) { throw tooLong }
         let defaults = DynamicNodeConfigs(of: self.configuration.nodeID, in: draft.image)

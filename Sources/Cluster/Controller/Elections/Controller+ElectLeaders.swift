@@ -2,7 +2,6 @@ import ApusCore
 import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
-import LossReports
 package import StateMachine
 
 extension Controller {

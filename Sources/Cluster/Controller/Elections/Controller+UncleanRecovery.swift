@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
 package import LossReports
@@ -27,7 +27,7 @@ extension Controller {
                 self.answers.take(log, of: partition, in: epoch, from: broker, self.image)
                 self.schedule.electUncleanly()
             case .returned(let tail):
-                guard var report = LossReportStore.report(of: partition, leaderEpoch: epoch, in: draft.image),
+                guard var report = draft.image.lossReports.report(of: partition, leaderEpoch: epoch),
                     report.complete(by: broker.id, tail: tail, at: context.time),
                     let record = LossReportStore.record(report)
                 else { continue }
@@ -204,7 +204,7 @@ extension Controller {
             replica.hasLostLog = log?.isBlank == true && before.lastKnownEligibleLeaders.contains(id)
             if id == after.leader, let log {
                 // If it has missed an earlier unclean election, what that has given up is no longer committed.
-                let missed = LossReportStore.reports(of: change.id, after: log.lastEpoch, in: self.image)
+                let missed = self.image.recentLossReports(of: change.id, after: log.lastEpoch)
                 replica.answer?.highWatermark = missed.compactMap(\.rereadOffset).reduce(log.highWatermark, min)
             }
             return replica
@@ -233,7 +233,7 @@ extension Controller {
         // A log that has skipped to its leader's start has no epoch. All earlier records are deleted, so a log that ends before
         // it would only use offsets again, unless an unclean election has done that already.
         for replica in answered where replica.log.epochs.isEmpty && replica.log.endOffset > best.log.endOffset {
-            if choice.lastLeader == nil, LossReportStore.provesNoElection(of: change.id, in: self.image) {
+            if choice.lastLeader == nil, self.image.lossReports.provesNoElection(of: change.id) {
                 best = replica
             }
         }
@@ -262,11 +262,11 @@ extension RecordDraft {
     /// The reports for which the metadata has no room remain in `lossReports`.
     mutating func storeLossReports() -> Bool {
         guard !self.lossReports.isEmpty else { return false }
-        let records = LossReportStore.records(adding: self.lossReports, to: self.image)
+        let records = self.image.lossReports.records(adding: self.lossReports)
         for record in records { self.append(.config(record)) }
         let image = self.image
         self.lossReports.removeAll {
-            LossReportStore.report(of: $0.partition, leaderEpoch: $0.leaderEpoch, in: image) != nil
+            image.lossReports.report(of: $0.partition, leaderEpoch: $0.leaderEpoch) != nil
         }
         return !records.isEmpty
     }

@@ -148,12 +148,7 @@ extension Controller {
             draft.append(.config(Self.clusterMinInsyncReplicas(self.configuration.minInsyncReplicas)))
         }
         for broker in draft.image.brokerIDs where draft.image.configuration(of: .broker(broker))[key] != nil {
-            var record = ConfigRecord()
-            record.resourceType = ConfigResource.Kind.broker.rawValue
-            record.resourceName = ConfigResource.broker(broker).name
-            record.name = key
-            record.value = nil
-            draft.append(.config(record))
+            draft.set(key, to: nil, of: .broker(broker))
         }
     }
 }

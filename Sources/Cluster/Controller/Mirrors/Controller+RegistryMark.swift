@@ -1,8 +1,6 @@
 import ApusCore
-import BrokerReports
-import ClusterMetadata
+package import ClusterMetadata
 package import KafkaStoredMessages
-package import LossReports
 package import StateMachine
 
 extension Controller {
@@ -10,8 +8,8 @@ extension Controller {
     package mutating func note(_ mark: RegistryMark, context: ControllerContext) -> CommandResult<MetadataRecord, Bool>
     {
         var draft = self.draft(at: context.appendOffset)
-        let isNew = RegistryMark(in: draft.image).map(mark.isBeyond) ?? true
-        if isNew { draft.set(RegistryMark.key, to: mark.hexadecimal, of: LossReportStore.resource) }
+        let isNew = draft.image.registryMark.map(mark.isBeyond) ?? true
+        if isNew { draft.append(.config(mark.record)) }
         return self.finish(draft, isNew, now: context.now, isAtomic: true)
     }
 }

@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import LossReports
 
 /// What the replicas of partitions without a leader have stated about their logs. Not replicated.
 ///

@@ -2,7 +2,6 @@ import ApusCore
 import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
-import MirrorMetadata
 import Quotas
 package import StateMachine
 
@@ -22,7 +21,7 @@ extension Controller {
         var charge = context.charge(strictFrom: 3)
         for topic in request.topics where !repeated.contains(topic.name) {
             do throws(ControllerError) {
-                guard TopicWriters(draft.image.configuration(of: .topic(topic.name))) == .clients else {
+                guard draft.image.writers(ofTopic: topic.name) == .clients else {
                     throw ControllerError(
                         .policyViolation,
                         "The topic is a mirror, and gets the partitions of its source. Add them there, or promote it.")

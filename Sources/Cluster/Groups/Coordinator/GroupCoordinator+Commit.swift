@@ -2,7 +2,6 @@ package import ApusCore
 import ClusterMetadata
 package import KafkaProtocol
 import KafkaStoredMessages
-import MirrorMetadata
 import StateMachine
 
 extension GroupCoordinator {

@@ -1,6 +1,6 @@
 import ApusCore
+import ClusterMetadata
 import KafkaProtocol
-import MirrorMetadata
 
 extension GroupCoordinator {
     /// The result of OffsetFetch, versions 0-10, for one group. A group that does not exist has no offsets, which is

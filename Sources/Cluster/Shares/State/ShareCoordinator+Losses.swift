@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import LossReports
 
 // After an unclean election, new records get the offsets of the lost ones. They must not count as finished.
 extension ShareCoordinator {
@@ -10,7 +9,7 @@ extension ShareCoordinator {
     func firstLostOffset(of partition: TopicIDPartition, after known: LeaderEpoch, through epoch: LeaderEpoch)
         -> Offset?
     {
-        LossReportStore.reports(of: partition, after: known, in: self.image)
+        self.image.recentLossReports(of: partition, after: known)
             .filter { $0.leaderEpoch <= epoch }.compactMap(\.rereadOffset).min()
     }
 }

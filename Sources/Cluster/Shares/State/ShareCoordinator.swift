@@ -1,6 +1,5 @@
 package import ApusCore
 package import ClusterMetadata
-import LossReports
 package import StateMachine
 
 /// The share partitions of one partition of `__share_group_state`: what their leaders must not forget (KIP-932).
@@ -107,7 +106,7 @@ package struct ShareCoordinator: CoordinatorMachine {
             // Earlier elections say nothing about the new start offset.
             let known = entry?.current.state.leaderEpoch ?? 0
             let leaderEpoch =
-                LossReportStore.reports(of: key.partition, after: known, in: self.image).last?.leaderEpoch ?? known
+                self.image.recentLossReports(of: key.partition, after: known).last?.leaderEpoch ?? known
             let state = ShareState(
                 stateEpoch: argument.stateEpoch, leaderEpoch: leaderEpoch,
                 startOffset: max(argument.startOffset, .unknown), finishedCount: argument.startOffset < 0 ? -1 : 0)

@@ -7,8 +7,6 @@ import EventLoop
 import KafkaPrimitives
 import Liveness
 package import Logins
-import LossReports
-import MirrorMetadata
 package import Networking
 import Quorum
 import Raft

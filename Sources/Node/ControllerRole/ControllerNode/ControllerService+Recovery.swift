@@ -1,5 +1,6 @@
 import ApusCore
 import BrokerReports
+import ClusterMetadata
 import Controller
 import CoordinatorRuntime
 import EventLoop

@@ -9,7 +9,6 @@ package import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
 package import LogStorage
-package import LossReports
 import Networking
 import Quorum
 import Raft

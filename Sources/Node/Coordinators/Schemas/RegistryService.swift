@@ -5,7 +5,6 @@ import Configuration
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
-import LossReports
 package import SchemaRegistry
 package import Serving
 import StateMachine

@@ -2,7 +2,6 @@ import ApusCore
 import ClusterMetadata
 import Configuration
 import EventLoop
-import MirrorMetadata
 import Replicas
 import Serving
 import StateMachine

@@ -1,6 +1,6 @@
 import ApusCore
 import BrokerReports
-import ClusterMetadata
+package import ClusterMetadata
 package import Configuration
 package import EventLoop
 import KafkaPrimitives

@@ -3,7 +3,6 @@ import ClusterMetadata
 import Configuration
 import KafkaRecords
 import LogStorage
-import MirrorMetadata
 import Quotas
 import Replication
 import StoredObjects
@@ -34,7 +33,7 @@ final class TopicPolicies: Sendable {
         let layers = self.layers(image)
         let overrides = image.configuration(of: .topic(topic))
         let values = TopicConfiguration(layers: layers, overrides: overrides)
-        let writers = TopicWriters(overrides)
+        let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
         // A mirror deletes what its source has deleted, and nothing else.
         if writers != .clients { (log.retentionBytes, log.retentionMilliseconds) = (-1, -1) }

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import EventLoop
 import KafkaPrimitives
@@ -8,6 +9,7 @@ import Networking
 import Quotas
 import Replication
 import RequestChannels
+import Synchronization
 import Telemetry
 
 /// Fetches partitions from one leader broker, over one connection with a fetch session.
@@ -255,7 +257,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                     "end": LogValue(leaderEnd.endOffset),
                 ])
             let end = partition.progress.log.endOffset
-            let election = self.services.uncleanElections[partition.id]
+            let election = self.services.lossReports.withLock { $0.lastElection(of: partition.id) }
             self.performTruncation(partition, leaderEpoch: leaderEpoch) {
                 partition.truncate(divergingAt: leaderEnd, endOffset: end, leaderEpoch: leaderEpoch, election: election)
             }
@@ -400,7 +402,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             "truncating log",
             ["partition": LogValue(partition.topicPartition), "how": LogValue("\(truncation)")])
         let end = partition.progress.log.endOffset
-        let election = self.services.uncleanElections[partition.id]
+        let election = self.services.lossReports.withLock { $0.lastElection(of: partition.id) }
         self.performTruncation(partition, leaderEpoch: leaderEpoch) {
             partition.truncate(truncation, endOffset: end, leaderEpoch: leaderEpoch, election: election)
         }

@@ -1,7 +1,6 @@
 package import ApusCore
 import ClusterMetadata
 import LogStorage
-import LossReports
 import Synchronization
 import Telemetry
 
@@ -26,7 +25,7 @@ extension LogStore {
         case rivalRecovery = "it was written under another recovery of the quorum"
 
         static func removal(of broker: NodeID, from partition: TopicIDPartition, in image: MetadataImage) -> Self {
-            LossReportStore.awaits(broker, for: partition, in: image) ? .awaitedByReport : .replicaMoved
+            image.hasLossReport(awaiting: broker, for: partition) ? .awaitedByReport : .replicaMoved
         }
 
         var allowsDeletion: Bool { [.topicDeleted, .replicaMoved, .obsoleteFuture, .cache].contains(self) }
@@ -72,8 +71,8 @@ extension LogStore {
         self.findClosedCaches(image, isOnlyVoter: isOnlyVoter)
         let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         self.withheld.withLock { $0.formUnion(undecided) }
-        self.noteRecoveryPlan(QuorumLineage(image).plans.last)
-        if QuorumLineage.mayLackTopics(image) { self.findUnknownLogs(image, localID: localID) }
+        self.noteRecoveryPlan(image.quorumLineage.plans.last)
+        if image.mayLackTopics { self.findUnknownLogs(image, localID: localID) }
         let missing = self.missingReplicas(image, localID: localID)
         let online = self.directories.map(\.id)
         guard self.offlinePaths.isEmpty else {
@@ -316,7 +315,7 @@ extension QuorumLineage.Relation {
 extension LogStore.Opened {
     /// The quorum under which the logs were written.
     func origin(_ image: MetadataImage) -> QuorumLineage.Relation {
-        QuorumLineage(image).relation(of: self.recoveryPlan)
+        image.quorumLineage.relation(of: self.recoveryPlan)
     }
 
     /// Whether a topic that the metadata lacks may never have been deleted.
@@ -329,7 +328,7 @@ extension LogStore.Opened {
 
     /// A restore, or a recovery by Apus 0.3.0, leaves no lineage. After a crash, no mark shows that the logs are newer.
     private func mayPrecedeLeap(_ image: MetadataImage) -> Bool {
-        let known: Int64 = max(self.mark?.brokerEpoch.rawValue ?? 1, QuorumLineage(image).startOffset.rawValue, 1)
+        let known: Int64 = max(self.mark?.brokerEpoch.rawValue ?? 1, image.quorumLineage.startOffset.rawValue, 1)
         return MetadataLeap.separates(Offset(known), from: image.lastOffset)
     }
 

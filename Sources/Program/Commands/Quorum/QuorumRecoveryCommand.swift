@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import CommandLineArguments
 import Configuration
 import EventLoop

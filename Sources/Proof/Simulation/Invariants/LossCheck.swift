@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import LossReports
 import Replicas
 
 /// Checks that the loss reports name each committed offset that an unclean election has given up, also after returning
@@ -8,7 +7,7 @@ import Replicas
 final class LossCheck: Check {
     private let faults: FaultModel
     /// The reports and the losses at the last check.
-    private var reports: [String: String]?
+    private var reports = LossReportStore()
     private var losses: [TopicIDPartition: [Range<Offset>]] = [:]
 
     init(_ faults: FaultModel) { self.faults = faults }
@@ -18,8 +17,8 @@ final class LossCheck: Check {
         case .replica(_, _, let now) where memory.forks[now.id] != nil:
             let losses = memory.losses(of: now.id)
             if self.losses.updateValue(losses, forKey: now.id) != losses { try self.check(now.id, memory) }
-        case .quorum where self.reports != memory.metadata.configurations[LossReportStore.resource]:
-            self.reports = memory.metadata.configurations[LossReportStore.resource]
+        case .quorum where self.reports != memory.metadata.lossReports:
+            self.reports = memory.metadata.lossReports
             for id in memory.forks.keys.sorted() { try self.check(id, memory) }
         default: break
         }
@@ -27,7 +26,7 @@ final class LossCheck: Check {
 
     private func check(_ id: TopicIDPartition, _ memory: ClusterMemory) throws(Violation) {
         guard let committed = memory.committed[id] else { return }
-        let all = LossReportStore.all(in: memory.metadata).filter { $0.partition == id }
+        let all = memory.metadata.lossReports.reports(of: id)
         for fork in memory.forks[id] ?? [] {
             let reports = all.filter { $0.leaderEpoch >= fork.epoch }
             // The store or a later election can bring records back, and deleted ones are not missed.

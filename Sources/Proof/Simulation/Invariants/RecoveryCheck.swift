@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import LossReports
 
 /// Checks unclean recoveries: each is committed with its report, and elects the best replica unless an operator or the
 /// return of the last leader has decided.
@@ -40,10 +39,9 @@ package final class RecoveryCheck: Check {
     private func check(_ election: Election, _ memory: ClusterMemory) throws(Violation) {
         let name = "the unclean election of \(memory.name(election.partition)) in epoch \(election.leaderEpoch)"
         guard
-            let report = LossReportStore.report(
-                of: election.partition, leaderEpoch: election.leaderEpoch, in: memory.metadata)
+            let report = memory.metadata.lossReports.report(of: election.partition, leaderEpoch: election.leaderEpoch)
         else {
-            if LossReportStore.all(in: memory.metadata).count == LossReportStore.countMax { return }
+            if memory.metadata.lossReports.all.count == LossReportStore.countMax { return }
             throw Violation(.reportedRecovery, "\(name) has no report")
         }
         if report.verdict == .noneFound, report.replicas.contains(where: { $0.answer == nil && !$0.hasReturned }) {

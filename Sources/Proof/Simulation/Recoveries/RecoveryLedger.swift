@@ -3,7 +3,6 @@ import ClusterMetadata
 import History
 import KafkaPrimitives
 import KafkaRecords
-import LossReports
 import NodeAssembly
 import Serving
 import SimulatedStorage
@@ -40,7 +39,7 @@ final class RecoveryLedger {
     /// Each record is in a log, or was set aside where no node will delete it.
     func checkDisks() throws(Violation) {
         for image in self.cluster.nodes.compactMap({ $0.node?.controllerImage }) {
-            for report in LossReportStore.all(in: image) {
+            for report in image.lossReports.all {
                 self.reports["\(report.name) \(report.leaderEpoch) \(report.time)"] = report
             }
         }

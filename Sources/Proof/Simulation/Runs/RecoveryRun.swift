@@ -1,7 +1,6 @@
 import ApusCore
 import ClusterMetadata
 import ControllerRole
-import LossReports
 import NodeAssembly
 import QuorumRecovery
 import Raft
@@ -242,7 +241,7 @@ final class RecoveryRun {
     }
 
     private func plans(of node: SimulatedNode) -> [String] {
-        node.node.map { QuorumLineage($0.controllerImage ?? $0.metadata.image).plans } ?? []
+        node.node.map { ($0.controllerImage ?? $0.metadata.image).quorumLineage.plans } ?? []
     }
 
     // MARK: - Faults

@@ -1,13 +1,12 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import KafkaProtocol
-package import LossReports
 
 // The steps of an unclean recovery.
 extension Scenario {
     /// The committed reports of a partition, the newest first.
     package func lossReports(of partition: TopicPartition) -> [LossReport] {
-        LossReportStore.all(in: self.context.watch.memory.metadata).filter { $0.name == partition }
+        self.context.watch.memory.metadata.lossReports.all.filter { $0.name == partition }
     }
 
     /// Waits until the committed ISR has exactly these brokers, in ascending order. Without any, there is no leader.

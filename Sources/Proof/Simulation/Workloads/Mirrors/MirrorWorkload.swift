@@ -6,7 +6,6 @@ import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
-import MirrorMetadata
 import Mirroring
 import RegistryClient
 import Serving
@@ -42,8 +41,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
 
     private var standbys: [StandbyCluster] { [self.standby] + (self.last.map { [$0.standby] } ?? []) }
     private var image: MetadataImage { self.standby.watch.memory.metadata }
-    private var topics: [(topic: TopicImage, mirror: MirrorTopic)] { MirrorTopic.all(of: "old", in: self.image) }
-    private var link: MirrorLink? { MirrorLink.named("old", in: self.image) }
+    private var topics: [(topic: TopicImage, mirror: MirrorTopic)] { self.image.mirrorTopics(of: "old") }
+    private var link: MirrorLink? { self.image.mirrorLink(named: "old") }
 
     init(_ context: WorkloadContext) {
         let client = context.makeClient("mirror-operator")
@@ -182,7 +181,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     /// Tries to create the mirror of the third cluster. Returns whether that is still to do.
     @discardableResult
     private func extendChain() async throws -> Bool {
-        guard let last = self.last, MirrorLink.named("old", in: last.standby.watch.memory.metadata) == nil else {
+        guard let last = self.last, last.standby.watch.memory.metadata.mirrorLink(named: "old") == nil else {
             return false
         }
         let body = JSONValue.object([
@@ -225,7 +224,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         } while [.string("waiting"), .string("verifying")].contains(answer["step"])
         let copied = MirroredApplication.end(in: last.standby.watch.memory)
         if answer["step"] == .string("promoted"), answer["topics"] != .array([]),
-            let mirror = MirrorTopic(of: name.topic, in: self.image), mirror.state != .promoted,
+            let mirror = self.image.mirrorTopic(named: name.topic), mirror.state != .promoted,
             self.check.lacksRecords(
                 from: copied, to: end, of: TopicIDPartition(topicID: mirror.sourceID, partition: name.partition))
         {

@@ -1,9 +1,9 @@
 import ApusCore
+import ClusterMetadata
 import FileSystem
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
-import MirrorMetadata
 import SimulatedStorage
 
 /// A second cluster that can mirror the one of a simulation. It has its own checks, and faults that lose no committed

@@ -3,7 +3,6 @@ import ClusterMetadata
 import FaultTruth
 import KafkaClient
 import KafkaRecords
-import LossReports
 import Replicas
 import Shares
 
@@ -83,7 +82,7 @@ final class SharingGroup {
 
     /// Whether the report of an election between `epoch` and a delivery begins at or before its offset.
     private func isMovedBack(_ lock: ShareLedger.Lock, of id: TopicIDPartition, since epoch: LeaderEpoch) -> Bool {
-        LossReportStore.all(in: self.memory.metadata).contains { report in
+        self.memory.metadata.lossReports.all.contains { report in
             guard report.partition == id, epoch < report.leaderEpoch, report.leaderEpoch <= lock.epoch ?? epoch else {
                 return false
             }

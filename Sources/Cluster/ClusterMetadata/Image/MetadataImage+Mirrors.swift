@@ -1,0 +1,70 @@
+package import ApusCore
+package import Authorization
+
+extension MetadataImage {
+    /// The links that this release can read, ordered by name.
+    package var mirrorLinks: [MirrorLink] {
+        self.decodedMirrorLinks.values.compactMap(\.value).sorted { $0.name < $1.name }
+    }
+
+    /// Whether the cluster has a link, even if this release cannot read it.
+    package var hasMirrorLinks: Bool { !self.decodedMirrorLinks.isEmpty }
+
+    package func mirrorLink(id: Int64) -> MirrorLink? { self.mirrorLinks.first { $0.id == id } }
+
+    package func mirrorLink(named name: String) -> MirrorLink? {
+        self.decodedMirrorLinks[MirrorLink.keyPrefix + name]?.value
+    }
+
+    /// Nil unless a link has created the topic, and this release can read its state.
+    package func mirrorTopic(named name: String) -> MirrorTopic? { self.decodedMirrorTopics[.topic(name)]?.value }
+
+    /// The topics of a link, ordered by name.
+    package func mirrorTopics(of link: String) -> [(topic: TopicImage, mirror: MirrorTopic)] {
+        var found: [(topic: TopicImage, mirror: MirrorTopic)] = []
+        for (resource, decoded) in self.decodedMirrorTopics {
+            guard let mirror = decoded.value, mirror.link == link else { continue }
+            if let topic = self.topic(named: resource.name) { found.append((topic, mirror)) }
+        }
+        return found.sorted { $0.topic.name < $1.topic.name }
+    }
+
+    /// Clients cannot write to a topic whose mirror state this release cannot read.
+    package func writers(ofTopic name: String) -> TopicWriters {
+        guard let decoded = self.decodedMirrorTopics[.topic(name)] else { return .clients }
+        switch decoded.value?.state {
+        case .promoted: return .clients
+        case .promoting: return .mirrorUntilPromoted
+        case .mirroring, .failed, nil: return .mirror
+        }
+    }
+}
+
+extension MirrorLink {
+    /// Whether all of `entries` exist, and the link has added no others.
+    package func hasGranted(_ entries: [AccessControlEntry], in image: MetadataImage) -> Bool {
+        let wanted = Set(entries)
+        return entries.allSatisfy(image.accessControl.contains)
+            && !image.accessControl.entries.contains { self.owns($0.key) && !wanted.contains($0.value) }
+    }
+}
+
+/// The feature that a broker with `apus.mirror.credentials.dir` registers. It is never finalized.
+package enum MirrorFeature {
+    package static let name = "apus.mirror"
+    package static let range = FeatureRange(min: 0, max: 2)
+
+    /// Whether all group coordinators know `LeaderEpoch.copied` and `rewound`. Those of 0.3.0 would pass them to consumers.
+    package static func marksCommits(in image: MetadataImage) -> Bool {
+        image.brokerIDs.allSatisfy { image.brokers[$0]?.features[Self.name]?.contains(2) == true }
+    }
+
+    /// The brokers that would not copy their partitions. Those of Kafka and of 0.2.0 would also accept writes.
+    package static func lacking(in image: MetadataImage) -> [NodeID] {
+        image.brokerIDs.filter { image.brokers[$0]?.features[Self.name]?.contains(1) != true }
+    }
+
+    package static func refusal(for broker: NodeID) -> String {
+        "broker \(broker) cannot mirror; every broker must run Apus 0.3 or later with apus.mirror.credentials.dir"
+    }
+}
