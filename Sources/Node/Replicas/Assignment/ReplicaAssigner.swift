@@ -3,7 +3,6 @@ package import ClusterMetadata
 import Configuration
 package import EventLoop
 import LogStorage
-import LossReports
 import Replication
 import Synchronization
 import Telemetry
@@ -61,7 +60,7 @@ package final class ReplicaAssigner: Sendable {
         let image = publication.image
         let delta = publication.delta
         if delta.hasChangedBrokerConfigurations { self.applySettings(image) }
-        self.services.uncleanElections.apply(publication)
+        self.services.lossReports.withLock { $0 = image.lossReports }
         self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
         for observer in self.observers.sorted(by: { $0.key < $1.key }) { observer.value.metadataChanged(publication) }
@@ -165,7 +164,7 @@ package final class ReplicaAssigner: Sendable {
             // In a large cluster most partitions are on other brokers, so this must not search all replicas.
             guard let partition = self.services.replicas[id] else { return }
             let isAwaited =
-                partition.storage != .cloud && LossReportStore.awaits(self.localID, for: id, in: round.image)
+                partition.storage != .cloud && round.image.hasLossReport(awaiting: self.localID, for: id)
             self.remove(partition, topicRemains: true, isAwaited: isAwaited)
             return
         }

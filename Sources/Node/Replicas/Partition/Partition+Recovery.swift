@@ -1,24 +1,7 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 package import LogStorage
-package import LossReports
 import Replication
-import Synchronization
-
-/// The leader epoch of the last unclean election of each partition, as far as the metadata has reports. Thread-safe.
-final class UncleanElections: Sendable {
-    private let epochs = Mutex<[TopicIDPartition: LeaderEpoch]>([:])
-
-    /// Must be called before the replicas follow `publication`.
-    func apply(_ publication: MetadataPublication) {
-        guard publication.delta.changedConfigurations.contains(LossReportStore.resource) else { return }
-        let epochs = LossReportStore.lastElections(in: publication.image)
-        self.epochs.withLock { $0 = epochs }
-    }
-
-    /// -1 if there is none.
-    subscript(partition: TopicIDPartition) -> LeaderEpoch { self.epochs.withLock { $0[partition] ?? .unknown } }
-}
 
 extension Partition {
     /// The end of the log; nil if the log has failed or the replica is not in `leaderEpoch`. Reads no files.
