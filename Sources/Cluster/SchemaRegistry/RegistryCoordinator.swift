@@ -1,7 +1,5 @@
 package import ApusCore
 package import ClusterMetadata
-package import LossReports
-import MirrorMetadata
 package import StateMachine
 
 /// The registry on the leader of `__apus_schemas`.
@@ -51,11 +49,11 @@ package struct RegistryCoordinator: CoordinatorMachine {
     package mutating func metadataChanged(_ image: MetadataImage) {
         guard let topic = image.topic(named: InternalTopic.schemas) else { return }
         let id = TopicIDPartition(topicID: topic.id, partition: 0)
-        self.lossEpoch = max(self.lossEpoch, LossReportStore.lastElections(in: image)[id] ?? .unknown)
+        self.lossEpoch = max(self.lossEpoch, image.lossReports.lastElection(of: id))
         self.isRestored = image.firstRestoredProducerID != nil
-        self.storedMark = RegistryMark(in: image)
+        self.storedMark = image.registryMark
         let hasMirrored = image.configuration(of: LossReportStore.resource)[RegistryMark.mirroredKey] != nil
-        guard self.lane != nil || hasMirrored || !image.configuration(of: MirrorLink.resource).isEmpty else { return }
+        guard self.lane != nil || hasMirrored || image.hasMirrorLinks else { return }
         // An unclean election changes the lane, because the lost records may have used it in any million.
         var random = SeededRandom(seed: topic.id.uuid.low ^ UInt64(truncatingIfNeeded: self.lossEpoch.rawValue))
         self.lane = Self.lanes.lowerBound + Int64(random.next() % UInt64(Self.lanes.count))

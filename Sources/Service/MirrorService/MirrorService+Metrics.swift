@@ -1,5 +1,5 @@
 import ApusCore
-import MirrorMetadata
+import ClusterMetadata
 import Mirroring
 import Synchronization
 import Telemetry
@@ -39,7 +39,7 @@ extension MirrorService {
         metrics.gauges("apus_mirror_topics", "The topics of a mirror in the whole cluster, by their state.") {
             [mirrors] in
             let image = mirrors.image
-            return MirrorLink.all(in: image).flatMap { link in
+            return image.mirrorLinks.flatMap { link in
                 let topics = MirrorStatus(link, image: image, reports: [:]).topics
                 return MirrorStatus.Condition.allCases.map { state -> MetricRegistry.Sample in
                     (["mirror": link.name, "state": state.rawValue], Double(topics.count { $0.condition == state }))

@@ -7,7 +7,6 @@ package import Inspection
 package import Inspector
 import KafkaClient
 import KafkaPrimitives
-import MirrorMetadata
 import Mirroring
 package import Replicas
 package import SchemaRegistry
@@ -85,7 +84,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
 
     package func replicasUpdated(_ publication: MetadataPublication) {
         guard
-            publication.image.configurations[MirrorLink.resource] != nil
+            publication.image.hasMirrorLinks
                 || publication.delta.changedConfigurations.contains(MirrorLink.resource)
         else { return }
         self.loop.execute { self.follow(publication.image, publication.delta) }
@@ -110,7 +109,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
 
     private func follow(_ image: MetadataImage, _ delta: MetadataDelta) {
         let before = exchange(&self.image, with: image)
-        let links = MirrorLink.all(in: image)
+        let links = image.mirrorLinks
         for (name, copier) in self.copiers.sorted(by: { $0.key < $1.key })
         where !links.contains(where: { $0.id == copier.link.id }) {
             self.copiers.removeValue(forKey: name)?.disconnect()
@@ -140,7 +139,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     private func follow(_ id: TopicIDPartition) {
         guard let topic = self.image.topic(id: id.topicID) else { return }
         guard let state = topic[id.partition], state.leader == self.mirrors.localID,
-            let mirror = MirrorTopic(of: topic.name, in: self.image), mirror.state != .promoted,
+            let mirror = self.image.mirrorTopic(named: topic.name), mirror.state != .promoted,
             let copier = self.copiers[mirror.link], let partition = self.replicas[id]
         else { return self.drop(TopicPartition(topic: topic.name, partition: id.partition)) }
         copier.lead(partition, in: state.leaderEpoch, mirror: mirror)
@@ -149,8 +148,8 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     private func drop(_ name: TopicPartition) { for copier in self.copiers.values { copier.remove(name) } }
 
     private func logChange(of topic: String, since before: MetadataImage) {
-        guard self.isServing, let mirror = MirrorTopic(of: topic, in: self.image),
-            mirror.state != MirrorTopic(of: topic, in: before)?.state
+        guard self.isServing, let mirror = self.image.mirrorTopic(named: topic),
+            mirror.state != before.mirrorTopic(named: topic)?.state
         else { return }
         let fields: LogFields = ["mirror": LogValue(mirror.link), "topic": LogValue(topic)]
         if mirror.state == .promoted { self.services.log.info("a mirror topic is promoted", fields) }
@@ -163,7 +162,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     /// The active broker with the lowest id makes the rounds.
     private func keep() {
         let isKeeper = self.isServing && self.image.brokerIDs.first(where: self.image.isActive) == self.mirrors.localID
-        let links = isKeeper ? MirrorLink.all(in: self.image) : []
+        let links = isKeeper ? self.image.mirrorLinks : []
         for id in self.keepers.keys.sorted() where !links.contains(where: { $0.id == id }) {
             self.keepers.removeValue(forKey: id)?.stop()
         }

@@ -2,7 +2,6 @@ import ApusCore
 import ClusterMetadata
 import Inspection
 import KafkaStoredMessages
-import LossReports
 import Testing
 
 @Suite("The check of unclean elections")

@@ -2,7 +2,6 @@ import ApusCore
 import Authorization
 import ClusterMetadata
 import KafkaPrimitives
-import MirrorMetadata
 import Mirroring
 import SchemaLanguage
 import SchemaRegistry

@@ -1,7 +1,7 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
 import KafkaRecords
-import MirrorMetadata
 import Mirroring
 import Testing
 

@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import LossReports
 
 /// Finds recent unclean elections that have lost records, or may have. All of them are one finding.
 enum LossCheck {
@@ -11,7 +10,7 @@ enum LossCheck {
     private static let consequencesMax = 10
 
     static func observation(in image: MetadataImage, at time: Timestamp, pace: Pace) -> Observation? {
-        let reports = LossReportStore.all(in: image)
+        let reports = image.lossReports.all
         // The many partitions of internal topics must not hide those of users.
         let all =
             reports.filter { !InternalTopic.isInternal($0.topic) }

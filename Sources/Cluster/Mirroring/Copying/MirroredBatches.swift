@@ -1,7 +1,7 @@
 package import ApusCore
+package import ClusterMetadata
 package import KafkaPrimitives
 import KafkaRecords
-package import MirrorMetadata
 
 /// How the batches of a source become those of one of our logs.
 package struct CopyRules: Sendable {

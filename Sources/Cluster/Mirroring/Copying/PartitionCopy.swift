@@ -1,7 +1,7 @@
 package import ApusCore
+package import ClusterMetadata
 package import KafkaPrimitives
 package import KafkaRecords
-package import MirrorMetadata
 
 /// What a broker of the source answers to a fetch of one partition.
 package struct SourceAnswer: Sendable {

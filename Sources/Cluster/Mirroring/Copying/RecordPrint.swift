@@ -2,7 +2,6 @@ package import ApusCore
 import ClusterMetadata
 package import KafkaPrimitives
 package import KafkaRecords
-import MirrorMetadata
 
 /// What a record is compared by. Prints are valid only within one process.
 package struct RecordPrint: Equatable, Sendable {

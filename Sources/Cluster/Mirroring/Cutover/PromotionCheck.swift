@@ -1,5 +1,5 @@
 package import ApusCore
-package import MirrorMetadata
+package import ClusterMetadata
 
 /// Why a topic is not promoted.
 package struct Difference: Equatable, Sendable {

@@ -2,7 +2,6 @@ import ApusCore
 package import Authorization
 package import ClusterMetadata
 import KafkaPrimitives
-package import MirrorMetadata
 
 /// Decides which ACLs of the source a link copies: those about what it mirrors.
 package struct AccessCopy: Equatable, Sendable {
@@ -16,7 +15,7 @@ package struct AccessCopy: Equatable, Sendable {
         _ source: [AccessControlEntry], of link: MirrorLink, new: [String], image: MetadataImage,
         isTopic: (String) -> Bool, isGroup: (String) -> Bool
     ) {
-        let all = MirrorTopic.all(of: link.name, in: image)
+        let all = image.mirrorTopics(of: link.name)
         let promoted = all.filter { $0.mirror.state == .promoted }.map(\.topic.name)
         let mirrored = Set(all.map(\.topic.name) + new).subtracting(promoted)
         let own = image.topicIDs.sortedKeys().filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }

@@ -1,7 +1,6 @@
 package import ApusCore
 package import ClusterMetadata
 import Configuration
-package import MirrorMetadata
 
 /// A topic of the source.
 package struct SourceTopic: Equatable, Sendable {
@@ -32,7 +31,7 @@ package struct TopicPlan: Equatable, Sendable {
 
     /// - Parameter isChosen: whether the link's patterns select a name.
     package init(_ link: MirrorLink, source: [SourceTopic], image: MetadataImage, isChosen: (String) -> Bool) {
-        var unseen = Dictionary(MirrorTopic.all(of: link.name, in: image).map { ($0.topic.name, $0) }) { $1 }
+        var unseen = Dictionary(image.mirrorTopics(of: link.name).map { ($0.topic.name, $0) }) { $1 }
         for topic in source.sorted(by: { $0.name < $1.name }) {
             if let (ours, mirror) = unseen.removeValue(forKey: topic.name) {
                 if mirror.isFollowing { self.compare(topic, with: ours, mirror) }
@@ -59,7 +58,7 @@ package struct TopicPlan: Equatable, Sendable {
         if topic.isInternal || Self.isInternal(topic.name) {
             self.omissions.append(Omission(.topic, topic.name, "it is internal"))
         } else if image.topic(named: topic.name) != nil {
-            let other = MirrorTopic(of: topic.name, in: image).map { "it belongs to mirror '\($0.link)'; exclude it" }
+            let other = image.mirrorTopic(named: topic.name).map { "it belongs to mirror '\($0.link)'; exclude it" }
             let reason = other ?? "a topic of this name exists here; exclude it, or delete it here if it is not needed"
             self.omissions.append(Omission(.topic, topic.name, reason, isFault: true))
         } else if topic.partitionCount > 0 {

@@ -1,7 +1,6 @@
 import ApusCore
 package import ClusterMetadata
 package import Inspection
-package import MirrorMetadata
 
 /// The findings about one link, as one broker sees it.
 package struct MirrorChecks {
@@ -16,7 +15,7 @@ package struct MirrorChecks {
     package init(_ link: MirrorLink, pace: Pace) { (self.link, self.pace) = (link, pace) }
 
     package func observe(_ report: MirrorReport, image: MetadataImage) -> [Observation] {
-        let failed = MirrorTopic.all(of: self.link.name, in: image).filter { $0.mirror.state == .failed }
+        let failed = image.mirrorTopics(of: self.link.name).filter { $0.mirror.state == .failed }
         // A failed topic falls behind because it has failed, which is a finding of its own.
         let failedIDs = Set(failed.map(\.topic.id))
         var copying = report

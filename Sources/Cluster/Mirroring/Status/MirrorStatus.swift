@@ -1,6 +1,5 @@
 package import ApusCore
 package import ClusterMetadata
-package import MirrorMetadata
 
 /// The lag of some partitions.
 package struct MirrorLag: Equatable, Sendable {
@@ -98,7 +97,7 @@ package struct MirrorStatus: Sendable {
             reported[partition.id] = partition
         }
         self.link = link
-        self.topics = MirrorTopic.all(of: link.name, in: image).map { topic, mirror in
+        self.topics = image.mirrorTopics(of: link.name).map { topic, mirror in
             let partitions = topic.partitionIndexes.map { reported[TopicIDPartition(topicID: topic.id, partition: $0)] }
             return Topic(
                 name: topic.name, id: topic.id, mirror: mirror, condition: Condition(mirror.state, link),

@@ -6,7 +6,6 @@ import Controller
 import EventLoop
 import KafkaProtocol
 import LogStorage
-import MirrorMetadata
 import Networking
 import RemoteTier
 package import Replicas

@@ -2,7 +2,6 @@ package import ApusCore
 import ClusterMetadata
 import FileSystem
 package import LogStorage
-import LossReports
 import Synchronization
 import Telemetry
 

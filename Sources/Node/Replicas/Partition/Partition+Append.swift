@@ -1,7 +1,7 @@
 package import ApusCore
+import ClusterMetadata
 import KafkaRecords
 package import LogStorage
-import MirrorMetadata
 package import Replication
 import Transactions
 

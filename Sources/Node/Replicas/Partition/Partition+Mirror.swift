@@ -1,7 +1,7 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaPrimitives
 import LogStorage
-import MirrorMetadata
 package import Replication
 import StoredObjects
 

@@ -1,7 +1,7 @@
 package import ApusCore
+import ClusterMetadata
 import KafkaRecords
 package import LogStorage
-import MirrorMetadata
 import Replication
 package import StateMachine
 package import Transactions

@@ -1,7 +1,7 @@
 import ApusCore
+package import ClusterMetadata
 package import KafkaRecords
 package import LogStorage
-package import MirrorMetadata
 package import Quotas
 package import Replication
 

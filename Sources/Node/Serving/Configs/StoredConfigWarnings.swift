@@ -2,7 +2,6 @@ package import ApusCore
 package import ClusterMetadata
 package import Configuration
 import Controller
-import MirrorMetadata
 import Synchronization
 package import Telemetry
 

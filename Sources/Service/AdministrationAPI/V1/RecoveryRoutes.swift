@@ -67,7 +67,7 @@ package struct RecoveryRoutes: Sendable {
             return r.returns(Self.report.data("LossReportList")) { call in
                 try call.require(.describe, on: .cluster)
                 let image = call.node.image
-                let found = LossReportStore.all(in: image).filter {
+                let found = image.lossReports.all.filter {
                     (call[topic] ?? $0.topic) == $0.topic && call.mayDescribe($0.topic)
                 }
                 let commits = await self.commits(in: found, call)

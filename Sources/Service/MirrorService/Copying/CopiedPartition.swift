@@ -1,6 +1,6 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
-import MirrorMetadata
 import Mirroring
 import Replicas
 import Replication

@@ -1,7 +1,7 @@
 import ApusCore
+import ClusterMetadata
 import KafkaClient
 import KafkaPrimitives
-import MirrorMetadata
 import Mirroring
 import Replicas
 

@@ -1,10 +1,10 @@
 import ApusCore
+import ClusterMetadata
 import EventLoop
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
-import MirrorMetadata
 import Mirroring
 import Replicas
 import Replication

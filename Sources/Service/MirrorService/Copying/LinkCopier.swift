@@ -5,7 +5,6 @@ import KafkaClient
 import KafkaProtocol
 import KafkaRecords
 import LogStorage
-import MirrorMetadata
 import Mirroring
 import Replicas
 import Telemetry

@@ -1,9 +1,9 @@
 import ApusCore
+import ClusterMetadata
 import EventLoop
 import KafkaClient
 import KafkaPrimitives
 import KafkaRecords
-import MirrorMetadata
 import Mirroring
 import SchemaFormats
 import SchemaRegistry
@@ -90,7 +90,7 @@ final class SchemaFetcher: @unchecked Sendable {
             self.loop.execute { [schemas] in
                 self.schemas = schemas
                 for (partition, needs) in asked { self.release(partition, needs, outcomes, ours) }
-                self.fetch(MirrorLink.with(id: link.id, in: self.mirrors.image) ?? link)
+                self.fetch(self.mirrors.image.mirrorLink(id: link.id) ?? link)
             }
         }
     }

@@ -1,6 +1,5 @@
 import ApusCore
-import ClusterMetadata
-package import MirrorMetadata
+package import ClusterMetadata
 package import Mirroring
 import Synchronization
 
@@ -103,7 +102,7 @@ extension Mirrors {
     {
         let refused = try await self.move(moves, of: link)
         let promoted = Set(moves.map(\.id)).subtracting(refused.keys)
-        if refused.isEmpty, let current = MirrorLink.with(id: link.id, in: self.image) {
+        if refused.isEmpty, let current = self.image.mirrorLink(id: link.id) {
             var rest = current
             rest.excludedTopics += (patterns ?? []).filter { !current.excludedTopics.contains($0) }
             if patterns == nil { rest.state = .ended }

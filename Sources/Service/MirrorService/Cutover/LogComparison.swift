@@ -1,10 +1,10 @@
 import ApusCore
+import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
-import MirrorMetadata
 import Mirroring
 
 /// Reads all committed records of a partition on both sides, and compares them.

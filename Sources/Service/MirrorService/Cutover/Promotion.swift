@@ -2,7 +2,6 @@ package import ApusCore
 import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
-import MirrorMetadata
 package import Mirroring
 import Networking
 import Synchronization
@@ -93,7 +92,7 @@ package final class Promotion: Sendable {
             do {
                 _ = try await self.mirrors.move(topics.map { MovedTopic($0.id, .endPromotion) }, of: self.link)
                 await self.mirrors.wait {
-                    !topics.contains { MirrorTopic(of: $0.name, in: self.mirrors.image)?.state == .promoting }
+                    !topics.contains { self.mirrors.image.mirrorTopic(named: $0.name)?.state == .promoting }
                 }
             } catch {
                 // The keeper ends it.
@@ -145,7 +144,7 @@ package final class Promotion: Sendable {
     private func hold(_ topics: [MirrorStatus.Topic]) async throws {
         let now = self.mirrors.now
         let isDue = self.state.withLock { $0.renewedAt.map { now - $0 >= Self.renewal } ?? true }
-        let moved = topics.filter { isDue || MirrorTopic(of: $0.name, in: self.mirrors.image)?.state != .promoting }
+        let moved = topics.filter { isDue || self.mirrors.image.mirrorTopic(named: $0.name)?.state != .promoting }
         if isDue { self.state.withLock { $0.renewedAt = now } }
         _ = try await self.mirrors.move(moved.map { MovedTopic($0.id, .beginPromotion) }, of: self.link)
     }
@@ -153,7 +152,7 @@ package final class Promotion: Sendable {
     private func look(
         at topics: [MirrorStatus.Topic], with check: inout PromotionCheck, _ clients: LinkClients
     ) async -> [Difference] {
-        guard MirrorLink.named(self.link.name, in: self.mirrors.image)?.state != .paused else {
+        guard self.mirrors.image.mirrorLink(named: self.link.name)?.state != .paused else {
             return [Difference(nil, nil, "the mirror is paused")]
         }
         do {
@@ -175,7 +174,7 @@ package final class Promotion: Sendable {
 
     /// Copies topics, configs and offsets once more.
     private func copyTheRest(of topics: [MirrorStatus.Topic], _ clients: LinkClients) async -> [Difference] {
-        guard let link = MirrorLink.with(id: self.link.id, in: self.mirrors.image) else { return [] }
+        guard let link = self.mirrors.image.mirrorLink(id: self.link.id) else { return [] }
         var round = LinkRound(.whole, of: link, self.mirrors, clients)
         round.promoted = Set(topics.map(\.name))
         await round.run()

@@ -1,7 +1,6 @@
 import ApusCore
 import ClusterMetadata
 import KafkaClient
-import MirrorMetadata
 import Mirroring
 import Synchronization
 import Telemetry
@@ -41,9 +40,9 @@ final class LinkKeeper: Sendable {
     private func run() async {
         var memory = LinkRound.Memory()
         var lastKnown: [Omission] = []
-        await self.mirrors.wait { MirrorLink.with(id: self.id, in: self.mirrors.image) != nil }
+        await self.mirrors.wait { self.mirrors.image.mirrorLink(id: self.id) != nil }
         repeat {
-            guard let link = MirrorLink.with(id: self.id, in: self.mirrors.image) else { continue }
+            guard let link = self.mirrors.image.mirrorLink(id: self.id) else { continue }
             await self.endAbandonedPromotions(of: link)
             var report = await self.round(of: link, &memory)
             if let report, report.problem == nil {
@@ -61,7 +60,7 @@ final class LinkKeeper: Sendable {
     }
 
     private func round(of link: MirrorLink, _ memory: inout LinkRound.Memory) async -> RoundReport? {
-        let isWatching = MirrorTopic.all(of: link.name, in: self.mirrors.image).contains {
+        let isWatching = self.mirrors.image.mirrorTopics(of: link.name).contains {
             $0.mirror.promotedEnds != nil
         }
         guard link.state == .active || link.state == .ended && isWatching else {
@@ -96,7 +95,7 @@ final class LinkKeeper: Sendable {
     }
 
     private func endAbandonedPromotions(of link: MirrorLink) async {
-        let abandoned = MirrorTopic.all(of: link.name, in: self.mirrors.image).filter {
+        let abandoned = self.mirrors.image.mirrorTopics(of: link.name).filter {
             $0.mirror.state == .promoting && self.mirrors.time - $0.mirror.changedAt > Self.promotionMillisecondsMax
         }
         do {

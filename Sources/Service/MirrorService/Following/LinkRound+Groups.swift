@@ -3,7 +3,6 @@ import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
-import MirrorMetadata
 import Mirroring
 import Networking
 
@@ -260,7 +259,7 @@ private struct GroupCopier: Sendable {
     {
         let image = self.mirrors.image
         let open = Set(positions.keys.map(\.topic)).filter {
-            MirrorTopic(of: $0, in: image).map { self.states.contains($0.state) } == true
+            image.mirrorTopic(named: $0).map { self.states.contains($0.state) } == true
         }
         let commits = positions.filter { open.contains($0.key.topic) }
         let isMarked = MirrorFeature.marksCommits(in: image)

@@ -3,7 +3,6 @@ import Authorization
 import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
-import MirrorMetadata
 import Mirroring
 import RegularExpressions
 import SchemaCatalog
@@ -239,7 +238,7 @@ struct LinkRound {
     }
 
     private mutating func findLateWrites(_ source: ClientMetadata) async {
-        let promoted = MirrorTopic.all(of: self.link.name, in: self.mirrors.image).filter { topic, mirror in
+        let promoted = self.mirrors.image.mirrorTopics(of: self.link.name).filter { topic, mirror in
             mirror.promotedEnds != nil && source.topics[topic.name].map { mirror.mayBeCopy(of: $0.id) } == true
         }
         let ends = await self.clients.source.offsets(.end, of: promoted.compactMap { source.topics[$0.topic.name] })
@@ -287,7 +286,7 @@ struct LinkRound {
 
 extension UpstreamTopic {
     fileprivate func hasUnstoredSkips(in image: MetadataImage) -> Bool {
-        guard self.skippedCount > 0, let mirror = MirrorTopic(of: self.name, in: image) else { return false }
+        guard self.skippedCount > 0, let mirror = image.mirrorTopic(named: self.name) else { return false }
         return self.skippedCount > mirror.gaps.upstreamSkippedCount
     }
 }

@@ -1,8 +1,7 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
-package import MirrorMetadata
 package import Mirroring
 import SchemaRegistry
 
@@ -89,8 +88,8 @@ extension Mirrors {
 
     /// Lets the failed topics of a link compare themselves with the source again.
     package func retryFailedTopics(of link: MirrorLink) async throws(MirrorRefusal) {
-        let failed = MirrorTopic.all(of: link.name, in: self.image).filter { $0.mirror.state == .failed }
+        let failed = self.image.mirrorTopics(of: link.name).filter { $0.mirror.state == .failed }
         _ = try await self.move(failed.map { MovedTopic($0.topic.id, .retry) }, of: link)
-        await self.wait { failed.allSatisfy { MirrorTopic(of: $0.topic.name, in: self.image) != $0.mirror } }
+        await self.wait { failed.allSatisfy { self.image.mirrorTopic(named: $0.topic.name) != $0.mirror } }
     }
 }

@@ -6,7 +6,6 @@ import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
-package import MirrorMetadata
 package import Mirroring
 import Networking
 import SchemaRegistry
@@ -108,8 +107,8 @@ package struct Mirrors: Sendable {
         if case let refusal?? = try await self.send(change).first { throw refusal }
         await self.wait {
             switch change {
-            case .create(let link), .replace(_, let link): MirrorLink.named(link.name, in: self.image) == link
-            case .delete(let id): MirrorLink.with(id: id, in: self.image) == nil
+            case .create(let link), .replace(_, let link): self.image.mirrorLink(named: link.name) == link
+            case .delete(let id): self.image.mirrorLink(id: id) == nil
             case .follow, .move, .grant, .note: true
             }
         }

@@ -1,11 +1,11 @@
 import ApusCore
 import ClientFiles
+import ClusterMetadata
 import Configuration
 import EventLoop
 import FileSystem
 import KafkaClient
 import KafkaPrimitives
-import MirrorMetadata
 import Mirroring
 import Networking
 import Serving

@@ -5,7 +5,6 @@ import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
-import MirrorMetadata
 import Mirroring
 import RegistryClient
 import SchemaLanguage

@@ -31,7 +31,7 @@ struct UncleanRecoveryTests {
         }
 
         var leader: NodeID { get throws { try self.test.partition(self.topic).leader } }
-        var reports: [LossReport] { LossReportStore.all(in: self.test.image) }
+        var reports: [LossReport] { self.test.image.lossReports.all }
 
         /// States the same about all partitions.
         @discardableResult
@@ -89,7 +89,7 @@ struct UncleanRecoveryTests {
         #expect(report.trigger == .config)
         #expect(report.replicas.map { $0.answer?.divergence } == [nil, 4, 6])
         #expect(report.possible == LossReport.Span(firstOffset: 4, endOffset: nil))
-        #expect(LossReportStore.all(in: try outage.test.replay()) == [report])
+        #expect(try outage.test.replay().lossReports.all == [report])
     }
 
     @Test("A cancellation that deletes added replicas and elects one that is not in sync is reported")

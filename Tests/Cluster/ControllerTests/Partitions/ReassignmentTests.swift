@@ -204,7 +204,7 @@ struct ReassignmentTests {
         try test.tick()
         try test.tick(after: .seconds(5))
         #expect(try test.partition(topic).leader == 1)
-        #expect(LossReportStore.all(in: test.image).map(\.leader) == [1])
+        #expect(test.image.lossReports.all.map(\.leader) == [1])
     }
 
     @Test("A second reassignment replaces the first one and does not wait for its replicas")

@@ -1,5 +1,5 @@
 import ApusCore
-import LossReports
+import ClusterMetadata
 import NodeAssembly
 import Replicas
 import Simulation

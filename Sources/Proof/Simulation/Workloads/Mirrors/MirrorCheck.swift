@@ -2,7 +2,6 @@ import ApusCore
 import ClusterMetadata
 import KafkaPrimitives
 import KafkaRecords
-import MirrorMetadata
 import Mirroring
 import Replicas
 
@@ -24,8 +23,8 @@ final class MirrorCheck: Check {
         }
         guard case .committed(let id, let from, _) = observation, let ours = memory.committed[id],
             let name = memory.metadata.topic(id: id.topicID)?.name,
-            let mirror = MirrorTopic(of: name, in: memory.metadata), mirror.state != .promoted,
-            let link = MirrorLink.named(mirror.link, in: memory.metadata)
+            let mirror = memory.metadata.mirrorTopic(named: name), mirror.state != .promoted,
+            let link = memory.metadata.mirrorLink(named: mirror.link)
         else { return }
         let sourceID = TopicIDPartition(topicID: mirror.sourceID, partition: id.partition)
         guard let theirs = self.source.committed[sourceID] else { return }
@@ -55,7 +54,7 @@ final class MirrorCheck: Check {
     }
 
     private func noteTaken(by leader: PartitionFigures, on node: NodeID, from start: Offset, in memory: ClusterMemory) {
-        guard start < leader.logEndOffset, let mirror = MirrorTopic(of: leader.name.topic, in: memory.metadata),
+        guard start < leader.logEndOffset, let mirror = memory.metadata.mirrorTopic(named: leader.name.topic),
             mirror.state != .promoted
         else { return }
         let id = TopicIDPartition(topicID: mirror.sourceID, partition: leader.id.partition)
