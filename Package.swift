@@ -208,22 +208,18 @@ let targets: [Target] =
             target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
             target(
                 "LossReports",
-                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
-            target(
-                "MirrorMetadata", ["ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
+                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
             target(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "BrokerReports",
-                    "MirrorMetadata",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports",
                 ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
             target(
                 "Groups",
                 [
-                    "MirrorMetadata",
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "ClusterMetadata",
                 ]),
@@ -232,7 +228,7 @@ let targets: [Target] =
                 "Shares",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "ClusterMetadata", "LossReports",
+                    "ClusterMetadata",
                 ]),
             target("Tiering", ["ApusCore", "StoredObjects", "KafkaPrimitives"]),
             target("Metering", ["ApusCore"]),
@@ -242,16 +238,16 @@ let targets: [Target] =
             target(
                 "SchemaRegistry",
                 [
-                    "MirrorMetadata", "ApusCore", "ClusterMetadata", "KafkaPrimitives", "LossReports", "SchemaLanguage",
+                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "SchemaLanguage",
                     "StateMachine",
                 ]),
-            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness", "LossReports"]),
+            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"]),
             target(
                 "Mirroring",
                 [
                     "SchemaFormats", "SchemaRegistry",
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
-                    "KafkaRecords", "MirrorMetadata", "Replication", "Authorization",
+                    "KafkaRecords", "Replication", "Authorization",
                 ]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
@@ -277,14 +273,13 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "Lag", "StoredObjects", "Tiering",
-                    "WriteAhead", "PageCaching", "LossReports", "MirrorMetadata",
+                    "WriteAhead", "PageCaching",
                 ]),
             target(
                 "RemoteTier",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
-                    "LossReports",
                 ]),
             target(
                 "WriteAheadLog",
@@ -305,7 +300,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
                     "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
                     "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Telemetry", "ObjectStore", "MirrorMetadata",
+                    "RequestChannels", "SASL", "Telemetry", "ObjectStore",
                 ]),
             target(
                 "Logins",
@@ -321,7 +316,6 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
                     "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
                     "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "BrokerReports", "LossReports",
-                    "MirrorMetadata",
                 ]),
             target(
                 "SchemaCatalog",
@@ -332,12 +326,11 @@ let targets: [Target] =
             target(
                 "Coordinators",
                 [
-                    "BrokerReports", "LossReports",
+                    "BrokerReports",
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
                     "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
                     "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag", "Shares", "SchemaRegistry",
-                    "MirrorMetadata",
                 ]),
             target(
                 "Broker",
@@ -347,7 +340,7 @@ let targets: [Target] =
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
                     "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
                     "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
-                    "SchemaRegistry", "MirrorMetadata",
+                    "SchemaRegistry",
                 ]),
             target(
                 "Balancer",
@@ -507,7 +500,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
                     "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
                     "KafkaPrimitives",
-                    "KafkaProtocol", "KafkaRecords", "LogStorage", "MirrorMetadata", "Mirroring", "Networking",
+                    "KafkaProtocol", "KafkaRecords", "LogStorage", "Mirroring", "Networking",
                     "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
                     "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments",
                 ]),
@@ -515,7 +508,6 @@ let targets: [Target] =
                 "MirrorAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaAdmin", "KafkaClient", "ManagementAPI",
-                    "MirrorMetadata",
                     "MirrorService", "Mirroring", "Networking", "RegularExpressions",
                 ]),
             target(
@@ -534,14 +526,12 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
                     "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
-                    "MirrorMetadata",
                 ]),
             target(
                 "QuorumRecovery",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
-                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports", "BrokerReports",
-                    "MirrorMetadata",
+                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports",
                 ]),
         ])
     + room(
@@ -570,7 +560,7 @@ let targets: [Target] =
                     "Serving",
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
-                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
+                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "RegistryClient",
                     "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
@@ -711,7 +701,7 @@ let targets: [Target] =
             tests(
                 "Mirroring",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata",
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords",
                     "SchemaLanguage", "SchemaRegistry",
                 ]),
             tests("Replication", ["ApusCore"]),
@@ -725,7 +715,7 @@ let targets: [Target] =
             tests(
                 "Shares",
                 [
-                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "LossReports",
+                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages",
                     "StateMachine",
                 ]),
             tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
@@ -733,7 +723,7 @@ let targets: [Target] =
             tests(
                 "SchemaRegistry",
                 [
-                    "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "LossReports", "SchemaLanguage",
+                    "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "SchemaLanguage",
                     "StateMachine", "KafkaPrimitives", "BrokerReports",
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
@@ -743,7 +733,7 @@ let targets: [Target] =
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
-            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones", "LossReports"]),
+            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
     + room(
         "Node",
@@ -862,7 +852,7 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
-                    "TestSupport", "QuorumRecovery", "StorageFormat", "LossReports", "LogStorage",
+                    "TestSupport", "QuorumRecovery", "StorageFormat", "LogStorage",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives", "ApusCore"], resources: [.copy("Corpus")]),
