@@ -1,7 +1,7 @@
 import KafkaPrimitives
 
 /// A config in which Apus stores a value of its own, as the replay has decoded it.
-struct Decoded<Value: ReportPart & Equatable>: Equatable, Sendable {
+struct Decoded<Value: ConfigPart & Equatable>: Equatable, Sendable {
     /// Nil if the config is damaged, or a later release has written it.
     let value: Value?
 
