@@ -158,7 +158,7 @@ let targets: [Target] =
         [
             target("MessageSchema"),
             program("generate-messages", ["MessageSchema"]),
-            target("KafkaPrimitives", ["ApusCore", "ByteSlices"]),
+            target("KafkaPrimitives", ["ApusCore", "ByteSlices"], exclude: ["Schemas"]),
             target("Protobuf", ["KafkaPrimitives"]),
             target("SchemaLanguage", ["ApusCore", "KafkaPrimitives", "RegularExpressions"]),
             target("AvroFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
@@ -198,17 +198,19 @@ let targets: [Target] =
             target("StateMachine", ["ApusCore", "KafkaPrimitives"]),
             target("Raft", ["ApusCore"]),
             target("Authorization", ["ApusCore"]),
-            target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
+            target(
+                "ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"],
+                exclude: ["Schemas"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
-            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
+            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"], exclude: ["Schemas"]),
             target(
                 "ClientMetrics",
-                ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "KafkaRecords", "Protobuf"]),
-            target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
+                ["ApusCore", "Configuration", "KafkaPrimitives", "KafkaRecords", "Protobuf"], exclude: ["Schemas"]),
+            target("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives"], exclude: ["Schemas"]),
             target(
                 "LossReports",
-                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
+                ["ApusCore", "ClusterMetadata", "KafkaPrimitives"], exclude: ["Schemas"]),
             target(
                 "Controller",
                 [
@@ -241,15 +243,17 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "KafkaPrimitives", "SchemaLanguage",
                     "StateMachine",
                 ]),
-            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"]),
+            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
             target(
                 "Mirroring",
                 [
                     "SchemaFormats", "SchemaRegistry",
-                    "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
+                    "ApusCore", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
                     "KafkaRecords", "Replication", "Authorization",
-                ]),
-            target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
+                ], exclude: ["Schemas"]),
+            target(
+                "Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"],
+                exclude: ["Schemas"]),
         ])
     + room(
         "Node",
@@ -315,7 +319,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
                     "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
-                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "BrokerReports", "LossReports",
+                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "LossReports",
                 ]),
             target(
                 "SchemaCatalog",
@@ -326,7 +330,6 @@ let targets: [Target] =
             target(
                 "Coordinators",
                 [
-                    "BrokerReports",
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
                     "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
@@ -353,12 +356,12 @@ let targets: [Target] =
                 [
                     "ApusCore", "Broker", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives",
                     "KafkaProtocol", "Liveness", "LogStorage", "Networking", "ObjectStore", "Replicas",
-                    "RequestChannels", "Serving", "StoredObjects", "Telemetry", "BrokerReports",
+                    "RequestChannels", "Serving", "StoredObjects", "Telemetry",
                 ]),
             target(
                 "ClientTelemetry",
                 [
-                    "ApusCore", "Authorization", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Configuration",
+                    "ApusCore", "Authorization", "ClientMetrics", "ClusterMetadata", "Configuration",
                     "EventLoop", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Networking", "Serving",
                     "Telemetry",
                 ]),
@@ -384,7 +387,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "BrokerReports",
+                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -436,7 +439,7 @@ let targets: [Target] =
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
                     "Telemetry", "TimeZones", "Transactions", "RequestChannels",
-                ]),
+                ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
                 [
@@ -497,7 +500,7 @@ let targets: [Target] =
                 "MirrorService",
                 [
                     "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
-                    "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
+                    "ApusCore", "Authorization", "ClientFiles", "ClusterMetadata", "Configuration",
                     "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
                     "KafkaPrimitives",
                     "KafkaProtocol", "KafkaRecords", "LogStorage", "Mirroring", "Networking",
@@ -575,7 +578,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
-                    "StoredObjects", "BrokerReports", "ClientMetrics", "Protobuf", "AvroFormat", "ProtobufFormat",
+                    "StoredObjects", "ClientMetrics", "Protobuf", "AvroFormat", "ProtobufFormat",
                     "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),
@@ -684,10 +687,10 @@ let targets: [Target] =
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
             tests(
-                "Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
+                "Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
                 "LossReports",
-                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
+                ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
                 "Controller",
                 [
@@ -718,13 +721,13 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages",
                     "StateMachine",
                 ]),
-            tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
+            tests("ClientMetrics", ["ApusCore", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
             tests(
                 "SchemaRegistry",
                 [
                     "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "SchemaLanguage",
-                    "StateMachine", "KafkaPrimitives", "BrokerReports",
+                    "StateMachine", "KafkaPrimitives",
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
@@ -799,6 +802,12 @@ let targets: [Target] =
                     "ApusCore", "Configuration", "EventLoop", "FileSystem", "Inspection", "Networking", "Serving",
                     "Telemetry",
                 ]),
+            .testTarget(
+                name: "ReleasedValueTests",
+                dependencies: [
+                    "Alerts", "ApusCore", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Inspection",
+                    "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring",
+                ], swiftSettings: settings),
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
             tests(
                 "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),

@@ -1,7 +1,5 @@
 package import ApusCore
-import BrokerReports
 import ClusterMetadata
-package import KafkaPrimitives
 
 /// What a node tells another about its quorum, so that of two quorums with one cluster id only one serves.
 ///
@@ -88,18 +86,4 @@ package struct QuorumStanding: Equatable, Sendable {
     }
 
     private var precedence: (Int, String) { (self.plans.count, self.plans.last ?? "") }
-}
-
-extension QuorumStanding.Phase: ReportPart {}
-
-extension QuorumStanding: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            clusterID: try reader.part(), node: try reader.part(), plans: try reader.part(), phase: try reader.part(),
-            endOffset: try reader.part(), isVoter: try reader.part(), voterCount: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.clusterID, self.node, self.plans, self.phase, self.endOffset, self.isVoter, self.voterCount)
-    }
 }

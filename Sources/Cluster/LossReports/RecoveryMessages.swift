@@ -1,7 +1,5 @@
 package import ApusCore
-import BrokerReports
 package import ClusterMetadata
-package import KafkaPrimitives
 
 /// What a broker states to the controller about one of its replicas.
 package struct ReplicaStatement: Hashable, Sendable {
@@ -23,29 +21,8 @@ package struct ReplicaStatement: Hashable, Sendable {
     }
 }
 
-extension ReplicaStatement: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.partition = try reader.part()
-        self.leaderEpoch = try reader.part()
-        self.content = try reader.readBoolean() ? .returned(try LostTail?(from: &reader)) : .log(try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.partition)
-        writer.put(self.leaderEpoch)
-        switch self.content {
-        case .log(let log):
-            writer.writeBoolean(false)
-            writer.put(log)
-        case .returned(let tail):
-            writer.writeBoolean(true)
-            writer.put(tail)
-        }
-    }
-}
-
 /// The statements of one process of a broker.
-package struct BrokerStatements: Hashable, ReportPart {
+package struct BrokerStatements: Hashable, Sendable {
     package var broker: NodeID
     package var brokerEpoch: BrokerEpoch
     package var statements: [ReplicaStatement]
@@ -55,20 +32,10 @@ package struct BrokerStatements: Hashable, ReportPart {
         self.brokerEpoch = brokerEpoch
         self.statements = statements
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(broker: try reader.part(), brokerEpoch: try reader.part(), statements: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.broker)
-        writer.put(self.brokerEpoch)
-        writer.put(self.statements)
-    }
 }
 
 /// Unclean elections that an operator asks for. The broker that sends it has checked the operator's rights.
-package struct RecoveryRequest: Hashable, ReportPart {
+package struct RecoveryRequest: Hashable, Sendable {
     package var partitions: [TopicPartition]
     /// Nil for the best replica.
     package var leader: NodeID?
@@ -85,23 +52,10 @@ package struct RecoveryRequest: Hashable, ReportPart {
         self.isDryRun = isDryRun
         self.principal = principal
     }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            partitions: try reader.part(), leader: try NodeID?(from: &reader), isDryRun: try reader.readBoolean(),
-            principal: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.partitions)
-        writer.put(self.leader)
-        writer.writeBoolean(self.isDryRun)
-        writer.put(self.principal)
-    }
 }
 
 /// The result of a `RecoveryRequest` for one partition.
-package struct RecoveryOutcome: Hashable, ReportPart {
+package struct RecoveryOutcome: Hashable, Sendable {
     package var partition: TopicPartition
     /// As in ElectLeaders.
     package var error: ErrorCode
@@ -120,19 +74,5 @@ package struct RecoveryOutcome: Hashable, ReportPart {
         self.message = message
         self.leader = leader
         self.report = report
-    }
-
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            partition: try reader.part(), error: ErrorCode(rawValue: try reader.readInt16()),
-            message: try String?(from: &reader), leader: try reader.part(), report: try LossReport?(from: &reader))
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.partition)
-        writer.writeInt16(self.error.rawValue)
-        writer.put(self.message)
-        writer.put(self.leader)
-        writer.put(self.report)
     }
 }

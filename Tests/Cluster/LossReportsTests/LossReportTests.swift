@@ -1,5 +1,4 @@
 import ApusCore
-import BrokerReports
 import ClusterMetadata
 import KafkaPrimitives
 import LossReports

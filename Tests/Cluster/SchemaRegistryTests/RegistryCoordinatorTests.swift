@@ -1,6 +1,6 @@
 import ApusCore
-import BrokerReports
 import ClusterMetadata
+import KafkaPrimitives
 import KafkaStoredMessages
 import SchemaRegistry
 import StateMachine

@@ -1,5 +1,4 @@
 package import ApusCore
-package import KafkaPrimitives
 
 /// What the copy of a topic lacks. The metadata keeps it, so that it outlives the leaders that have noticed it.
 ///
@@ -43,25 +42,5 @@ package struct CopyGaps: Hashable, Sendable {
             }
         }
         return merged
-    }
-}
-
-extension CopyGaps.Skip: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(partition: try reader.part(), count: try reader.part(), endOffset: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) { writer.put(self.partition, self.count, self.endOffset) }
-}
-
-extension CopyGaps: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.skips = try reader.part()
-        self.unknownSchema = try String?(from: &reader)
-        self.upstreamSkippedCount = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.skips, self.unknownSchema, self.upstreamSkippedCount)
     }
 }

@@ -1,5 +1,5 @@
 package import ApusCore
-package import KafkaPrimitives
+import KafkaPrimitives
 package import KafkaStoredMessages
 
 /// A source cluster, and what this cluster copies from it.
@@ -27,14 +27,14 @@ package struct MirrorLink: Hashable, Sendable {
     package var replicationFactor: Int32?
 
     /// The raw values are stored.
-    package enum State: String, CaseIterable, ReportPart {
+    package enum State: String, CaseIterable, Sendable {
         case active, paused
         /// All its topics are promoted, and it copies nothing any more.
         case ended
     }
 
     /// The raw values are stored.
-    package enum Storage: String, CaseIterable, ReportPart {
+    package enum Storage: String, CaseIterable, Sendable {
         case local, tiered, cloud
     }
 
@@ -92,26 +92,4 @@ extension LeaderEpoch {
     package static var copied: LeaderEpoch { LeaderEpoch(-16720) }
     /// Like `copied`, but moves the offset back if the group has no commit of its own.
     package static var rewound: LeaderEpoch { LeaderEpoch(-16721) }
-}
-
-extension MirrorLink: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(name: try reader.part(), id: try reader.part(), file: try reader.part())
-        self.sourceClusterID = try String?(from: &reader)
-        self.state = try reader.part()
-        self.topics = try reader.part()
-        self.excludedTopics = try reader.part()
-        self.groups = try reader.part()
-        self.copiesACLs = try reader.part()
-        self.copiesSchemas = try reader.part()
-        self.throttle = try Int64?(from: &reader)
-        self.storage = try Storage?(from: &reader)
-        self.replicationFactor = try Int32?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.name, self.id, self.file, self.sourceClusterID, self.state)
-        writer.put(self.topics, self.excludedTopics, self.groups, self.copiesACLs, self.copiesSchemas)
-        writer.put(self.throttle, self.storage, self.replicationFactor)
-    }
 }

@@ -1,5 +1,5 @@
 package import ApusCore
-package import KafkaPrimitives
+import KafkaPrimitives
 package import KafkaStoredMessages
 
 /// What a link knows about a topic that it has created.
@@ -33,7 +33,7 @@ package struct MirrorTopic: Hashable, Sendable {
     package var gaps = CopyGaps()
 
     /// The raw values are stored.
-    package enum State: String, CaseIterable, ReportPart {
+    package enum State: String, CaseIterable, Sendable {
         case mirroring, failed, promoting, promoted
     }
 
@@ -98,27 +98,6 @@ package enum TopicWriters: Sendable {
     case mirror
     /// The mirror, and soon clients. They should try again.
     case mirrorUntilPromoted
-}
-
-extension MirrorTopic: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            link: try reader.part(), sourceID: try reader.part(), followsConfigs: try reader.part(),
-            at: try reader.part())
-        self.state = try reader.part()
-        self.reason = try String?(from: &reader)
-        self.safeSince = try reader.part()
-        self.promotedEnds = try Int64?(from: &reader)
-        // 0.3.0 ends here.
-        if reader.remaining > 0 { self.cause = MirrorCause(rawValue: try reader.part()) }
-        if reader.remaining > 0 { self.gaps = try reader.part() }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.link, self.sourceID, self.followsConfigs, self.changedAt)
-        writer.put(self.state, self.reason, self.safeSince, self.promotedEnds, self.cause?.rawValue ?? "")
-        writer.put(self.gaps)
-    }
 }
 
 /// The configs of a mirror topic that are the source's. Those of replication, flushing and storage stay ours.

@@ -1,5 +1,4 @@
 package import ApusCore
-package import KafkaPrimitives
 
 /// An unclean election of one partition, and the records that its new leader lacks.
 ///
@@ -227,63 +226,5 @@ package struct LossReport: Hashable, Sendable {
         guard replica.wasInSync, replica.tail == nil else { return false }
         // A replica that returns with nothing more, or with less than the leader, may have lost its disk.
         return replica.answer.map { $0.endOffset < self.endOffset ?? 0 } ?? true
-    }
-}
-
-extension LossReport: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        guard let trigger = Trigger(rawValue: try reader.part()) else { throw reader.failure(.unsupportedVersion) }
-        self.init(
-            partition: try reader.part(), topic: try reader.part(), leaderEpoch: try reader.part(),
-            leader: try reader.part(), trigger: trigger, time: try reader.part(), isTiered: try reader.readBoolean(),
-            replicas: try reader.part())
-        self.changedAt = try reader.part()
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.trigger.rawValue)
-        writer.put(self.partition)
-        writer.put(self.topic)
-        writer.put(self.leaderEpoch)
-        writer.put(self.leader)
-        writer.put(self.time)
-        writer.writeBoolean(self.isTiered)
-        writer.put(self.replicas)
-        writer.put(self.changedAt)
-    }
-}
-
-extension LossReport.Replica: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            id: try reader.part(), wasInSync: try reader.readBoolean(), answer: try LossReport.Answer?(from: &reader))
-        self.hasLostLog = try reader.readBoolean()
-        self.hasReturned = try reader.readBoolean()
-        self.tail = try LostTail?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.id)
-        writer.writeBoolean(self.wasInSync)
-        writer.put(self.answer)
-        writer.writeBoolean(self.hasLostLog)
-        writer.writeBoolean(self.hasReturned)
-        writer.put(self.tail)
-    }
-}
-
-extension LossReport.Answer: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.lastEpoch = try reader.part()
-        self.endOffset = try reader.part()
-        self.highWatermark = try reader.part()
-        self.divergence = try Offset?(from: &reader)
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.lastEpoch)
-        writer.put(self.endOffset)
-        writer.put(self.highWatermark)
-        writer.put(self.divergence)
     }
 }

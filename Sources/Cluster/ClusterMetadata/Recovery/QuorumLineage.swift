@@ -1,5 +1,5 @@
 package import ApusCore
-package import KafkaPrimitives
+import KafkaPrimitives
 package import KafkaStoredMessages
 
 /// The recoveries that a quorum descends from. They tell quorums with one cluster id apart.
@@ -79,17 +79,5 @@ package struct QuorumLineage: Equatable, Sendable {
         guard let plan else { return self.isRecovered ? .ancestor : .same }
         guard let index = self.plans.lastIndex(where: { Self.matches($0, plan) }) else { return .rival }
         return index == self.plans.count - 1 ? .same : .ancestor
-    }
-}
-
-extension QuorumLineage: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            plans: try reader.part(), startOffset: try reader.part(), startEpoch: try reader.part(),
-            formerControllers: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.plans, self.startOffset, self.startEpoch, self.formerControllers)
     }
 }

@@ -1,5 +1,5 @@
 package import ApusCore
-package import KafkaPrimitives
+import KafkaPrimitives
 package import KafkaStoredMessages
 
 /// How far the schema registry had come with its last new id. A log that ends earlier has lost changes, also if no election
@@ -30,12 +30,4 @@ package struct RegistryMark: Equatable, Sendable {
     package func isBeyond(_ other: RegistryMark) -> Bool {
         (self.floorID, self.endOffset) > (other.floorID, other.endOffset)
     }
-}
-
-extension RegistryMark: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(floorID: try reader.part(), endOffset: try reader.part(), highestID: try reader.part())
-    }
-
-    package func encode(into writer: inout ByteWriter) { writer.put(self.floorID, self.endOffset, self.highestID) }
 }

@@ -1,5 +1,4 @@
 package import ApusCore
-package import KafkaPrimitives
 
 /// The end of a replica's log while its partition has no leader.
 package struct ReplicaLog: Hashable, Sendable {
@@ -76,32 +75,6 @@ package struct ReplicaLog: Hashable, Sendable {
     }
 }
 
-extension ReplicaLog: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            epochs: try reader.part(), endOffset: try reader.part(), highWatermark: try reader.part(),
-            isNew: try reader.readBoolean())
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.epochs)
-        writer.put(self.endOffset)
-        writer.put(self.highWatermark)
-        writer.writeBoolean(self.isBlank)
-    }
-}
-
-extension ReplicaLog.EpochStart: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(try reader.part(), at: max(try Offset(from: &reader), 0))
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.epoch)
-        writer.put(self.startOffset)
-    }
-}
-
 /// The records that a replica has removed from its log and set aside, because the leader does not have them.
 package struct LostTail: Hashable, Sendable {
     package var firstOffset: Offset
@@ -141,24 +114,5 @@ package struct LostTail: Hashable, Sendable {
         from offset: Offset, highWatermark: Offset, lastEpoch: LeaderEpoch, election: LeaderEpoch, isCompacted: Bool
     ) -> Bool {
         lastEpoch < election || (offset < highWatermark && !isCompacted)
-    }
-}
-
-extension LostTail: ReportPart {
-    package init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(
-            firstOffset: try reader.part(), endOffset: try reader.part(), lastEpoch: try reader.part(),
-            highWatermark: try reader.part(), producers: try reader.part())
-        let times = try [Timestamp](from: &reader)
-        if let first = times.min(), let last = times.max() { self.times = first...last }
-    }
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.put(self.firstOffset)
-        writer.put(self.endOffset)
-        writer.put(self.lastEpoch)
-        writer.put(self.highWatermark)
-        writer.put(self.producers)
-        writer.put(self.times.map { [$0.lowerBound, $0.upperBound] } ?? [])
     }
 }

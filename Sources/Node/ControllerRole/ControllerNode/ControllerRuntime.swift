@@ -1,5 +1,4 @@
 package import ApusCore
-import BrokerReports
 package import ClusterMetadata
 package import Configuration
 import Controller

@@ -1,5 +1,4 @@
 import ApusCore
-import BrokerReports
 package import ClusterMetadata
 package import Configuration
 package import EventLoop
