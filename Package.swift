@@ -158,7 +158,7 @@ let targets: [Target] =
         [
             target("MessageSchema"),
             program("generate-messages", ["MessageSchema"]),
-            target("KafkaPrimitives", ["ApusCore", "ByteSlices"]),
+            target("KafkaPrimitives", ["ApusCore", "ByteSlices"], exclude: ["Schemas"]),
             target("Protobuf", ["KafkaPrimitives"]),
             target("SchemaLanguage", ["ApusCore", "KafkaPrimitives", "RegularExpressions"]),
             target("AvroFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
@@ -198,32 +198,30 @@ let targets: [Target] =
             target("StateMachine", ["ApusCore", "KafkaPrimitives"]),
             target("Raft", ["ApusCore"]),
             target("Authorization", ["ApusCore"]),
-            target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
+            target(
+                "ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"],
+                exclude: ["Schemas"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
-            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"]),
+            target("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "Lag"], exclude: ["Schemas"]),
             target(
                 "ClientMetrics",
-                ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "KafkaRecords", "Protobuf"]),
-            target("Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
+                ["ApusCore", "Configuration", "KafkaPrimitives", "KafkaRecords", "Protobuf"], exclude: ["Schemas"]),
+            target("Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives"], exclude: ["Schemas"]),
             target(
                 "LossReports",
-                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
-            target(
-                "MirrorMetadata", ["ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "KafkaPrimitives"]),
+                ["ApusCore", "ClusterMetadata", "KafkaPrimitives"], exclude: ["Schemas"]),
             target(
                 "Controller",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "BrokerReports",
-                    "MirrorMetadata",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports",
                 ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
             target(
                 "Groups",
                 [
-                    "MirrorMetadata",
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "ClusterMetadata",
                 ]),
@@ -232,7 +230,7 @@ let targets: [Target] =
                 "Shares",
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "ClusterMetadata", "LossReports",
+                    "ClusterMetadata",
                 ]),
             target("Tiering", ["ApusCore", "StoredObjects", "KafkaPrimitives"]),
             target("Metering", ["ApusCore"]),
@@ -242,18 +240,20 @@ let targets: [Target] =
             target(
                 "SchemaRegistry",
                 [
-                    "MirrorMetadata", "ApusCore", "ClusterMetadata", "KafkaPrimitives", "LossReports", "SchemaLanguage",
+                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "SchemaLanguage",
                     "StateMachine",
                 ]),
-            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness", "LossReports"]),
+            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
             target(
                 "Mirroring",
                 [
                     "SchemaFormats", "SchemaRegistry",
-                    "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
-                    "KafkaRecords", "MirrorMetadata", "Replication", "Authorization",
-                ]),
-            target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
+                    "ApusCore", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
+                    "KafkaRecords", "Replication", "Authorization",
+                ], exclude: ["Schemas"]),
+            target(
+                "Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"],
+                exclude: ["Schemas"]),
         ])
     + room(
         "Node",
@@ -277,14 +277,13 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Quotas", "Networking", "SASL",
                     "StateMachine", "Replication", "Transactions", "RequestChannels", "Lag", "StoredObjects", "Tiering",
-                    "WriteAhead", "PageCaching", "LossReports", "MirrorMetadata",
+                    "WriteAhead", "PageCaching",
                 ]),
             target(
                 "RemoteTier",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
-                    "LossReports",
                 ]),
             target(
                 "WriteAheadLog",
@@ -305,7 +304,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
                     "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
                     "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Telemetry", "ObjectStore", "MirrorMetadata",
+                    "RequestChannels", "SASL", "Telemetry", "ObjectStore",
                 ]),
             target(
                 "Logins",
@@ -320,8 +319,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
                     "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
-                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "BrokerReports", "LossReports",
-                    "MirrorMetadata",
+                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "LossReports",
                 ]),
             target(
                 "SchemaCatalog",
@@ -332,12 +330,10 @@ let targets: [Target] =
             target(
                 "Coordinators",
                 [
-                    "BrokerReports", "LossReports",
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "Groups", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
                     "LogStorage", "Networking", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
                     "SASL", "Serving", "StateMachine", "Telemetry", "Transactions", "Lag", "Shares", "SchemaRegistry",
-                    "MirrorMetadata",
                 ]),
             target(
                 "Broker",
@@ -347,7 +343,7 @@ let targets: [Target] =
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
                     "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
                     "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
-                    "SchemaRegistry", "MirrorMetadata",
+                    "SchemaRegistry",
                 ]),
             target(
                 "Balancer",
@@ -360,12 +356,12 @@ let targets: [Target] =
                 [
                     "ApusCore", "Broker", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives",
                     "KafkaProtocol", "Liveness", "LogStorage", "Networking", "ObjectStore", "Replicas",
-                    "RequestChannels", "Serving", "StoredObjects", "Telemetry", "BrokerReports",
+                    "RequestChannels", "Serving", "StoredObjects", "Telemetry",
                 ]),
             target(
                 "ClientTelemetry",
                 [
-                    "ApusCore", "Authorization", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Configuration",
+                    "ApusCore", "Authorization", "ClientMetrics", "ClusterMetadata", "Configuration",
                     "EventLoop", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Networking", "Serving",
                     "Telemetry",
                 ]),
@@ -391,7 +387,7 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "BrokerReports",
+                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -443,7 +439,7 @@ let targets: [Target] =
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
                     "Telemetry", "TimeZones", "Transactions", "RequestChannels",
-                ]),
+                ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
                 [
@@ -504,10 +500,10 @@ let targets: [Target] =
                 "MirrorService",
                 [
                     "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
-                    "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
+                    "ApusCore", "Authorization", "ClientFiles", "ClusterMetadata", "Configuration",
                     "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
                     "KafkaPrimitives",
-                    "KafkaProtocol", "KafkaRecords", "LogStorage", "MirrorMetadata", "Mirroring", "Networking",
+                    "KafkaProtocol", "KafkaRecords", "LogStorage", "Mirroring", "Networking",
                     "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
                     "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments",
                 ]),
@@ -515,7 +511,6 @@ let targets: [Target] =
                 "MirrorAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaAdmin", "KafkaClient", "ManagementAPI",
-                    "MirrorMetadata",
                     "MirrorService", "Mirroring", "Networking", "RegularExpressions",
                 ]),
             target(
@@ -534,14 +529,12 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
                     "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
-                    "MirrorMetadata",
                 ]),
             target(
                 "QuorumRecovery",
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "FileSystem", "KafkaPrimitives", "KafkaRecords",
-                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports", "BrokerReports",
-                    "MirrorMetadata",
+                    "KafkaStoredMessages", "LogStorage", "Quorum", "Raft", "LossReports",
                 ]),
         ])
     + room(
@@ -570,7 +563,7 @@ let targets: [Target] =
                     "Serving",
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
-                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
+                    "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "RegistryClient",
                     "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
@@ -585,7 +578,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
-                    "StoredObjects", "BrokerReports", "ClientMetrics", "Protobuf", "AvroFormat", "ProtobufFormat",
+                    "StoredObjects", "ClientMetrics", "Protobuf", "AvroFormat", "ProtobufFormat",
                     "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),
@@ -694,10 +687,10 @@ let targets: [Target] =
             tests("ClusterMetadata", ["ApusCore", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests("Quotas", ["ApusCore", "ClusterMetadata"]),
             tests(
-                "Liveness", ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
+                "Liveness", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
                 "LossReports",
-                ["ApusCore", "BrokerReports", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
+                ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages"]),
             tests(
                 "Controller",
                 [
@@ -711,7 +704,7 @@ let targets: [Target] =
             tests(
                 "Mirroring",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata",
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords",
                     "SchemaLanguage", "SchemaRegistry",
                 ]),
             tests("Replication", ["ApusCore"]),
@@ -725,16 +718,16 @@ let targets: [Target] =
             tests(
                 "Shares",
                 [
-                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "LossReports",
+                    "ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages",
                     "StateMachine",
                 ]),
-            tests("ClientMetrics", ["ApusCore", "BrokerReports", "Configuration", "KafkaPrimitives", "TestSupport"]),
+            tests("ClientMetrics", ["ApusCore", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
             tests(
                 "SchemaRegistry",
                 [
-                    "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "LossReports", "SchemaLanguage",
-                    "StateMachine", "KafkaPrimitives", "BrokerReports",
+                    "ApusCore", "ClusterMetadata", "KafkaStoredMessages", "SchemaLanguage",
+                    "StateMachine", "KafkaPrimitives",
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
@@ -743,7 +736,7 @@ let targets: [Target] =
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
-            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones", "LossReports"]),
+            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
     + room(
         "Node",
@@ -809,6 +802,12 @@ let targets: [Target] =
                     "ApusCore", "Configuration", "EventLoop", "FileSystem", "Inspection", "Networking", "Serving",
                     "Telemetry",
                 ]),
+            .testTarget(
+                name: "ReleasedValueTests",
+                dependencies: [
+                    "Alerts", "ApusCore", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Inspection",
+                    "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring",
+                ], swiftSettings: settings),
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
             tests(
                 "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),
@@ -862,7 +861,7 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
-                    "TestSupport", "QuorumRecovery", "StorageFormat", "LossReports", "LogStorage",
+                    "TestSupport", "QuorumRecovery", "StorageFormat", "LogStorage",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives", "ApusCore"], resources: [.copy("Corpus")]),

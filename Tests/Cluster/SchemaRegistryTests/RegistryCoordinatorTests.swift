@@ -1,8 +1,7 @@
 import ApusCore
-import BrokerReports
 import ClusterMetadata
+import KafkaPrimitives
 import KafkaStoredMessages
-import LossReports
 import SchemaRegistry
 import StateMachine
 import Testing

@@ -1,5 +1,4 @@
 package import ApusCore
-import BrokerReports
 package import ClusterMetadata
 package import Configuration
 import Controller
@@ -7,8 +6,6 @@ import EventLoop
 import KafkaPrimitives
 import Liveness
 package import Logins
-import LossReports
-import MirrorMetadata
 package import Networking
 import Quorum
 import Raft

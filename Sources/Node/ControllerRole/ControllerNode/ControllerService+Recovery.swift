@@ -1,5 +1,5 @@
 import ApusCore
-import BrokerReports
+import ClusterMetadata
 import Controller
 import CoordinatorRuntime
 import EventLoop

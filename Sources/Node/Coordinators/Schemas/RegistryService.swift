@@ -1,11 +1,9 @@
 package import ApusCore
-import BrokerReports
 package import ClusterMetadata
 import Configuration
 import EventLoop
 import KafkaPrimitives
 import KafkaProtocol
-import LossReports
 package import SchemaRegistry
 package import Serving
 import StateMachine

@@ -1,0 +1,78 @@
+package import ApusCore
+package import Authorization
+
+/// A change that a broker asks of the controller. Each can be repeated.
+///
+/// The reply has an optional `MirrorRefusal` for each topic of `follow` and `move`, and one for the others.
+package enum MirrorChange: Equatable, Sendable {
+    case create(MirrorLink)
+    /// Fails if the link has changed meanwhile.
+    case replace(MirrorLink, by: MirrorLink)
+    /// Its promoted topics become ordinary ones.
+    case delete(link: Int64)
+    /// Creates the topics, or gives them the source's partitions and configs.
+    case follow([FollowedTopic], link: Int64)
+    case move([MovedTopic], link: Int64)
+    /// All ACLs that the link should have here. Those that it has added before and that are missing are removed.
+    case grant([AccessControlEntry], link: Int64)
+    /// Adds to the gaps of a topic. A controller of 0.3.0 refuses it.
+    case note(CopyGaps, topic: TopicID)
+
+    /// The most partitions that one change adds, and the most topics that it has. Its records must fit into a batch.
+    package static let partitionsMax = 4000
+    package static let topicsMax = 200
+}
+
+/// A topic as the source describes it.
+package struct FollowedTopic: Equatable, Sendable {
+    package var name: String
+    package var sourceID: TopicID
+    package var partitionCount: Int32
+    /// Nil leaves them as they are, or makes a new topic keep its records forever.
+    package var configs: [Config]?
+    /// A later value of `MirrorTopic.safeSince`.
+    package var safeSince: Timestamp?
+
+    package struct Config: Equatable, Sendable {
+        package var name: String
+        package var value: String
+
+        package init(_ name: String, _ value: String) { (self.name, self.value) = (name, value) }
+    }
+
+    package init(name: String, sourceID: TopicID, partitionCount: Int32, configs: [Config]?) {
+        self.name = name
+        self.sourceID = sourceID
+        self.partitionCount = partitionCount
+        self.configs = configs
+    }
+}
+
+/// A cause of a transition of `MirrorTopic`.
+package enum MirrorMove: Equatable, Sendable {
+    case fail(reason: String)
+    case retry
+    case beginPromotion
+    case endPromotion
+    /// See `MirrorTopic.promotedEnds`.
+    case promote(ends: Int64)
+    case failOver
+}
+
+package struct MovedTopic: Equatable, Sendable {
+    package var id: TopicID
+    package var move: MirrorMove
+    /// Of a failure. The causes follow all topics in the payload, because 0.3.0 neither sends nor reads them.
+    package var cause: MirrorCause?
+
+    package init(_ id: TopicID, _ move: MirrorMove, cause: MirrorCause? = nil) {
+        (self.id, self.move, self.cause) = (id, move, cause)
+    }
+}
+
+package struct MirrorRefusal: Error, Equatable, Sendable, CustomStringConvertible {
+    package var code: ErrorCode
+    package var description: String
+
+    package init(_ code: ErrorCode, _ description: String) { (self.code, self.description) = (code, description) }
+}
