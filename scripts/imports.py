@@ -14,12 +14,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TOOLCHAIN = {"Swift", "Synchronization", "Glibc", "Foundation", "FoundationEssentials", "Dispatch", "Testing"}
-PURE = {
-    "ApusCore", "ConfigValues", "Configuration", "StateMachine", "Raft", "Authorization", "ClusterMetadata", "Controller",
-    "Replication", "Groups", "Transactions", "Balancing", "Lag", "BrokerReports",
-    "TimeZones", "Tiering", "Inspection", "Alerts", "Throughput", "Metering",
-    "FaultTruth", "PageCaching", "WriteAhead", "Quotas", "Liveness",
-}
+PURE_FOLDER = ROOT / "Sources/Cluster"
+PURE_ELSEWHERE = {"ApusCore", "ConfigValues", "Configuration", "TimeZones", "FaultTruth"}
 WORLD = {"Glibc", "Foundation", "FoundationEssentials", "Dispatch"}
 IMPORT = re.compile(r"^(?:@\w+(?:\(\w+\))? )?(?:(?:public|package|internal|fileprivate|private) )?import (?:\w+ )?(\w+)", re.M)
 
@@ -73,7 +69,7 @@ def main() -> int:
                     found.append(f"{path}: imports {module}, which the manifest does not list for {name}")
                 if name in released and module == "Foundation":
                     found.append(f"{path}: {name} is part of apus and imports Foundation")
-                if name in PURE and module in WORLD:
+                if (PURE_FOLDER in folder.parents or name in PURE_ELSEWHERE) and module in WORLD:
                     found.append(f"{path}: {name} is pure and imports {module}")
         if any(folder.rglob("*.swift")):
             unused = sorted(listed - imported - programs)

@@ -90,3 +90,13 @@ def test_a_target_imports_only_what_the_readme_of_its_folder_allows(tmp_path, cl
         "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", "Sources/High/Tool/Tool.swift": "import Log\n",
         "Sources/Low/README.md": "", "Sources/High/README.md": f"**May import:** {clause}\n"})
     assert found == ([] if is_allowed else ['Sources/High/README.md: Tool depends on Log, which "May import" does not allow'])
+
+
+@pytest.mark.parametrize("folder, name, is_pure", [("Cluster", "New", True), ("Formats", "TimeZones", True), ("Node", "New", False)])
+def test_a_target_is_pure_by_its_folder_or_its_name(tmp_path, folder, name, is_pure):
+    path = f"Sources/{folder}/{name}"
+    targets = [{"name": name, "type": "regular", "path": path, "dependencies": []}]
+    found = violations("imports.py", tmp_path, {
+        "bin/swift": f"#!/bin/sh\necho '{json.dumps({'targets': targets})}'\n", f"{path}/Clock.swift": "import Glibc\n",
+        f"Sources/{folder}/README.md": ""})
+    assert found == ([f"{path}/Clock.swift: {name} is pure and imports Glibc"] if is_pure else [])
