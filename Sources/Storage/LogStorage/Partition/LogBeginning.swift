@@ -18,6 +18,7 @@ extension PartitionLog {
     ///
     /// After a crash during the call, the log has a prefix of its old records or none; it never has the new end without the
     /// producers. Afterwards the new state survives a power loss, except in a cloud partition, whose log is only a cache.
+    /// Only the effect of `noteVerified` is not durable.
     func restart(at beginning: LogBeginning) throws(LogError) {
         let (end, isDurable) = (beginning.endOffset, self.configuration.storage != .cloud)
         let hadRecords = self.size > 0

@@ -70,17 +70,19 @@ extension PartitionLog {
     ///
     /// - Returns: how many segments can be deleted now. The others wait for that flush or for `addMissingSnapshots`.
     func keepProducers(ofOldest count: Int) throws(LogError) -> Int {
-        let isTiered = self.configuration.storage == .tiered
-        // A crash can end the deletion after any segment.
-        let starts = self.segments[(isTiered ? 1 : count)...count].map(\.baseOffset)
-        let lacking = self.addMissingSnapshots(at: starts)
-        let unwritten = isTiered ? self.producers.unwrittenTransactions : []
-        let waiting = starts.firstIndex { $0 == lacking || unwritten.contains($0) }
-        let written = Set(starts[..<(waiting ?? starts.count)])
-        try LogError.storage { () throws(FileSystemError) in
-            try self.producers.writeDue(at: written, folder: self.folder, self.fileSystem)
+        guard self.configuration.storage == .tiered else {
+            let start = self.segments[count].baseOffset
+            if !self.producers.snapshots.contains(start) { self.addSnapshot(at: start) }
+            try self.producers.writeDue(at: [start], folder: self.folder, self.fileSystem)
+            return count
         }
-        return waiting ?? count
+        // A crash can end the deletion after any segment.
+        let starts = self.segments[1...count].map(\.baseOffset)
+        let lacking = self.addMissingSnapshots(at: starts)
+        let unwritten = self.producers.unwrittenTransactions
+        let ready = starts.prefix { $0 != lacking && !unwritten.contains($0) }
+        try self.producers.writeDue(at: Set(ready), folder: self.folder, self.fileSystem)
+        return ready.count
     }
 
     /// A segment has no snapshot if a crash came before its flush, or if many waited for one flush. Returns the first offset
@@ -90,14 +92,17 @@ extension PartitionLog {
         let entriesMax = 200_000
         let countMax = max(1, entriesMax / max(1, self.producers.table.producerCount))
         // A truncation can still remove the marker of a commit. The table knows only those after the snapshot it began with.
-        let isTiered = self.configuration.storage == .tiered
-        let unsettled = isTiered ? self.producers.table.firstUnreplicatedOffset : nil
+        let unsettled = self.producers.table.firstUnreplicatedOffset
         for (index, offset) in Set(offsets).subtracting(self.producers.snapshots).sorted().enumerated() {
             guard index < countMax, offset <= unsettled ?? offset else { return offset }
-            self.producers.addDue(self.rewoundProducers(to: offset))
-            self.isFolderChanged = true
+            self.addSnapshot(at: offset)
         }
         return nil
+    }
+
+    private func addSnapshot(at offset: Offset) {
+        self.producers.addDue(self.rewoundProducers(to: offset))
+        self.isFolderChanged = true
     }
 
     /// Must precede the removal of the first segment, so that no crash leaves a damaged spare of an earlier one.

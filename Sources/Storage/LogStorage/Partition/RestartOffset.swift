@@ -20,7 +20,8 @@ enum RestartOffset {
 }
 
 extension PartitionLog {
-    /// Like `truncateFully`. The new log start offset survives a power loss also if the log is tiered.
+    /// Like `truncateFully`. It first calls `synchronizeIdentity`. The removal of the leader epochs and the new log start
+    /// offset survive a power loss, also if the log is tiered.
     func restart(atLeaderStart offset: Offset) throws(LogError) {
         try self.synchronizeIdentity()
         try self.writeRestartOffset(offset)

@@ -142,14 +142,14 @@ struct ProducerStates: Sendable {
     /// Writes the snapshots at `offsets` that are on their way, before the part of the log goes that holds the same states.
     ///
     /// When it returns, they survive kill -9, and a power loss once a flush prepared later has been performed.
-    mutating func writeDue(
-        at offsets: Set<Offset>, folder: String, _ fileSystem: FileSystemPort
-    ) throws(FileSystemError) {
+    mutating func writeDue(at offsets: Set<Offset>, folder: String, _ fileSystem: FileSystemPort) throws(LogError) {
         for snapshot in self.taken + self.due where offsets.contains(snapshot.offset) {
             guard let table = snapshot.callOff() else { continue }
-            try fileSystem.replaceContents(
-                of: Self.path(snapshot.offset, folder: folder), with: ProducerSnapshotFile.encode(table).array,
-                durable: false)
+            try LogError.storage { () throws(FileSystemError) in
+                try fileSystem.replaceContents(
+                    of: Self.path(snapshot.offset, folder: folder), with: ProducerSnapshotFile.encode(table).array,
+                    durable: false)
+            }
             self.unsynchronized.append(snapshot.offset)
         }
         self.due.removeAll { offsets.contains($0.offset) }
@@ -182,16 +182,12 @@ struct ProducerStates: Sendable {
         // The log may continue behind the batches that were expected.
         self.expected = ExpectedProducers()
         let first = segments.first?.baseOffset ?? offset
-        self.table = ProducerStateTable(endOffset: min(max(first, context.logStartOffset), offset))
-        for snapshot in self.snapshots.reversed() where snapshot <= offset {
-            if let table = try self.load(snapshot, context: context) {
-                self.table = table
-                break
-            }
-            _ = try LogError.storage { () throws(FileSystemError) in
-                try self.removeSnapshots(folder: context.folder, context.fileSystem) { $0 == snapshot }
-            }
+        let latest = try self.loadLatest(upTo: offset, context: context)
+        let validEnd = latest?.endOffset ?? .unknown
+        _ = try LogError.storage { () throws(FileSystemError) in
+            try self.removeSnapshots(folder: context.folder, context.fileSystem) { $0 > validEnd && $0 <= offset }
         }
+        self.table = latest ?? ProducerStateTable(endOffset: min(max(first, context.logStartOffset), offset))
         try self.table.replay(segments, to: offset)
         self.table.removeExpired(now: context.now, expirationMs: context.expirationMilliseconds)
     }
@@ -203,6 +199,14 @@ struct ProducerStates: Sendable {
         var logStartOffset: Offset
         var now: Timestamp
         var expirationMilliseconds: Int64
+    }
+
+    /// The state in the latest valid snapshot at or before `offset`; nil if there is none.
+    func loadLatest(upTo offset: Offset, context: ReplayContext) throws(LogError) -> ProducerStateTable? {
+        for snapshot in self.snapshots.reversed() where snapshot <= offset {
+            if let table = try self.load(snapshot, context: context) { return table }
+        }
+        return nil
     }
 
     /// The state in the snapshot at `offset`; nil if there is none or it is damaged.

@@ -87,13 +87,8 @@ package struct UploadTicket: Sendable {
                 throw LogError(.corruptFile, error.description)
             }
         }
-        let context = log.replayContext(now: now)
-        var table = ProducerStateTable(endOffset: log.segments[0].baseOffset)
-        for snapshot in log.producers.snapshots.reversed() where snapshot <= start {
-            guard let loaded = try log.producers.load(snapshot, context: context) else { continue }
-            table = loaded
-            break
-        }
+        let latest = try log.producers.loadLatest(upTo: start, context: log.replayContext(now: now))
+        var table = latest ?? ProducerStateTable(endOffset: log.segments[0].baseOffset)
         try table.replay(log.segments, to: start)
         return table
     }

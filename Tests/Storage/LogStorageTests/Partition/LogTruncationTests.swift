@@ -49,14 +49,6 @@ struct LogTruncationTests {
         #expect(try LogFixture(disk).open().epochs.latest == 3)
     }
 
-    @Test("of the start up to the end leaves no epoch, although a recovery reads the deleted records")
-    func startAtEnd() throws {
-        let fixture = try LogFixture(SimulatedFileSystem())
-        try fixture.open().append(10, epoch: 3)
-        let found = try fixture.open(logStartOffset: 10)
-        #expect(found.logEndOffset == 10 && found.epochs.latest == nil)
-    }
-
     @Test(
         "uses files only in between, and leaves the same log as one with the lock",
         arguments: [.end(9), .end(8), .end(2), .end(0), .restart(20)] as [LogTruncation.Target])

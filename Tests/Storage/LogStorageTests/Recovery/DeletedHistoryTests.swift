@@ -30,6 +30,14 @@ struct DeletedHistoryTests {
         } while !copy.position.isCaughtUp
     }
 
+    @Test("A log that starts at its end has no epoch, although a recovery reads the deleted records")
+    func startAtEnd() throws {
+        let fixture = try LogFixture(self.disk)
+        try fixture.open().append(10, epoch: 3)
+        let found = try fixture.open(logStartOffset: 10)
+        #expect(found.logEndOffset == 10 && found.epochs.latest == nil)
+    }
+
     @Test(
         "A transaction that began in the store is aborted although the first snapshot is missing or damaged",
         arguments: [nil, [], [0, 1, 2]] as [[UInt8]?], [false, true])
