@@ -40,7 +40,8 @@ package struct FailoverJudge: Sendable {
     private var storeInquiryEnd: Instant
     package private(set) var nextReview = Instant.distantFuture
 
-    private static let probationLengths: ClosedRange<Int64> = 30...600
+    /// In thresholds. A relapse doubles the length.
+    package static let probationLengths: ClosedRange<Int64> = 30...600
 
     package init(threshold: Threshold?, sessionTimeout: Interval, image: MetadataImage, now: Instant) {
         self.threshold = threshold

@@ -71,6 +71,11 @@ package final class ClusterMemory {
         max(self.committedEnd(partition), self.claimed[partition] ?? 0)
     }
 
+    /// The highest high watermark of all leaders of a partition; 0 if the topic does not exist.
+    func highWatermark(of partition: TopicPartition) -> Offset {
+        self.id(of: partition).flatMap { self.claimed[$0] } ?? 0
+    }
+
     /// Nil if the topic does not exist.
     func id(of partition: TopicPartition) -> TopicIDPartition? {
         self.metadata.topicIDs[partition.topic].map { TopicIDPartition(topicID: $0, partition: partition.partition) }

@@ -40,5 +40,5 @@ extension SeedPlan {
 
 extension ClusterShape {
     /// Configs with which retention runs from the start, five times a second.
-    static let promptRetention = ["log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "200"]
+    package static let promptRetention = ["log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "200"]
 }

@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import History
 import KafkaClient
+import Liveness
 import LogStorage
 
 /// Runs a simulation from start to end.
@@ -33,7 +34,7 @@ package final class SimulationRun {
     private static let healingMax = Interval.seconds(120)
     private static let readingMax = Interval.seconds(60)
     /// The longest probation of `FailoverJudge`, at the default `apus.failover.silence.ms`.
-    private static let suspicionMax = Interval.seconds(600)
+    private static let suspicionMax = Interval.seconds(FailoverJudge.probationLengths.upperBound)
 
     /// - Parameter sink: called with every entry of the trace as a line of text.
     package init(_ scenario: SeedPlan, sink: ((String) -> Void)? = nil) {

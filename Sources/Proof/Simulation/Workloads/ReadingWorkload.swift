@@ -63,10 +63,9 @@ final class FinalReading {
     var missing: [(key: TopicPartition, position: Offset, end: Offset)] {
         let memory = self.context.watch.memory
         return self.partitions.compactMap { key in
-            guard let topic = memory.metadata.topic(named: key.topic) else { return nil }
-            let id = TopicIDPartition(topicID: topic.id, partition: key.partition)
+            guard let id = memory.id(of: key) else { return nil }
             // For partitions without known committed records, the end is the high watermark of the leader.
-            let leader = topic[key.partition]?.leader ?? .none
+            let leader = memory.metadata.partition(id)?.leader ?? .none
             let end = max(memory.committedEnd(id), memory.replicas[leader]?[id]?.highWatermark ?? 0)
             let position = self.readers.map { $0.positions[key] ?? 0 }.min() ?? 0
             return position < end ? (key, position, end) : nil

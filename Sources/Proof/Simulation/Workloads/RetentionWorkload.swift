@@ -55,10 +55,10 @@ package final class RetentionWorkload: Workload {
     /// Deletes up to one of the last committed records, also within a batch.
     private func delete() {
         let memory = self.context.watch.memory
-        guard let id = memory.metadata.topic(named: self.topic.name)?.id,
-            let partition = self.topic.partitions.randomElement(using: &self.random)
+        guard let partition = self.topic.partitions.randomElement(using: &self.random),
+            let id = memory.id(of: partition)
         else { return self.deleteLater() }
-        let end = memory.committedEnd(TopicIDPartition(topicID: id, partition: partition.partition))
+        let end = memory.committedEnd(id)
         let offset = max(0, end - Int64.random(in: 0...30, using: &self.random))
         self.isDeleting = true
         self.check.delete(partition, before: offset, from: self.deleter) { [weak self] error in

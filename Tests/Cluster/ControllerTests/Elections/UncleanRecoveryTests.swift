@@ -11,7 +11,7 @@ struct UncleanRecoveryTests {
     private static let name = TopicPartition(topic: "t", partition: 0)
 
     /// A topic on the brokers 0 to 2 whose leader 0 has failed when no other replica was in sync.
-    private struct Outage {
+    struct Outage {
         var test: TestController
         let topic: TopicID
 

@@ -188,14 +188,9 @@ struct ReassignmentTests {
 
     @Test("A cancellation that deletes no replica leaves an unclean election to the recovery, which reports it")
     func cancellationWithoutLeader() throws {
-        var test = try TestController(minInsyncReplicas: 1) { $0.isUncleanLeaderElectionEnabled = true }
-        try test.start([0, 1, 2])
-        let topic = try test.createTopic("t", replicas: [[0, 1, 2]])
-        for broker: NodeID in [1, 2] {
-            try test.heartbeat(broker, wantFence: true)
-            try test.heartbeat(broker)
-        }
-        try test.heartbeat(0, wantFence: true)
+        let outage = try UncleanRecoveryTests.Outage(isAllowed: true)
+        var test = outage.test
+        let topic = outage.topic
         for asked in [self.request("t", to: [1, 2]), self.request("t", to: nil)] {
             try test.run { $0.alterPartitionReassignments(asked, context: $1) }
         }

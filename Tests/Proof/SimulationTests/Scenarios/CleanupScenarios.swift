@@ -124,14 +124,20 @@ struct CleanupScenarios {
             try s.wait(until: "broker 1 has the batch") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
             try s.append(tail - 1, to: events)
             try s.inflict(.kill(1))
-            try s.wait(forISR: [2, 3], of: events)
-            try s.write(to: events)
-            #expect(try s.deleteRecords(of: events, before: 2) == .noError)
-            try s.heal()
-            try s.wait(forISR: [1, 2, 3], of: events)
-            try s.elect(1, for: events)
-            #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
-            #expect(s.replica(of: events, on: 1)?.logEndOffset == 3)
+            try Self.expectForgotten(batch, of: events, s)
         }
+    }
+
+    /// Only the killed broker 1 has `batch`, at offset 1. The others write and delete another record there. When broker 1
+    /// leads again, it must append a retry of the batch.
+    static func expectForgotten(_ batch: ScenarioBatch, of events: TopicPartition, _ s: Scenario) throws {
+        try s.wait(forISR: [2, 3], of: events)
+        try s.write(to: events)
+        #expect(try s.deleteRecords(of: events, before: 2) == .noError)
+        try s.heal()
+        try s.wait(forISR: [1, 2, 3], of: events)
+        try s.elect(1, for: events)
+        #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
+        #expect(s.replica(of: events, on: 1)?.logEndOffset == 3)
     }
 }

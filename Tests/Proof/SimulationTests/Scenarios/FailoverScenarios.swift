@@ -173,49 +173,42 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("A node is not ready while it hangs in a write to its metadata log", arguments: ["0", "1000"])
-    func hungMetadataLog(silence: String) throws {
+    /// A node that is not the active controller.
+    private func follower(_ s: Scenario) throws -> NodeID {
+        try #require([1, 2, 3].first { s.node($0).node?.health.controller != $0 } as NodeID?)
+    }
+
+    private func problem(of node: NodeID, _ s: Scenario) -> String? { s.node(node).node?.status.readinessProblem }
+
+    @Test(
+        "A node is not ready while its metadata log hangs: a follower in a write, the active controller in a flush",
+        arguments: [(false, "0"), (false, "1000"), (true, "0")])
+    func hungMetadataLog(isActive: Bool, silence: String) throws {
         var shape = self.combined.with(ClusterShape.silenceKey, silence)
         for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
         try Scenario.run(shape) { s in
-            let follower = try #require([1, 2, 3].first { s.node($0).node?.health.controller != $0 } as NodeID?)
-            func problem() -> String? { s.node(follower).node?.status.readinessProblem }
-            try s.wait(until: "it is ready") { problem() == nil }
-            try s.inflict(.hangWrites(follower))
-            let time = try s.wait(until: "it is not ready") { problem() != nil }
-            #expect(time < .seconds(4) && problem()?.contains("disk of its metadata log") == true)
+            let active = try #require(s.node(1).node?.health.controller)
+            let node = try isActive ? active : self.follower(s)
+            try s.wait(until: "it is ready") { self.problem(of: node, s) == nil }
+            try s.inflict(isActive ? .hangFlushes(node) : .hangWrites(node))
+            let time = try s.wait(until: "it is not ready") { self.problem(of: node, s) != nil }
+            #expect(time < .seconds(isActive ? 2 : 4))
+            #expect(self.problem(of: node, s)?.contains("disk of its metadata log") == true)
             try s.heal()
-            try s.wait(until: "it is ready again") { problem() == nil }
-        }
-    }
-
-    @Test("An active controller is not ready while its followers commit without its flush")
-    func hungMetadataFlush() throws {
-        var shape = self.combined.with(ClusterShape.silenceKey, "0")
-        for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
-        try Scenario.run(shape) { s in
-            let leader = try #require(s.node(1).node?.health.controller)
-            func problem() -> String? { s.node(leader).node?.status.readinessProblem }
-            try s.wait(until: "it is ready") { problem() == nil }
-            try s.inflict(.hangFlushes(leader))
-            let time = try s.wait(until: "it is not ready") { problem() != nil }
-            #expect(time < .seconds(2) && problem()?.contains("disk of its metadata log") == true)
-            try s.heal()
-            try s.wait(until: "it is ready again") { problem() == nil }
+            try s.wait(until: "it is ready again") { self.problem(of: node, s) == nil }
         }
     }
 
     @Test("A node that was fenced during a pause is not ready with the metadata from before it")
     func readyAfterPause() throws {
         try Scenario.run(self.combined) { s in
-            let follower = try #require([1, 2, 3].first { s.node($0).node?.health.controller != $0 } as NodeID?)
-            func problem() -> String? { s.node(follower).node?.status.readinessProblem }
+            let follower = try self.follower(s)
             _ = try self.events(s, on: [1, 2, 3])
             try s.inflict(.pause(follower))
             try s.wait(until: "it is fenced") { s.committedMetadata.brokers[follower]?.isFenced == true }
             try s.pass(.seconds(4))
             try s.heal()
-            try s.wait(until: "it is ready again") { problem() == nil }
+            try s.wait(until: "it is ready again") { self.problem(of: follower, s) == nil }
             #expect(s.committedMetadata.brokers[follower]?.isFenced == false)
         }
     }

@@ -8,8 +8,7 @@ import Testing
 /// Partitions whose replicas with all records are gone.
 struct UncleanRecoveryScenarios {
     private static let shape = ClusterShape.brokers(3).with("replica.high.watermark.checkpoint.interval.ms", "100")
-    private static let deleting = Self.shape.with("log.initial.task.delay.ms", "0")
-        .with("log.retention.check.interval.ms", "200")
+    private static let deleting = ClusterShape.promptRetention.reduce(Self.shape) { $0.with($1.key, $1.value) }
     private static let lossy = ["unclean.leader.election.enable": "true", "min.insync.replicas": "1"]
 
     /// Leaves broker 2 with 2 records, broker 3 with 5, and the leader 1 with 9. Only the leader runs.
@@ -125,14 +124,7 @@ struct UncleanRecoveryScenarios {
             // The leader writes the checkpoint of its high watermark.
             try s.pass(.seconds(1))
             try self.failLeader(s)
-            try s.wait(forISR: [2, 3], of: events)
-            try s.write(to: events)
-            #expect(try s.deleteRecords(of: events, before: 2) == .noError)
-            try s.heal()
-            try s.wait(forISR: [1, 2, 3], of: events)
-            try s.elect(1, for: events)
-            #expect(try s.result(of: s.beginWrite(batch, to: events, at: s.leader(of: events))) == .noError)
-            #expect(s.replica(of: events, on: 1)?.logEndOffset == 3)
+            try CleanupScenarios.expectForgotten(batch, of: events, s)
         }
     }
 

@@ -36,9 +36,8 @@ final class ConsumingGroup {
     func position(
         after position: Offset, in partition: TopicPartition, catchesUp: Bool, using random: inout SeededRandom
     ) -> Offset {
-        let memory = self.context.watch.memory
-        let end = catchesUp ? memory.id(of: partition).flatMap { memory.claimed[$0] } : nil
-        return max(position + Int64.random(in: 1...9, using: &random), end ?? 0)
+        let end: Offset = catchesUp ? self.context.watch.memory.highWatermark(of: partition) : 0
+        return max(position + Int64.random(in: 1...9, using: &random), end)
     }
 
     /// Notes that a member sends a commit.

@@ -120,10 +120,7 @@ final class LagRounds: @unchecked Sendable {
 
     private var metadata: MetadataImage { self.context.watch.memory.metadata }
 
-    private var ends: [Offset] {
-        let memory = self.context.watch.memory
-        return Self.partitions.map { memory.id(of: $0).flatMap { memory.claimed[$0] } ?? 0 }
-    }
+    private var ends: [Offset] { Self.partitions.map(self.context.watch.memory.highWatermark(of:)) }
 
     private var epochs: Int {
         let topics = Self.partitions.map(\.topic) + [InternalTopic.offsets, InternalTopic.management]
