@@ -14,7 +14,8 @@ let shortBuild: [SwiftSetting] = [
     .unsafeFlags([
         "-Xfrontend", "-gnone", "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo",
         "-num-threads", "1", "-Xfrontend", "-enable-single-module-llvm-emission", "-Xfrontend", "-disable-llvm-verify",
-        // The compiler would record what it needs to skip unchanged files, which it cannot do here.
+        // The compiler would record what it needs to skip unchanged files, which it cannot do here. The second flag
+        // saves the hash by which a module with unchanged code avoids code generation.
         "-Xfrontend", "-disable-incremental-imports", "-Xfrontend", "-disable-incremental-llvm-codegen",
     ]),
     .unsafeFlags(
@@ -567,7 +568,7 @@ let targets: [Target] =
                     "BrokerReports", "FaultTruth", "Lag", "FileSystem", "SimulatedStorage", "Telemetry", "History",
                     "KafkaRecords", "Raft", "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas",
                     "KafkaAdmin", "KafkaClient", "Authorization", "ControllerRole", "NodeAssembly", "RequestChannels",
-                    "Serving",
+                    "Serving", "Liveness",
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "MirrorMetadata", "RegistryClient",
