@@ -15,8 +15,6 @@ def before_call(context, case, kwargs):
     # The server refuses a longer request line before the router sees it.
     for values in (path, query):
         values.update({name: value[:2000] for name, value in values.items() if isinstance(value, str)})
-    # A broker that does not lead the registry answers a relayed request with 500, so that the sender tries another.
-    query.pop("relayed", None)
     if "cluster_id" in path:
         path["cluster_id"] = os.environ["CLUSTER_ID"]
     # Three of four requests name things that exist, but none deletes the topic.

@@ -124,7 +124,7 @@ struct TransferRoutes: Sendable {
         ) { r in
             r.discussion =
                 "Ids, versions and texts stay as they are. If an id or a version differs, nothing of the request is taken."
-            _ = r.flag("relayed", "Set by a broker that passes the request to the leader.")
+            r.internalFlag("relayed")
             let versions = r.field(
                 "versions", version.list(0...1000), default: [], "Each after those that it refers to.")
             let configs = r.field("configs", Self.config.list(0...1000), default: [])

@@ -58,7 +58,7 @@ struct OpenAPIDescription {
             "operationId": .string(route.id), "tags": .array([.string(route.tag)]), "summary": .string(route.summary),
         ]).described(declaration.discussion)
         if declaration.isPublic { operation = operation.adding(["security": .array([])]) }
-        let parameters = declaration.parameters.map { parameter in
+        let parameters = declaration.parameters.filter(\.isPublic).map { parameter in
             JSONValue.object([
                 "name": .string(parameter.property.name), "in": .string(parameter.isInPath ? "path" : "query"),
                 "required": .boolean(parameter.property.isRequired), "schema": self.json(parameter.property.schema),

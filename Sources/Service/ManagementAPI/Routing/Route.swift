@@ -81,6 +81,7 @@ package struct RouteDeclaration: Sendable {
     struct URLParameter: Sendable {
         var property: Schema.Property
         var isInPath: Bool
+        var isPublic = true
         var parse: @Sendable ([String], inout Arguments) throws(APIError) -> Void
     }
 
@@ -120,6 +121,12 @@ package struct RouteDeclaration: Sendable {
         _ name: String, _ input: Input<Value>, default value: Value, _ summary: String? = nil
     ) -> Parameter<Value> {
         self.add(name, input, default: .some(value), summary)
+    }
+
+    /// Accepts a flag that only brokers set. The description of the API leaves it out.
+    package mutating func internalFlag(_ name: String) {
+        _ = self.query(name, Input<Bool>.bool, default: false)
+        self.parameters[self.parameters.count - 1].isPublic = false
     }
 
     /// Declares `{cluster_id}`. The router answers 404 for the id of another cluster.
