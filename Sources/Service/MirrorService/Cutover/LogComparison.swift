@@ -19,10 +19,6 @@ struct LogComparison: Sendable {
     let isWanted: @Sendable () -> Bool
 
     private static let bytesMax = 4 << 20
-    /// How long a side may return nothing, apart from throttle times.
-    private static let patience = Interval.seconds(30)
-    /// How long it may throttle without returning records.
-    private static let throttleMax = Interval.seconds(300)
 
     /// Retention has deleted records while they were compared.
     private struct Overtaken: Error {}
@@ -75,8 +71,10 @@ struct LogComparison: Sendable {
     {
         var digest = LogDigest(isCompacted: self.isCompacted)
         let scratch = CompressionScratch()
-        var (position, bytesMax, leader) = (start, Self.bytesMax, NodeID.none)
-        var (deadline, throttled) = (admin.cluster.now + Self.patience, Interval.zero)
+        var position = start
+        var bytesMax = Self.bytesMax
+        var leader = NodeID.none
+        var patience = ComparisonPatience(isCompacted: self.isCompacted, now: admin.cluster.now)
         while position < self.endOffset {
             guard self.isWanted(), !digest.isFull else {
                 throw MirrorProblem(
@@ -88,37 +86,30 @@ struct LogComparison: Sendable {
             let askedAt = admin.cluster.now
             let response = try await admin.cluster.request(
                 request, newest: FetchRequest.newestByName, to: leader == .none ? .anyBroker : .broker(leader),
-                timeout: Self.patience)
+                timeout: ComparisonPatience.silenceMax)
             let pause = Interval.milliseconds(Int64(max(response.throttleTimeMs, 0)))
             let data = response.responses.first?.partitions.first
             let next =
                 try data.map { try self.add($0, from: position, to: &digest, producer: producer, scratch) } ?? position
             bytesMax = min(max(Self.bytesMax, data?.bytes.sizeOfFragment ?? 0), MirroredBatches.batchBytesMax)
             if next > position {
-                try await self.wait(min(pause, Self.throttleMax), admin)
-                (position, deadline, throttled) = (next, admin.cluster.now + Self.patience, .zero)
+                try await self.wait(min(pause, ComparisonPatience.throttleMax), admin)
+                position = next
+                patience = ComparisonPatience(isCompacted: self.isCompacted, now: admin.cluster.now)
                 continue
             }
-            // A withheld answer says nothing about the partition.
-            let isWithheld = data == nil && pause > .zero
-            let lost = isWithheld ? pause + (admin.cluster.now - askedAt) : pause
-            (throttled, deadline) = (throttled + lost, deadline + lost)
-            guard throttled < Self.throttleMax else {
-                throw MirrorProblem(
-                    "its fetches would be throttled for 5 minutes or more without records; raise the "
-                        + "consumer_byte_rate or the request_percentage that applies to the mirror")
-            }
+            let step = try patience.receivedNothing(
+                data?.errorCode, pause: pause, askedAt: askedAt, now: admin.cluster.now)
             try await self.wait(pause, admin)
-            if isWithheld { continue }
-            guard data?.errorCode != .offsetOutOfRange else { throw Overtaken() }
-            guard admin.cluster.now < deadline else {
-                // A log that ends in a gap has nothing more to compare.
-                if data?.errorCode == .noError, self.isCompacted { break }
-                throw MirrorProblem(
-                    "offset \(position) is answered with \(data?.errorCode ?? .unknownServerError) and no records")
+            switch step {
+            case .fetchAgain: continue
+            case .findLeader:
+                leader = .none
+                try await admin.cluster.pause(for: .milliseconds(100))
+            case .finish: return digest
+            case .startOver: throw Overtaken()
+            case .fail(let error): throw MirrorProblem("offset \(position) is answered with \(error) and no records")
             }
-            leader = .none
-            try await admin.cluster.pause(for: .milliseconds(100))
         }
         return digest
     }
