@@ -314,9 +314,7 @@ package struct LocalCluster: Sendable {
                 self.propertiesFile(of: node),
             ],
             logFile: "\(self.path(of: node))/format.log")
-        var status: Int32 = 0
-        waitpid(process.pid, &status, 0)
-        guard status == 0 else {
+        guard process.waitForExit() == 0 else {
             let output = FileManager.default.contents(atPath: "\(self.path(of: node))/format.log") ?? Data()
             throw LocalClusterError(
                 .format, "formatting node \(node) failed: \(String(decoding: output, as: UTF8.self))")

@@ -91,6 +91,13 @@ package struct NodeProcess: Equatable, Sendable {
         return usage
     }
 
+    /// Blocks until this child process has ended. Returns the status of `waitpid`, which is 0 after a success.
+    package func waitForExit() -> Int32 {
+        var status: Int32 = 0
+        while waitpid(self.pid, &status, 0) < 0, errno == EINTR {}
+        return status
+    }
+
     package var isRunning: Bool { self.usage != nil }
 
     /// The program and its arguments; empty after the process has ended.

@@ -164,11 +164,17 @@ final class SeedSweep: Sendable {
         }
     }
 
-    /// Runs a process and handles its reports. Returns the last completed seed.
-    private func runWorker(_ seeds: ClosedRange<UInt64>) -> UInt64 {
+    /// Another process of this program, with the options of the sweep.
+    private func child(_ arguments: [String]) -> Process {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-        process.arguments = ["--worker", "--seeds", "\(seeds.lowerBound)..\(seeds.upperBound)"] + self.arguments
+        process.arguments = arguments + self.arguments
+        return process
+    }
+
+    /// Runs a process and handles its reports. Returns the last completed seed.
+    private func runWorker(_ seeds: ClosedRange<UInt64>) -> UInt64 {
+        let process = self.child(["--worker", "--seeds", "\(seeds.lowerBound)..\(seeds.upperBound)"])
         let output = Pipe()
         let complaints = Pipe()
         process.standardOutput = output
@@ -268,9 +274,7 @@ final class SeedSweep: Sendable {
     private func shrunk(_ report: WorldReport) -> WorldReport {
         guard report.broken != "crash", report.broken != "hang" else { return report }
         var shrunk = report
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-        process.arguments = ["--shrink", "--seed", "\(report.seed)"] + self.arguments
+        let process = self.child(["--shrink", "--seed", "\(report.seed)"])
         let output = Pipe()
         process.standardOutput = output
         process.standardError = FileHandle.nullDevice

@@ -4,12 +4,11 @@ import Glibc
 ///
 /// `packaging/bundle.sh` creates them. They are found relative to the program, so a bundle can be moved.
 package enum BundledFiles {
-    /// The directory above that of the program; nil without `/proc`.
-    private static let prefix: String? = {
-        guard let program = realpath("/proc/self/exe", nil) else { return nil }
-        defer { free(program) }
-        let folders = String(cString: program).split(separator: "/").dropLast(2)
-        return folders.map { "/\($0)" }.joined()
+    /// The absolute path of this program, without symbolic links; nil without `/proc`.
+    package static let program: String? = {
+        var path = [CChar](repeating: 0, count: Int(PATH_MAX))
+        let size = readlink("/proc/self/exe", &path, Int(PATH_MAX))
+        return size > 0 ? String(decoding: path[..<size].map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self) : nil
     }()
 
     /// The directory of the providers that fit the bundle's OpenSSL; nil outside of a bundle.
@@ -26,7 +25,8 @@ package enum BundledFiles {
     }
 
     private static func path(_ suffix: String) -> String? {
-        guard let prefix = self.prefix, access(prefix + suffix, F_OK) == 0 else { return nil }
-        return prefix + suffix
+        guard let folders = self.program?.split(separator: "/").dropLast(2) else { return nil }
+        let path = folders.map { "/\($0)" }.joined() + suffix
+        return access(path, F_OK) == 0 ? path : nil
     }
 }

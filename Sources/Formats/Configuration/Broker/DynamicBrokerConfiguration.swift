@@ -64,14 +64,7 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     }
 
     private static func value(_ name: String, _ layers: ConfigLayers) -> ConfigValue {
-        guard let key = ConfigTable.broker[name] ?? ConfigTable.dynamicBroker[name] else {
-            preconditionFailure("undeclared config \(name)")
-        }
-        guard let text = layers.text(name) else { return key.defaultValue }
-        do throws(ConfigValueError) {
-            return try key.parse(text)
-        } catch {
-            return key.defaultValue
-        }
+        let table = ConfigTable.broker[name] == nil ? ConfigTable.dynamicBroker : ConfigTable.broker
+        return table.value(of: name) { layers.text($0) }
     }
 }

@@ -135,10 +135,7 @@ enum ClusterCommand {
 
     /// The values of `--config` as `NAME=VALUE`, without units.
     static func configs(_ parsed: ParsedCommand) throws -> [String] {
-        try parsed.values("--config").map { text in
-            guard let (name, value) = try ConfigText.pair(text) else { throw parsed.invalid("--config", "NAME=VALUE") }
-            return "\(name)=\(value)"
-        }
+        try TopicsCommand.settings(parsed).map { "\($0.name)=\($0.value)" }
     }
 
     /// A relative store would depend on the directory in which a later command starts a node.

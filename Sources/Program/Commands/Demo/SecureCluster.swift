@@ -97,9 +97,7 @@ final class SecureCluster {
         let credentials = users.flatMap { ["--add-scram", "SCRAM-SHA-512=[name=\($0),password=change-me-\($0)]"] }
         let process = try self.startInFolder(
             ["\(self.configs)/prepare.sh"] + credentials, logFile: self.logFile(of: "prepare"))
-        var status: Int32 = 0
-        while waitpid(process.pid, &status, 0) < 0, errno == EINTR {}
-        guard status == 0 else {
+        guard process.waitForExit() == 0 else {
             throw CommandFailure(lines: "cannot create certificates and users:\n\(self.lastLines(of: "prepare"))")
         }
     }

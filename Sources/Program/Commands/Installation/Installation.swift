@@ -1,4 +1,5 @@
 import CommandLineArguments
+import EventLoop
 import FoundationEssentials
 
 /// The files that come with the program. They are found relative to it, so an installation can be moved.
@@ -13,11 +14,10 @@ struct Installation {
     let program: String
 
     init() throws(CommandFailure) {
-        do {
-            self.program = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        } catch {
-            throw CommandFailure("cannot determine the path of this program: \(error)")
+        guard let program = BundledFiles.program else {
+            throw CommandFailure("cannot determine the path of this program: /proc/self/exe cannot be read")
         }
+        self.program = program
     }
 
     /// The absolute path of a shipped file or directory; nil if it is missing.

@@ -1,4 +1,5 @@
 import CommandLineArguments
+import EventLoop
 import FoundationEssentials
 import Glibc
 
@@ -36,9 +37,8 @@ enum SimulateCommand {
     /// The path of `apus-simulate` beside this program, or else on the PATH.
     private static func findProgram() -> String? {
         var directories: [String] = []
-        if let resolved = realpath("/proc/self/exe", nil) {
-            directories.append(URL(fileURLWithPath: String(cString: resolved)).deletingLastPathComponent().path)
-            free(resolved)
+        if let program = BundledFiles.program {
+            directories.append(URL(fileURLWithPath: program).deletingLastPathComponent().path)
         }
         if let path = getenv("PATH") {
             directories += String(cString: path).split(separator: ":").map { String($0) }

@@ -142,7 +142,7 @@ enum TopicsCommand {
     }
 
     /// Parses the values of `--config`.
-    private static func settings(_ parsed: ParsedCommand) throws -> [TopicDraft.Setting] {
+    static func settings(_ parsed: ParsedCommand) throws -> [TopicDraft.Setting] {
         try parsed.values("--config").map { text in
             guard let (name, value) = try ConfigText.pair(text) else { throw parsed.invalid("--config", "NAME=VALUE") }
             return .init(name: name, value: value)

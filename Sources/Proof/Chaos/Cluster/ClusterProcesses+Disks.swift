@@ -22,8 +22,7 @@ extension ClusterProcesses {
             throw ChaosError(.file, "cannot replace the disk of node \(node): \(FileFailure.reason(error))")
         }
         let arguments = ["storage", "format", "-t", clusterID, "-c", file, "--no-initial-controllers"]
-        var status: Int32 = 0
-        waitpid(try self.run(node, arguments, log: "format.log", isServer: false).pid, &status, 0)
+        let status = try self.run(node, arguments, log: "format.log", isServer: false).waitForExit()
         guard status == 0, let id = KafkaUUID(try self.identity("directory.id", of: node)) else {
             throw ChaosError(.cluster, "formatting the new disk of node \(node) failed; see its format.log")
         }

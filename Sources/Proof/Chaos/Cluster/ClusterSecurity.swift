@@ -48,9 +48,7 @@ struct ClusterSecurity {
         } catch {
             throw ChaosError(.cluster, error.message)
         }
-        var status: Int32 = 0
-        waitpid(process.pid, &status, 0)
-        guard status == 0 else {
+        guard process.waitForExit() == 0 else {
             throw ChaosError(.cluster, "cannot create a certificate; see \(folder)/openssl.log")
         }
     }

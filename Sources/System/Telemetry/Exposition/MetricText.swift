@@ -62,11 +62,13 @@ package enum MetricText {
         return value == value.rounded() && value.magnitude < 1e15 ? "\(Int64(value))" : "\(value)"
     }
 
-    private static func escaped(_ help: String) -> String {
+    /// Escapes a help text, or the quoted value of a label.
+    static func escaped(_ text: String, isQuoted: Bool = false) -> String {
         var escaped = ""
-        for scalar in help.unicodeScalars {
+        for scalar in text.unicodeScalars {
             switch scalar {
             case "\\": escaped += "\\\\"
+            case "\"" where isQuoted: escaped += "\\\""
             case "\n": escaped += "\\n"
             default: escaped.unicodeScalars.append(scalar)
             }

@@ -158,21 +158,8 @@ package struct MetricLabels: Hashable, Sendable, ExpressibleByDictionaryLiteral 
 
     /// `{a="b",c="d"}` with escaped values, or empty without labels. `extra` is added at the end.
     func rendered(extra: String = "") -> String {
-        var parts = self.pairs.map { "\($0.name)=\"\(Self.escaped($0.value))\"" }
+        var parts = self.pairs.map { "\($0.name)=\"\(MetricText.escaped($0.value, isQuoted: true))\"" }
         if !extra.isEmpty { parts.append(extra) }
         return parts.isEmpty ? "" : "{" + parts.joined(separator: ",") + "}"
-    }
-
-    private static func escaped(_ text: String) -> String {
-        var escaped = ""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\\": escaped += "\\\\"
-            case "\"": escaped += "\\\""
-            case "\n": escaped += "\\n"
-            default: escaped.unicodeScalars.append(scalar)
-            }
-        }
-        return escaped
     }
 }
