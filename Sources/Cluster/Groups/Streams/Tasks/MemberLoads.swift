@@ -1,3 +1,5 @@
+import StateMachine
+
 /// The numbers of replicas that members and their processes have during an assignment. Both are positions in arrays.
 struct MemberLoads {
     /// Orders processes by their replicas per member.

@@ -1,4 +1,5 @@
 import ApusCore
+import StateMachine
 
 /// The assignor of streams groups. Its cost is O((tasks + standbys + members) log members).
 ///

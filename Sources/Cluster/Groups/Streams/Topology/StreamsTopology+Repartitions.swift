@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaStoredMessages
+import StateMachine
 
 extension StreamsTopology {
     /// The visit of a subtopology in a pass over all of them.
