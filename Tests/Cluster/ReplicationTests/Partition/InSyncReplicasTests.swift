@@ -4,18 +4,9 @@ import Testing
 
 /// ISR shrinking and expansion.
 @Suite struct InSyncReplicasTests {
-    /// A leader with log end offset 10, high watermark 10, and follower 3 out of sync.
-    private func leaderWithOutsider() -> ReplicaFixture {
-        var fixture = ReplicaFixture.leader(isr: [1, 2])
-        fixture.append(to: 10)
-        fixture.fetch(from: 2, at: 10)
-        _ = fixture.take()
-        return fixture
-    }
-
     @Test("A follower that reaches the high watermark is proposed")
     func aFollowerThatReachesTheHighWatermarkIsProposed() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 9)
         #expect(fixture.take() == expected())
         fixture.fetch(from: 3, at: 10)
@@ -54,7 +45,7 @@ import Testing
 
     @Test("A caught up replica holds the high watermark before it is proposed")
     func aCaughtUpReplicaHoldsTheHighWatermarkBeforeItIsProposed() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         let sent = fixture.take()
         fixture.replica.alterPartitionCompleted(
@@ -88,7 +79,7 @@ import Testing
 
     @Test("A follower that was caught up outside the ISR does not hold the high watermark after a restart")
     func restartedFollower() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         let (leaving, restarted) = (
             BrokerStatus(id: 3, epoch: 300, isShuttingDown: true), BrokerStatus(id: 3, epoch: 301)
         )
@@ -110,7 +101,7 @@ import Testing
             BrokerStatus(id: 3, epoch: nil),
         ])
     func anIneligibleBrokerIsNotProposed(status: BrokerStatus) {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.replica.brokerChanged(status, now: fixture.now, effects: &fixture.effects)
         fixture.fetch(from: 3, at: 10)
         #expect(fixture.take() == expected())
@@ -118,7 +109,7 @@ import Testing
 
     @Test("A newer registration than the metadata knows is not proposed and an older one is refused")
     func aNewerRegistrationThanTheMetadataKnowsIsNotProposedAndAnOlderOneIsRefused() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         #expect(fixture.fetch(from: 3, at: 10, brokerEpoch: 301) == .read(upTo: 10))
         #expect(fixture.take() == expected())
         #expect(fixture.fetch(from: 3, at: 10, brokerEpoch: 299) == .refuse(.notLeaderOrFollower))
@@ -189,7 +180,7 @@ import Testing
 
     @Test("The metadata may overtake the answer")
     func theMetadataMayOvertakeTheAnswer() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
         #expect(fixture.assign(leader: 1, isr: [1, 2, 3], sameEpoch: true) == .sameEpoch)
@@ -201,7 +192,7 @@ import Testing
 
     @Test("The same partition epoch from the metadata leaves a proposal under way")
     func theSamePartitionEpochFromTheMetadataLeavesAProposalUnderWay() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
         fixture.partitionEpoch += -1
@@ -217,7 +208,7 @@ import Testing
             .newLeaderElected,
         ])
     func aCodeThatTellsOfAnOldViewWaitsForTheMetadata(code: ErrorCode) {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
         fixture.replica.alterPartitionCompleted(
@@ -233,7 +224,7 @@ import Testing
         "A code that says the change was not made returns to the committed ISR",
         arguments: [ErrorCode.ineligibleReplica, .operationNotAttempted])
     func aCodeThatSaysTheChangeWasNotMadeReturnsToTheCommittedISR(code: ErrorCode) {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
         fixture.replica.alterPartitionCompleted(
@@ -244,7 +235,7 @@ import Testing
 
     @Test("Any other code is proposed again after the backoff")
     func anyOtherCodeIsProposedAgainAfterTheBackoff() {
-        var fixture = self.leaderWithOutsider()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         fixture.fetch(from: 3, at: 10)
         _ = fixture.take()
         fixture.replica.alterPartitionCompleted(

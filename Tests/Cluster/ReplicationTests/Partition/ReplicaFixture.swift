@@ -27,6 +27,15 @@ struct ReplicaFixture {
         return fixture
     }
 
+    /// A leader with log end offset 10, high watermark 10, and follower 3 out of sync.
+    static func leaderWithOutsider() -> ReplicaFixture {
+        var fixture = ReplicaFixture.leader(isr: [1, 2])
+        fixture.append(to: 10)
+        fixture.fetch(from: 2, at: 10)
+        _ = fixture.take()
+        return fixture
+    }
+
     /// The metadata contains the next state of the partition. By default the leader epoch is incremented.
     mutating func assign(leader: NodeID, isr: [NodeID], sameEpoch: Bool = false) -> AssignmentOutcome {
         if !sameEpoch { self.leaderEpoch += 1 }

@@ -6,15 +6,6 @@ import Testing
 @Suite struct SettledSessionTests {
     private let session = FetchSessionSlot(sessionID: 7, slot: 3)
 
-    /// A leader whose follower 2 has all 10 records, which are committed.
-    private func caughtUp() -> ReplicaFixture {
-        var fixture = ReplicaFixture.leader(isr: [1, 2])
-        fixture.append(to: 10)
-        fixture.fetch(from: 2, at: 10)
-        _ = fixture.take()
-        return fixture
-    }
-
     private func settle(
         _ fixture: inout ReplicaFixture, epoch: LeaderEpoch = 1, start: Offset = 0, end: Offset = 10, of id: NodeID = 2
     ) -> Bool {
@@ -24,20 +15,20 @@ import Testing
     }
 
     private func settled() -> ReplicaFixture {
-        var fixture = self.caughtUp()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         #expect(self.settle(&fixture) == true)
         return fixture
     }
 
     @Test("Only a follower with nothing to read is settled")
     func onlyAFollowerWithNothingToReadIsSettled() {
-        var fixture = self.caughtUp()
+        var fixture = ReplicaFixture.leaderWithOutsider()
         #expect(self.settle(&fixture, epoch: 0) == false)
         #expect(self.settle(&fixture, start: 1) == false)
         #expect(self.settle(&fixture, end: 9) == false)
         fixture.fetch(from: 3, at: 10)
         #expect(self.settle(&fixture, of: 3) == false, "an ISR change is pending")
-        fixture = self.caughtUp()
+        fixture = ReplicaFixture.leaderWithOutsider()
         #expect(self.settle(&fixture, of: 3) == false, "the replica is not in the ISR")
         fixture.append(to: 11)
         #expect(self.settle(&fixture, end: 11) == false)
