@@ -37,6 +37,7 @@ package struct UnreadScan: Sendable {
     /// - Parameter bytes: the stored batches from `next` on. The last one may be incomplete. Empty if there are no more.
     package mutating func take(_ bytes: ByteSlice, aborted: [Aborted]) {
         guard let start = self.next.take() else { return }
+        precondition(self.readsLeft > 0, "the scan has asked for a read beyond its limit")
         var offset = bytes.count == 0 ? self.log.end : start
         var position = 0
         var hasTransactions = false

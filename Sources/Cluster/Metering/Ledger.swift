@@ -112,6 +112,7 @@ package struct Ledger: Sendable {
     /// The entries to write, in this order; nil while a write is in progress. `writeEnded` must follow.
     package mutating func beginWrite() -> [LedgerEntry]? {
         guard self.writing == nil else { return nil }
+        precondition(self.hours.count <= Self.hourCountMax + 1, "too many hours wait beside the open hour")
         self.writing = self.hours.map { ($0.start, $0.pass, $0.changed, $0.coverage.isComplete) }
         defer { for index in self.hours.indices { self.hours[index].changed = [] } }
         return self.hours.flatMap { hour in

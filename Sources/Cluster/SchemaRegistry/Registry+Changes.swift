@@ -59,6 +59,10 @@ extension Registry {
         guard registration.basis == Registration.Basis(subject, registration.schema, self) else { return ([], nil) }
         let key = SchemaKey(try self.id(for: registration), in: subject.context)
         let version = SubjectVersion(try self.number(for: registration, id: key.id), id: key.id)
+        let isNewID = self[key] == nil && registration.id == nil
+        precondition(!isNewID || key.id >= self.floorID, "a new id is among the ids that may have been lost")
+        let knownID = self[VersionKey(subject, version.number)]?.id
+        precondition(knownID == nil || knownID == key.id, "a version would get another schema")
         var records =
             self[key] == nil
             ? [

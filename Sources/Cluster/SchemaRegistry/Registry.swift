@@ -173,11 +173,13 @@ package struct Registry: Sendable {
             self.uses.set(key, for: SchemaKey(id, in: key.subject.context), change > 0)
             self.memberships.update(Membership(subject: key.subject, id: id)) { count in
                 let sum = (count ?? 0) + change
+                precondition(sum >= 0, "a version is missing in the index of ids")
                 count = sum > 0 ? sum : nil
             }
         }
         var state = self.states.removeValue(forKey: key.subject) ?? SubjectState()
         let index = state.versions.partitioningIndex { $0.number >= key.number }
+        precondition(old == nil || state.versions[index] == old, "a change would replace another version")
         state.versions.replaceSubrange(index..<index + (old == nil ? 0 : 1), with: version.map { [$0] } ?? [])
         state.revision = offset
         if !state.versions.isEmpty { self.states[key.subject] = state }

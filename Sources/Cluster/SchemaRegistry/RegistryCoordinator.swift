@@ -160,6 +160,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
         let leap = self.leap(context)
         do {
             let registry = self.registry.applying(leap)
+            precondition(registry.floorID >= self.registry.floorID, "a leap must not lower the floor of ids")
             let change = try decide(registry)
             // Reads go on while the log takes no records.
             guard !change.records.isEmpty else {

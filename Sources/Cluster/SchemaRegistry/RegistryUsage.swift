@@ -62,6 +62,7 @@ struct RegistryUsage: Sendable {
         own.count += sign * amount.count
         own.bytes += sign * amount.bytes
         own.contexts += sign * amount.contexts
+        precondition(min(own.count, own.bytes, own.contexts) >= 0, "an account has released more than it held")
         self.held[owner] = own.count == 0 && own.bytes == 0 && own.contexts == 0 ? nil : own
         self.total.count += sign * amount.count
         self.total.bytes += sign * amount.bytes

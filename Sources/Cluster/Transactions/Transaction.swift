@@ -139,6 +139,7 @@ extension Transaction {
 
     /// All markers are written.
     func completed(at time: Timestamp) -> Transaction {
+        precondition(self.isEnding, "only a committed or aborted transaction can be completed")
         var next = self.changed(to: self.state == .prepareCommit ? .completeCommit : .completeAbort, at: time)
         next.partitions = []
         next.nextProducerID = .none

@@ -76,6 +76,7 @@ extension TransactionCoordinator {
     /// Sends the markers that must be sent again, or completes the transaction if all are written.
     mutating func resume(_ id: String, into decision: inout Decision, _ context: MachineContext) {
         guard let progress = self.markers[id], let transaction = self[id] else { return }
+        precondition(progress.failed.count <= progress.outstanding.count, "a written marker counts as failed")
         self.markers[id]?.isRetryScheduled = false
         guard !progress.outstanding.isEmpty else {
             self.complete(id, into: &decision, context)

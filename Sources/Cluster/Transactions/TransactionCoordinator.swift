@@ -275,6 +275,7 @@ extension TransactionCoordinator {
 
     /// Adds the records and markers of a transaction that is being committed or aborted.
     func decide(_ id: String, _ ended: Transaction, into decision: inout Decision, _ context: MachineContext) {
+        precondition(ended.isEnding, "markers need a commit or an abort")
         decision.records.append(self.record(id, ended))
         if ended.partitions.isEmpty {
             decision.records.append(self.record(id, ended.completed(at: context.time)))

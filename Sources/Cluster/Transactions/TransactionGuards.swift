@@ -51,6 +51,7 @@ package struct TransactionGuards: Sendable {
     /// Ends a verification, regardless of its result.
     package mutating func release(_ token: Token) {
         guard let held = self.guards[token.producer.id], held.token == token else { return }
+        precondition(held.questionCount > 0, "a guard has outlived its verifications")
         if held.questionCount == 1 {
             self.guards[token.producer.id] = nil
         } else {

@@ -68,6 +68,7 @@ package struct InspectionSchedule: Sendable {
         case .inspecting, .testing:
             return .wait(until: nil)
         case .failed(let retryAt):
+            precondition(self.isWholeDue, "a whole inspection must follow a failure")
             guard now >= retryAt else { return .wait(until: retryAt) }
             self.state = .testing
             return .testLog

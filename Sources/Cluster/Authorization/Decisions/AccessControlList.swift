@@ -113,6 +113,7 @@ package struct AccessControlList: Sendable {
         guard growth != 0, entry.patternType == .prefixed else { return }
         self.prefixLengths[entry.resourceType, default: [:]].update(entry.resourceName.utf8.count) { stored in
             let count = (stored ?? 0) + growth
+            precondition(count >= 0, "a prefixed ACL is missing in the index of lengths")
             stored = count == 0 ? nil : count
         }
     }

@@ -111,6 +111,7 @@ struct MoveQueue: Sendable {
                 self.parked[move.id, default: []].append(.move(move))
                 continue
             }
+            precondition(self.count > 0, "a move has left the queue twice")
             self.count -= 1
             self.bytes -= Double(move.bytes)
             guard let state, Self.fits(move, state, image) else { continue }

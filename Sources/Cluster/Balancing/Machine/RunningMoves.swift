@@ -50,7 +50,10 @@ struct RunningMoves: Sendable {
     }
 
     private mutating func set(_ id: TopicIDPartition, _ new: Running?) {
-        for broker in self.running[id]?.adding ?? [] { self.incoming[broker] = self.count(into: broker) - 1 }
+        for broker in self.running[id]?.adding ?? [] {
+            precondition(self.count(into: broker) > 0, "a running move does not count for its target")
+            self.incoming[broker] = self.count(into: broker) - 1
+        }
         for broker in new?.adding ?? [] { self.incoming[broker] = self.count(into: broker) + 1 }
         self.running[id] = new
     }

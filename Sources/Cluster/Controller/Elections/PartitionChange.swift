@@ -126,6 +126,11 @@ struct PartitionChange {
     private mutating func elect(into record: inout PartitionChangeRecord) {
         let elected = self.election == .preferred ? self.preferredLeader() : self.anyLeader()
         guard elected.leader != self.before.leader else { return }
+        if elected.leader != .none {
+            let hasAllRecords = self.targetISR.contains(elected.leader) || self.targetELR.contains(elected.leader)
+            precondition(hasAllRecords || elected.isUnclean, "a leader outside of the ISR and ELR counts as clean")
+            precondition(self.targetReplicas.contains(elected.leader), "the new leader is not a replica")
+        }
         record.leader = elected.leader
         if elected.isUnclean {
             // No other replica can be in sync with a leader that was not in sync itself.

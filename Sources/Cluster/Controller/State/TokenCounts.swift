@@ -16,5 +16,6 @@ struct TokenCounts: Sendable {
         self.byOwner[token.owner] = owned == 0 ? nil : owned
         let requested = self.byRequester[token.requester, default: 0] + change
         self.byRequester[token.requester] = requested == 0 ? nil : requested
+        precondition(owned >= 0 && requested >= 0, "a removed token was never counted")
     }
 }

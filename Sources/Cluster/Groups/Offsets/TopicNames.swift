@@ -32,6 +32,7 @@ struct TopicNames: Equatable, Sendable {
         mutating func remove(where isUnused: (UInt32) -> Bool) {
             self.free += self.numbers.values.filter(isUnused).sorted(by: >)
             self.numbers = self.numbers.filter { !isUnused($0.value) }
+            precondition(self.numbers.count + self.free.count == self.values.count, "a number is either used or free")
         }
     }
 

@@ -97,6 +97,7 @@ package struct FindingTracker: Sendable {
     ) -> Finding? {
         let earlier = self.traces[key].flatMap { $0.seen == nil ? nil : $0 }
         var trace = earlier ?? Trace(since: now)
+        precondition(trace.endedAt == nil, "an observed problem counts as recovering")
         trace.seen = seen
         trace.isBackdated = seen.since != nil
         let began = seen.since.map { since in self.ends[key].map { max(since, $0 + 1) } ?? since } ?? now

@@ -66,6 +66,9 @@ struct Evidence {
         for id in self.brokers.keys {
             let own = self.fresh[id].flatMap { self.disk(of: $0, threshold) }
             found[id] = self.silence(of: id, threshold) ?? own ?? found[id] ?? self.store(of: id, threshold)
+            guard let verdict = found[id] else { continue }
+            let isReported = verdict.cause == .silent ? self.silences[id] != nil : self.fresh[id] != nil
+            precondition(isReported, "a verdict needs a fresh report of the broker or of a witness")
         }
         return found
     }

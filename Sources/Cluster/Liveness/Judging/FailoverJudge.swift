@@ -73,8 +73,12 @@ package struct FailoverJudge: Sendable {
     /// Returns the next verdict, if there is one. Call it at `nextReview`.
     package mutating func review(_ image: MetadataImage, now: Instant) -> Ruling? {
         self.lastReview = now
-        let ruling = self.rule(image, now: now)
-        if ruling != nil { self.nextReview = now }
+        guard let ruling = self.rule(image, now: now) else { return nil }
+        let action = ruling.verdict.cause.action
+        let broker = ruling.verdict.broker
+        precondition(ruling.suspected.contains(broker) == (action != .acquit), "the suspects contradict the verdict")
+        precondition(action != .demote || self.disagreement == nil, "a demotion needs the consent of all brokers")
+        self.nextReview = now
         return ruling
     }
 
@@ -177,7 +181,9 @@ package struct FailoverJudge: Sendable {
     // MARK: - Probation
 
     private mutating func convict(_ id: NodeID, _ image: MetadataImage, _ threshold: Threshold, now: Instant) {
-        let (lengths, epoch) = (Self.probationLengths, image.brokers[id]?.epoch)
+        precondition(image.brokers[id]?.isFenced == false, "only an unfenced broker can be convicted")
+        let lengths = Self.probationLengths
+        let epoch = image.brokers[id]?.epoch
         // A demoted broker that is fenced has not relapsed, but got worse.
         let isNewFault = !image.brokers(in: .demoted).contains(id)
         var length = lengths.lowerBound
@@ -186,6 +192,7 @@ package struct FailoverJudge: Sendable {
         {
             length = isNewFault ? min(last.length * 2, lengths.upperBound) : last.length
         }
+        precondition(lengths.contains(length), "the length of a probation is out of bounds")
         self.probations[id] = Probation(epoch: epoch, start: now, length: length, lastFault: now)
         if isNewFault { self.convictions[id] = now }
     }

@@ -82,6 +82,7 @@ package struct BrokerWatch: Sendable {
     /// A probe has ended. A disk that answers with an error does not hang.
     package mutating func flushed(directory: Int, now: Instant) {
         guard let probe = self.directories[directory].probe else { return }
+        precondition(!self.directories[directory].isOffline, "an offline directory was probed")
         let time = min(now - probe.start, probe.age + self.threshold.beat)
         self.directories[directory] = Directory(latest: time)
         self.peaks.current = max(self.peaks.current, time)
@@ -132,6 +133,7 @@ private struct StoreWatch {
 
     /// Returns whether a probe begins.
     mutating func advance(by step: Interval, isDoubted: Bool, mayAsk: Bool) -> Bool {
+        precondition(!self.isWaiting || self.outage != nil, "the wait for the store is not counted")
         self.outage = self.outage.map { $0 + step }
         self.sinceSuccess = self.sinceSuccess.map { $0 + step }
         guard mayAsk, !self.isWaiting, isDoubted || self.isAskedAbout || self.outage != nil else { return false }

@@ -58,6 +58,7 @@ package struct PeerWatch: Sendable {
             let known = self.subjects[broker.id]
             subjects[broker.id] = known?.epoch == broker.epoch ? known : Subject(epoch: broker.epoch)
         }
+        precondition(subjects[local] == nil, "a broker is its own witness")
         self.subjects = subjects
     }
 

@@ -140,7 +140,9 @@ package struct ShareSessions: Sendable {
         self.sessions[request.key] = session
         self.keys[request.connection, default: []].append(request.key)
         self.counts[request.account, default: 0] += 1
-        return Turn(holder: session.holder, partitions: session.partitions, evicted: victim.flatMap { self.remove($0) })
+        let evicted = victim.flatMap { self.remove($0) }
+        precondition(self.sessions.count <= self.countMax, "the broker has too many share sessions")
+        return Turn(holder: session.holder, partitions: session.partitions, evicted: evicted)
     }
 
     /// The newest session of the accounts with the most, if they would still have no fewer than `account`.
@@ -165,6 +167,7 @@ package struct ShareSessions: Sendable {
     @discardableResult
     private mutating func remove(_ key: Key) -> Ended? {
         guard let session = self.sessions.removeValue(forKey: key) else { return nil }
+        precondition(self.counts[session.account] != nil, "a session does not count for its account")
         self.keys[session.connection]?.removeAll { $0 == key }
         if self.keys[session.connection]?.isEmpty == true { self.keys[session.connection] = nil }
         self.counts[session.account] = self.counts[session.account].flatMap { $0 > 1 ? $0 - 1 : nil }
