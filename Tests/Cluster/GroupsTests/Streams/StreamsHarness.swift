@@ -55,23 +55,22 @@ extension StreamsRequest {
         return request
     }
 
-    private static func lists(_ partitions: [Int32]) -> [TaskIds] {
-        var list = TaskIds()
-        list.subtopologyId = "0"
-        list.partitions = partitions.map(PartitionIndex.init(rawValue:))
-        return partitions.isEmpty ? [] : [list]
-    }
-
     /// - Parameter active: its tasks of subtopology 0; nil to omit the lists.
     static func beat(_ member: String, _ epoch: Int32, active: [Int32]? = nil, standby: [Int32] = []) -> StreamsRequest
     {
+        func lists(_ partitions: [Int32]) -> [TaskIds] {
+            var list = TaskIds()
+            list.subtopologyId = "0"
+            list.partitions = partitions.map(PartitionIndex.init(rawValue:))
+            return partitions.isEmpty ? [] : [list]
+        }
         var request = StreamsRequest()
         request.groupId = "g"
         request.memberId = member
         request.memberEpoch = epoch
         guard let active else { return request }
-        request.activeTasks = Self.lists(active)
-        request.standbyTasks = Self.lists(standby)
+        request.activeTasks = lists(active)
+        request.standbyTasks = lists(standby)
         request.warmupTasks = []
         return request
     }
@@ -91,6 +90,12 @@ extension StreamsAnswer {
         _ member: String, _ epoch: Int32, active: [Int32]? = nil, standby: [Int32] = [],
         _ statuses: KeyValuePairs<StreamsStatusCode, String> = [:]
     ) -> StreamsAnswer {
+        func lists(_ partitions: [Int32]) -> [TaskIds] {
+            var list = TaskIds()
+            list.subtopologyId = "0"
+            list.partitions = partitions.map(PartitionIndex.init(rawValue:))
+            return partitions.isEmpty ? [] : [list]
+        }
         var answer = StreamsAnswer()
         answer.memberId = member
         answer.memberEpoch = epoch
@@ -102,8 +107,8 @@ extension StreamsAnswer {
             return status
         }
         guard let active else { return answer }
-        answer.activeTasks = Self.lists(active)
-        answer.standbyTasks = Self.lists(standby)
+        answer.activeTasks = lists(active)
+        answer.standbyTasks = lists(standby)
         answer.warmupTasks = []
         return answer
     }
