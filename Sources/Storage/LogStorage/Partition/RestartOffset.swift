@@ -20,8 +20,8 @@ enum RestartOffset {
 }
 
 extension PartitionLog {
-    /// Like `truncateFully`. It first calls `synchronizeIdentity`. The removal of the leader epochs and the new log start
-    /// offset survive a power loss, also if the log is tiered.
+    /// Like `truncateFully`. The removal of the leader epochs and the new log start offset survive a power loss, also if
+    /// the log is tiered. `synchronizeIdentity` comes first, because the log can join the ISR before its first flush.
     func restart(atLeaderStart offset: Offset) throws(LogError) {
         try self.synchronizeIdentity()
         try self.writeRestartOffset(offset)
