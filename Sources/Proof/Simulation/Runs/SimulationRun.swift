@@ -2,8 +2,9 @@ import ApusCore
 import ClusterMetadata
 import History
 import KafkaClient
-import Liveness
 import LogStorage
+
+import struct Liveness.FailoverJudge
 
 /// Runs a simulation from start to end.
 ///
