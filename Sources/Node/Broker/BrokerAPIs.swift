@@ -2,27 +2,88 @@ package import Configuration
 package import Coordinators
 import KafkaPrimitives
 import KafkaProtocol
+package import RemoteTier
 package import Replicas
 package import Serving
 
-/// The APIs for data and metadata.
+/// The APIs for data and metadata. `ProduceHandler` and `ShareLeader` have state, and offer their APIs themselves.
 package enum BrokerAPIs {
-    /// The APIs of the broker role, for clients and other brokers.
-    package static func ofBroker(
-        _ services: BrokerServices, _ store: LogStore, _ transactions: TransactionService,
-        producerIDs: ProducerIDBlocks, forwarded: ForwardedHandler, loggers: NodeLoggers, configs: ConfigChangeCheck
+    /// The APIs that read, search, shorten and describe the logs of this broker.
+    package static func ofLogs(
+        source: FetchSource, store: LogStore, tier: RemoteTier?, threads: RequestThreads
     ) -> ServedAPIs {
-        ServedAPIs { place in
-            guard place == .broker else { return [] }
-            return Self.rows(services, store, transactions, producerIDs, loggers) + Self.rows(forwarded) + [
-                loggers.api(forwarded, configs),
-                ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) { request in
-                    try configs.handle(request, AlterConfigsRequest.self) {
-                        try forwarded.handle($0, AlterConfigsRequest.self, amend: $1)
-                    }
-                },
-            ]
-        }
+        let replication = source.replication
+        let interBroker = replication.configuration.listeners.interBrokerName ?? ""
+        let fetch = FetchHandler(source: source, interBrokerListener: interBroker)
+        let offsets = ListOffsetsHandler(
+            replication: replication, replicas: source.replicas, metadata: source.metadata, coldReads: source.coldReads)
+        let epochs = OffsetForLeaderEpochHandler(replicas: source.replicas)
+        let deletions = DeleteRecordsHandler(replicas: source.replicas, waits: replication.recordDeletions, tier: tier)
+        let large = threads.proportional
+        return Self.onBroker([
+            ServedAPI(.fetch, FetchHandler.versions) { try fetch.handle($0) },
+            ServedAPI(.listOffsets, ListOffsetsHandler.versions, largeRequests: large) { try offsets.handle($0) },
+            ServedAPI(.offsetForLeaderEpoch, OffsetForLeaderEpochRequest.validVersions, largeRequests: large) {
+                try epochs.handle($0)
+            },
+            ServedAPI(.deleteRecords, DeleteRecordsRequest.validVersions) { try deletions.handle($0) },
+            ServedAPI(.describeLogDirs, DescribeLogDirsRequest.validVersions, largeRequests: threads.always) {
+                try DescribeLogDirsHandler(replicas: replication.replicas, store: store).handle($0)
+            },
+        ])
+    }
+
+    /// The API that gives producers their ids.
+    package static func ofProducerIDs(_ blocks: ProducerIDBlocks, transactions: TransactionService) -> ServedAPIs {
+        let handler = InitProducerIdHandler(producerIDs: blocks, transactions: transactions)
+        return Self.onBroker([ServedAPI(.initProducerId, InitProducerIdHandler.versions) { try handler.handle($0) }])
+    }
+
+    /// The APIs with which clients find brokers and leaders.
+    package static func ofMetadata(
+        _ metadata: PublishedMetadata, clusterID: String, replication: ReplicaServices, steering: ClientSteering,
+        topicCreation: AutoTopicCreation
+    ) -> ServedAPIs {
+        let topics = MetadataHandler(
+            replication: replication, metadata: metadata, clusterID: clusterID, steering: steering,
+            topicCreation: topicCreation)
+        let cluster = DescribeClusterHandler(metadata: metadata, clusterID: clusterID, seeds: replication.seeds)
+        let pages = DescribeTopicPartitionsHandler(
+            metadata: metadata, suspicions: replication.suspicions,
+            partitionsMax: replication.configuration.settings.int("max.request.partition.size.limit"))
+        return Self.onBroker([
+            ServedAPI(.metadata, MetadataRequest.validVersions) { try topics.handle($0) },
+            ServedAPI(.describeCluster, DescribeClusterRequest.validVersions) { try cluster.handle($0) },
+            ServedAPI(.describeTopicPartitions, DescribeTopicPartitionsRequest.validVersions) { try pages.handle($0) },
+        ])
+    }
+
+    /// The APIs for configs, ACLs and quotas, and all changes that a broker forwards to the controller.
+    package static func ofAdministration(
+        configuration: BrokerConfiguration, metadata: PublishedMetadata, forwarded: ForwardedHandler,
+        loggers: NodeLoggers, configs: ConfigChangeCheck, threads: RequestThreads
+    ) -> ServedAPIs {
+        let whole = threads.always
+        let rows: [ServedAPI] = [
+            ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions, largeRequests: threads.demanding) {
+                try DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers).handle(
+                    $0)
+            },
+            ServedAPI(.listConfigResources, ListConfigResourcesRequest.validVersions, largeRequests: whole) {
+                try ListConfigResourcesHandler(metadata: metadata).handle($0)
+            },
+            ServedAPI(.describeAcls, DescribeAclsRequest.validVersions, largeRequests: whole) {
+                try DescribeAclsHandler(metadata: metadata).handle($0)
+            },
+            DescribeClientQuotasHandler(metadata: metadata).api.handling(whole),
+            loggers.api(forwarded, configs),
+            ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) { request in
+                try configs.handle(request, AlterConfigsRequest.self) {
+                    try forwarded.handle($0, AlterConfigsRequest.self, amend: $1)
+                }
+            },
+        ]
+        return Self.onBroker(rows + Self.rows(forwarded))
     }
 
     /// The APIs with which controllers describe the metadata.
@@ -42,56 +103,7 @@ package enum BrokerAPIs {
         }
     }
 
-    private static func rows(
-        _ services: BrokerServices, _ store: LogStore, _ transactions: TransactionService,
-        _ producerIDs: ProducerIDBlocks, _ loggers: NodeLoggers
-    ) -> [ServedAPI] {
-        let interBroker = services.configuration.listeners.interBrokerName ?? ""
-        let produce = ProduceHandler(services: services, gate: transactions.gate)
-        let fetch = FetchHandler(services: services, interBrokerListener: interBroker)
-        let listOffsets = ListOffsetsHandler(services: services)
-        let metadata = MetadataHandler(broker: services)
-        let large = services.threads.proportional
-        let demanding = services.threads.demanding
-        let whole = services.threads.always
-        return [
-            ServedAPI(.produce, ProduceHandler.versions) { try produce.handle($0) },
-            ServedAPI(.fetch, FetchHandler.versions) { try fetch.handle($0) },
-            ServedAPI(.listOffsets, ListOffsetsHandler.versions, largeRequests: large) { try listOffsets.handle($0) },
-            ServedAPI(.metadata, MetadataRequest.validVersions) { try metadata.handle($0) },
-            ServedAPI(.deleteRecords, DeleteRecordsRequest.validVersions) {
-                try DeleteRecordsHandler(services: services).handle($0)
-            },
-            ServedAPI(.initProducerId, InitProducerIdHandler.versions) {
-                try InitProducerIdHandler(producerIDs: producerIDs, transactions: transactions).handle($0)
-            },
-            ServedAPI(.offsetForLeaderEpoch, OffsetForLeaderEpochRequest.validVersions, largeRequests: large) {
-                try OffsetForLeaderEpochHandler(services: services).handle($0)
-            },
-            ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions, largeRequests: demanding) {
-                try DescribeConfigsHandler(
-                    configuration: services.configuration, metadata: services.metadata, loggers: loggers
-                )
-                .handle($0)
-            },
-            ServedAPI(.listConfigResources, ListConfigResourcesRequest.validVersions, largeRequests: whole) {
-                try ListConfigResourcesHandler(metadata: services.metadata).handle($0)
-            },
-            ServedAPI(.describeLogDirs, DescribeLogDirsRequest.validVersions, largeRequests: whole) {
-                try DescribeLogDirsHandler(replicas: services.replicas, store: store).handle($0)
-            },
-            ServedAPI(.describeAcls, DescribeAclsRequest.validVersions, largeRequests: whole) {
-                try DescribeAclsHandler(metadata: services.metadata).handle($0)
-            },
-            DescribeClientQuotasHandler(metadata: services.metadata).api.handling(whole),
-            ServedAPI(.describeCluster, DescribeClusterRequest.validVersions) {
-                try DescribeClusterHandler(broker: services).handle($0)
-            },
-            ServedAPI(.describeTopicPartitions, DescribeTopicPartitionsRequest.validVersions) {
-                try DescribeTopicPartitionsHandler(broker: services).handle($0)
-            },
-        ]
-    }
+    private static func onBroker(_ rows: [ServedAPI]) -> ServedAPIs { ServedAPIs { $0 == .broker ? rows : [] } }
 
     /// The APIs that the active controller handles.
     private static func rows(_ handler: ForwardedHandler) -> [ServedAPI] {

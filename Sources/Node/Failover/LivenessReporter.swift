@@ -21,7 +21,8 @@ package import Telemetry
 package final class LivenessReporter: NodeComponent, ControllerChannel.Observer, @unchecked Sendable {
     // Unchecked: the mutable state is accessed on the control loop only; results of other threads are passed to it.
 
-    private let services: BrokerServices
+    private let replication: ReplicaServices
+    private let steering: ClientSteering
     private let platform: NodePlatform
     private let store: LogStore
     /// The loops on which clients depend.
@@ -42,27 +43,29 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     private var isConvicted = false
 
     private var loop: EventLoop { self.platform.control }
-    private var localID: NodeID { self.services.configuration.nodeID }
+    private var localID: NodeID { self.replication.configuration.nodeID }
 
     /// A lost call holds up the next one for this long.
     private var callTimeout: Interval { max(.seconds(2), self.watch.threshold.times(2)) }
 
     /// - Parameter controller: a connection of its own, because other requests wait for their commits.
     package init(
-        services: BrokerServices, store: LogStore, platform: NodePlatform, peers: PeerAccess, calls: NodeCalls,
+        replication: ReplicaServices, steering: ClientSteering, store: LogStore, platform: NodePlatform,
+        peers: PeerAccess, calls: NodeCalls,
         controller: ControllerChannel, log: Logger
     ) {
-        self.services = services
+        self.replication = replication
+        self.steering = steering
         self.platform = platform
         self.store = store
         self.loops = platform.dataNetwork.loops.loops + [platform.storage]
         self.links = BrokerLinks(
             access: PeerAccess(
                 network: platform.controlNetwork, listener: peers.listener, tls: peers.tls, login: peers.login),
-            clientID: "broker-\(services.configuration.nodeID)-beats")
+            clientID: "broker-\(replication.configuration.nodeID)-beats")
         self.controller = controller
         self.log = log
-        self.configuration = FailoverConfiguration(services.configuration.layers)
+        self.configuration = FailoverConfiguration(replication.configuration.layers)
         self.watch = BrokerWatch(
             threshold: Threshold(.zero), directoryCount: store.directories.count, loopCount: self.loops.count,
             now: platform.clock.monotonic)
@@ -97,12 +100,12 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         let (image, delta) = (publication.image, publication.delta)
         guard !delta.changedBrokers.isEmpty || delta.changedConfigurations.contains(.defaultBroker) else { return }
         self.configuration = FailoverConfiguration(
-            self.services.configuration.layers, cluster: image.configuration(of: .defaultBroker))
+            self.replication.configuration.layers, cluster: image.configuration(of: .defaultBroker))
         self.registrations = image.brokers
         self.watch.peers.follow(image, as: self.localID)
         self.links.keep(only: self.configuration.brokerSilence == nil ? [] : self.watch.peers.brokers)
         self.isConvicted =
-            image.brokers[self.localID]?.epoch == self.services.brokerEpoch
+            image.brokers[self.localID]?.epoch == self.replication.brokerEpoch.value
             && image.fencedSuspects.contains(self.localID)
         if self.timer == nil { self.tick() }
     }
@@ -164,12 +167,12 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     }
 
     private func standAside(_ standsAside: Bool) {
-        guard self.services.steering.standsAside != standsAside else { return }
-        self.services.steering.standsAside = standsAside
+        guard self.steering.standsAside != standsAside else { return }
+        self.steering.standsAside = standsAside
         guard standsAside else { return self.log.info("serving clients again", [:]) }
         let reason = self.isConvicted ? "this broker was fenced" : "neither the controller nor a broker answers"
         self.log.warn("sending clients to other brokers", ["reason": LogValue(reason)])
-        self.platform.largeRequests.execute { [replicas = self.services.replicas] in
+        self.platform.largeRequests.execute { [replicas = self.replication.replicas] in
             // A coordinator would resign, and not load its partition again without an election.
             for partition in replicas.all where !partition.isInternal { partition.dismissProducers() }
         }
@@ -185,7 +188,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     package func controllerLost() { self.idleChannel = nil }
 
     private func report() {
-        let epoch = self.services.brokerEpoch
+        let epoch = self.replication.brokerEpoch.value
         guard epoch != .unknown, let channel = self.idleChannel.take() else { return }
         let report = self.watch.report(
             of: self.localID, epoch: epoch, allowsDemotion: self.configuration.allowsDemotion)

@@ -6,7 +6,6 @@ import Configuration
 package import Coordinators
 import EventLoop
 import Failover
-import FileSystem
 import LogStorage
 import Logins
 import LossReports
@@ -23,7 +22,9 @@ import Telemetry
 package struct BrokerParts: Sendable {
     let runtime: BrokerRuntime
     package let coordinators: BrokerCoordinators
-    let services: BrokerServices
+    let records: RecordParts
+    let schemaGate: SchemaGate
+    let topicCreation: AutoTopicCreation
     let shares: ShareLeader
     let store: LogStore
     let incarnationID: KafkaUUID
@@ -46,75 +47,70 @@ package struct BrokerParts: Sendable {
         let (configuration, platform, metadata, logs) = (node.configuration, node.platform, node.metadata, node.logs)
         var random = SeededRandom(seed: seed)
         let incarnationID = KafkaUUID.random(using: &random)
-        let loops = ServingLoops(
-            group: platform.dataNetwork.loops, largeRequests: platform.largeRequests,
-            fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
-            seed: random.next())
-        let storageWork = Self.storageWork(on: platform, log: logs.logger("storage"))
-        let threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
-        let replication = ReplicaServices(
-            configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
-            delayedRequests: loops, storageWork: storageWork, log: logs.logger("replica"), clock: platform.clock,
-            seed: random.next())
+        let access = try Self.accessToBrokers(of: node)
+        let records = RecordParts(node, channel: channel, random: &random)
+        let replication = records.replication
+        let threads = records.threads
         let producerIDs = ProducerIDBlocks(
             controller: channel, brokerID: configuration.nodeID, brokerEpoch: replication.brokerEpoch)
         // A second connection to the controller, for the requests of clients.
         let forwarding = ForwardingQueue(channel: channel.another(for: "forwarding"))
         let forwarded = ForwardedHandler(
             queue: forwarding, metadata: metadata, requestBytesMax: configuration.network.requestBytesMax)
-        let topicCreation = AutoTopicCreation(queue: forwarding, configuration: configuration)
-        let access = try Self.accessToBrokers(of: node)
+        self.topicCreation = AutoTopicCreation(queue: forwarding, configuration: configuration)
         (self.store, self.incarnationID, self.peers) = (store, incarnationID, access)
         self.calls = NodeCalls(
             localID: configuration.nodeID, metadata: metadata, brokers: access, controllers: controllers)
-        self.services = BrokerServices(
-            replication: replication, objectStore: platform.objectStore, clusterID: node.clusterID, metadata: metadata,
-            loops: loops, threads: threads, topicCreation: topicCreation)
+        self.records = records
         self.coordinators = BrokerCoordinators(
             CoordinatorServices(
-                configuration: configuration, metadata: metadata, loops: loops, storageWork: storageWork,
-                log: replication.log, clock: platform.clock),
+                configuration: configuration, metadata: metadata, loops: records.loops,
+                storageWork: replication.storageWork, log: replication.log, clock: platform.clock),
             replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
-            topicCreation: topicCreation, threads: threads, access: access, calls: self.calls,
+            topicCreation: self.topicCreation, threads: threads, access: access, calls: self.calls,
             storage: platform.storage, seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
-        self.services.schemas.use(self.coordinators.schemas)
+        self.schemaGate = SchemaGate(registry: self.coordinators.schemas, threads: threads)
         self.shares = ShareLeader(
-            services: self.services, coordinators: self.coordinators.shareState, calls: self.calls,
+            source: records.source, coordinators: self.coordinators.shareState, calls: self.calls,
             log: logs.logger("groups"), registry: node.metrics)
         self.runtime = BrokerRuntime(
-            self.services, store: store, platform: platform, access: access, calls: self.calls,
-            observers: self.coordinators.observers, components: node.components, incarnationID: incarnationID,
-            log: logs.logger("broker"), seed: random.next(), ended: ended)
+            replication: replication, metadata: metadata, clusterID: node.clusterID, loops: records.loops,
+            threads: threads, tier: records.tier, coldReads: records.coldReads, store: store, platform: platform,
+            access: access, calls: self.calls, observers: self.coordinators.observers, components: node.components,
+            incarnationID: incarnationID, log: logs.logger("broker"), seed: random.next(), ended: ended)
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.listeners = NodeListeners(.broker, of: node)
         self.reporter = BrokerReporter(
-            services: self.services, coordinators: self.coordinators, shares: self.shares, platform: platform,
-            calls: self.calls
+            replication: replication, metadata: metadata, traffic: records.meters.traffic,
+            coordinators: self.coordinators, shares: self.shares, platform: platform, calls: self.calls
         ) { [listeners] in listeners.requestMetrics }
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
         self.recoveries = RecoveryCaller(calls: self.calls)
-        self.storeMonitor = StoreMonitor(self.services.tier, coldReads: self.services.coldReads, metrics: node.metrics)
-        self.components =
-            [
-                ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
-                self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter, self.reports,
-                self.recoveries,
-                BrokerAPIs.ofBroker(
-                    self.services, store, self.coordinators.transactions, producerIDs: producerIDs,
-                    forwarded: forwarded, loggers: node.loggers, configs: node.configChanges),
-                ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
-            ] + Self.ofUpkeep(node, self.services, store, access)
-            + Self.ofStore(self.storeMonitor, self.services.tier, self.coordinators, self.reporter)
-            + Self.statementSenders(self.services, store, self.calls, on: platform.largeRequests)
-            + Self.ofFailover(node, self.services, store, access, self.calls, channel)
-            + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
+        self.storeMonitor = StoreMonitor(records.tier, coldReads: records.coldReads, metrics: node.metrics)
+        var components: [any NodeComponent] = [
+            ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
+            self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter, self.reports,
+            self.recoveries, BrokerAPIs.ofProducerIDs(producerIDs, transactions: self.coordinators.transactions),
+            BrokerAPIs.ofAdministration(
+                configuration: configuration, metadata: metadata, forwarded: forwarded, loggers: node.loggers,
+                configs: node.configChanges, threads: threads),
+            ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
+        ]
+        components += records.handlers(store, self.schemaGate, self.coordinators.transactions, self.topicCreation)
+        components += Self.ofUpkeep(node, records, store, access)
+        components += Self.ofStore(self.storeMonitor, records.tier, self.coordinators, self.reporter)
+        components += Self.statementSenders(replication, store, self.calls, on: platform.largeRequests)
+        components += Self.ofFailover(node, records, store, access, self.calls, channel)
+        self.components = components + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
     }
 
     private static func ofUpkeep(
-        _ node: SharedParts, _ services: BrokerServices, _ store: LogStore, _ peers: PeerAccess
+        _ node: SharedParts, _ records: RecordParts, _ store: LogStore, _ peers: PeerAccess
     ) -> [any NodeComponent] {
         [
-            BrokerMetrics(registry: node.metrics, services: services, store: store),
+            BrokerMetrics(
+                registry: node.metrics, replication: records.replication, metadata: node.metadata,
+                traffic: records.meters.traffic, store: store),
             ZoneRiskMonitor(
                 configuration: node.configuration, metadata: node.metadata, storage: node.platform.storage,
                 log: node.logs.logger("zones")),
@@ -133,15 +129,18 @@ package struct BrokerParts: Sendable {
     }
 
     private static func ofFailover(
-        _ node: SharedParts, _ services: BrokerServices, _ store: LogStore, _ peers: PeerAccess, _ calls: NodeCalls,
+        _ node: SharedParts, _ records: RecordParts, _ store: LogStore, _ peers: PeerAccess, _ calls: NodeCalls,
         _ controller: ControllerChannel
     ) -> [any NodeComponent] {
         let channel = controller.another(for: "liveness")
         return [
-            ControllerLink(channel), ClientNudger(services: services, storage: node.platform.storage),
+            ControllerLink(channel),
+            ClientNudger(
+                configuration: node.configuration, metadata: node.metadata, steering: records.steering,
+                storage: node.platform.storage),
             LivenessReporter(
-                services: services, store: store, platform: node.platform, peers: peers, calls: calls,
-                controller: channel, log: node.logs.logger("broker")),
+                replication: records.replication, steering: records.steering, store: store, platform: node.platform,
+                peers: peers, calls: calls, controller: channel, log: node.logs.logger("broker")),
         ]
     }
 
@@ -153,12 +152,12 @@ package struct BrokerParts: Sendable {
     }
 
     private static func statementSenders(
-        _ services: BrokerServices, _ store: LogStore, _ calls: NodeCalls, on loop: EventLoop
+        _ replication: ReplicaServices, _ store: LogStore, _ calls: NodeCalls, on loop: EventLoop
     )
         -> [any NodeComponent]
     {
         [StatementQueue.Subject.logs, .returns].map {
-            StatementSender($0, services: services, store: store, calls: calls, loop: loop)
+            StatementSender($0, replication: replication, store: store, calls: calls, loop: loop)
         }
     }
 
@@ -170,12 +169,5 @@ package struct BrokerParts: Sendable {
         guard let monitor, let tier else { return [] }
         reporter.add { monitor.figures }
         return [monitor] + (BackupWriter(tier, coordinators: coordinators).map { [$0] } ?? [])
-    }
-
-    private static func storageWork(on platform: NodePlatform, log: Logger) -> StorageWork {
-        let pageCache = PageCache(
-            pool: platform.pool, clock: platform.clock, blockBytes: platform.fileSystem.cacheBlockBytes,
-            memoryBytes: platform.memoryBytes)
-        return StorageWork(pool: platform.pool, pageCache: pageCache, log: log, clock: platform.clock)
     }
 }

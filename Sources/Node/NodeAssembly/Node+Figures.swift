@@ -13,22 +13,22 @@ import Synchronization
 /// of the node's loops, or from any thread if documented.
 extension Node {
     /// The replicas of this node in the order of their topics' names; none without the broker role. Thread-safe.
-    package var replicas: [Partition] { self.parts.broker?.services.replicas.all ?? [] }
+    package var replicas: [Partition] { self.parts.broker?.records.replication.replicas.all ?? [] }
 
     /// The number of added and removed replicas since the start. Thread-safe.
-    package var replicaChanges: Int { self.parts.broker?.services.replicas.changes ?? 0 }
+    package var replicaChanges: Int { self.parts.broker?.records.replication.replicas.changes ?? 0 }
 
     /// The replica of a partition; nil if this node has none. Thread-safe.
-    package func replica(_ id: TopicIDPartition) -> Partition? { self.parts.broker?.services.replicas[id] }
+    package func replica(_ id: TopicIDPartition) -> Partition? { self.parts.broker?.records.replication.replicas[id] }
 
     /// Whether a log directory has failed. Thread-safe.
     package var hasFailedDirectory: Bool { self.parts.broker?.store.failedDirectoryIDs.isEmpty == false }
 
     /// The number of incremental fetch sessions in this broker's cache. Thread-safe.
-    package var fetchSessionCount: Int { self.parts.broker?.services.loops.fetchSessions.withLock { $0.count } ?? 0 }
+    package var fetchSessionCount: Int { self.parts.broker?.records.loops.fetchSessions.withLock { $0.count } ?? 0 }
 
     /// The epoch of this broker's registration; -1 before it is registered. Thread-safe.
-    package var brokerEpoch: BrokerEpoch { self.parts.broker?.services.brokerEpoch ?? .unknown }
+    package var brokerEpoch: BrokerEpoch { self.parts.broker?.records.replication.brokerEpoch.value ?? .unknown }
 
     /// The committed metadata that the request handlers of this node use. Thread-safe.
     package var metadata: PublishedMetadata.Snapshot { self.parts.metadata.current }

@@ -112,7 +112,7 @@ package final class Node: @unchecked Sendable {
     package var storeProblem: String? { self.storeProblems.first }
 
     /// What the problems of the broker's tier are about. Thread-safe.
-    package var storeSubjects: [TierProblems.Subject] { self.parts.broker?.services.tier?.problems.subjects ?? [] }
+    package var storeSubjects: [TierProblems.Subject] { self.parts.broker?.records.tier?.problems.subjects ?? [] }
 
     /// All problems with the object store; those of the whole store come first. Thread-safe.
     package var storeProblems: [String] {
@@ -125,7 +125,7 @@ package final class Node: @unchecked Sendable {
     private func isServing(_ snapshot: PublishedMetadata.Snapshot, leader: NodeID) -> Bool {
         guard let broker = self.parts.broker else { return snapshot.controller != .none && leader != .none }
         guard let registration = snapshot.image.brokers[self.configuration.nodeID] else { return false }
-        return registration.epoch == broker.services.brokerEpoch && !registration.isFenced
+        return registration.epoch == broker.records.replication.brokerEpoch.value && !registration.isFenced
     }
 }
 

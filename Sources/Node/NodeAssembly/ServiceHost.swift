@@ -31,7 +31,10 @@ package struct ServiceHost: Sendable {
     package let reporter: BrokerReporter
     package let reports: ReportKeeper
     package let recoveries: RecoveryCaller
-    package let broker: BrokerServices
+    package let replication: ReplicaServices
+    package let meters: TrafficMeters
+    package let schemaGate: SchemaGate
+    package let topicCreation: AutoTopicCreation
     package let coordinators: BrokerCoordinators
     package let store: LogStore
     /// The id of this process in the registration of the broker.
@@ -54,7 +57,10 @@ package struct ServiceHost: Sendable {
         self.reporter = broker.reporter
         self.reports = broker.reports
         self.recoveries = broker.recoveries
-        self.broker = broker.services
+        self.replication = broker.records.replication
+        self.meters = broker.records.meters
+        self.schemaGate = broker.schemaGate
+        self.topicCreation = broker.topicCreation
         self.coordinators = broker.coordinators
         self.store = broker.store
         self.incarnationID = broker.incarnationID

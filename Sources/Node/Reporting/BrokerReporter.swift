@@ -9,7 +9,7 @@ import KafkaPrimitives
 import Lag
 import LogStorage
 import Networking
-import Replicas
+package import Replicas
 package import Serving
 import Synchronization
 
@@ -28,7 +28,9 @@ extension NodeCallKind {
 
 /// Reports on this broker when another one asks. It does nothing in between.
 package final class BrokerReporter: NodeComponent {
-    private let services: BrokerServices
+    private let replication: ReplicaServices
+    private let metadata: PublishedMetadata
+    private let traffic: BrokerTraffic
     private let coordinators: BrokerCoordinators
     private let network: Network
     private let computing: BlockingPool
@@ -42,14 +44,17 @@ package final class BrokerReporter: NodeComponent {
 
     /// - Parameter listeners: the request metrics of the broker's listeners.
     package init(
-        services: BrokerServices, coordinators: BrokerCoordinators, shares: ShareLeader, platform: NodePlatform,
+        replication: ReplicaServices, metadata: PublishedMetadata, traffic: BrokerTraffic,
+        coordinators: BrokerCoordinators, shares: ShareLeader, platform: NodePlatform,
         calls: NodeCalls, listeners: @escaping @Sendable () -> [RequestMetrics]
     ) {
-        self.services = services
+        self.replication = replication
+        self.metadata = metadata
+        self.traffic = traffic
         self.coordinators = coordinators
         self.network = platform.dataNetwork
         self.computing = platform.computing
-        coordinators.measureLag { [metadata = services.metadata] positions in
+        coordinators.measureLag { positions in
             await BrokerPolling(calls: calls).unreadRecords(at: positions, metadata.current.image)
         }
         calls.serve(.totals) { _, reply in reply(.success(self.totals(listeners()).payload)) }
@@ -57,12 +62,13 @@ package final class BrokerReporter: NodeComponent {
         calls.serve(.groups) { _, reply in self.groups(reply) }
         calls.serve(.clients) { _, reply in self.clients(reply) }
         calls.serve(.lag) { payload, reply in
-            services.storageWork.perform { reply(Self.answer(payload, with: self.logs)) }
+            replication.storageWork.perform { reply(Self.answer(payload, with: self.logs)) }
         }
         calls.serve(.rebalances) { payload, reply in
             reply(Self.answer(payload) { coordinators.rebalances.current[GroupID($0)].map(Rebalance.init) })
         }
-        let queues = QueueReporter(services: services, shards: coordinators.shares.shards, leader: shares)
+        let queues = QueueReporter(
+            metadata: metadata, clock: platform.clock, shards: coordinators.shares.shards, leader: shares)
         calls.serve(.queues) { _, reply in
             queues.readCoordinators { machines in self.compute(reply) { queues.report(machines).payload } }
         }
@@ -96,12 +102,12 @@ package final class BrokerReporter: NodeComponent {
     private func totals(_ listeners: [RequestMetrics]) -> BrokerTotals {
         let loads = listeners.map(\.load)
         return BrokerTotals(
-            time: self.services.clock.wall, traffic: Traffic(self.services.traffic.totals),
+            time: self.replication.clock.wall, traffic: Traffic(self.traffic.totals),
             requests: loads.reduce(0) { $0 + Int64($1.requests) }, connections: loads.reduce(0) { $0 + $1.connections })
     }
 
     private func report() -> BrokerReport {
-        let (replicas, now) = (self.services.replicas.all, self.services.clock.wall)
+        let (replicas, now) = (self.replication.replicas.all, self.replication.clock.wall)
         let partitions = replicas.compactMap { replica in
             replica.leaderLog.map {
                 PartitionReport(
@@ -110,7 +116,7 @@ package final class BrokerReporter: NodeComponent {
             }
         }
         return BrokerReport(
-            version: ApusVersion.current, time: now, traffic: Traffic(self.services.traffic.totals),
+            version: ApusVersion.current, time: now, traffic: Traffic(self.traffic.totals),
             replicas: replicas.count, logBytes: replicas.reduce(0) { $0 + $1.localLogBytes }, partitions: partitions,
             figures: self.sources.withLock { $0 }.flatMap { $0() })
     }
@@ -123,7 +129,7 @@ package final class BrokerReporter: NodeComponent {
     }
 
     private func logs(_ places: [LogPlace]) -> UnreadLogs {
-        UnreadLogs(places.map { self.services.replicas[$0.partition]?.unreadLog(from: $0.offset) })
+        UnreadLogs(places.map { self.replication.replicas[$0.partition]?.unreadLog(from: $0.offset) })
     }
 
     // MARK: - Groups
@@ -131,7 +137,7 @@ package final class BrokerReporter: NodeComponent {
     /// Refuses while a partition is being loaded, because its groups would seem to be deleted.
     private func groups(_ reply: @escaping NodeCalls.Reply) {
         let shards = self.coordinators.groups
-        let image = self.services.metadata.current.image
+        let image = self.metadata.current.image
         let partitions = shards.activePartitions
         let collected = CollectedParts<[GroupOutline]?>(count: partitions.count) { parts in
             guard !parts.contains(nil) else { return reply(.failure(.refused(.coordinatorLoadInProgress))) }
@@ -146,8 +152,8 @@ package final class BrokerReporter: NodeComponent {
     }
 
     private func report(_ groups: [GroupOutline]) -> [CoordinatedGroup] {
-        let (image, history) = (self.services.metadata.current.image, self.coordinators.rebalances.current)
-        let since = self.services.clock.wall - Self.rebalanceWindow
+        let (image, history) = (self.metadata.current.image, self.coordinators.rebalances.current)
+        let since = self.replication.clock.wall - Self.rebalanceWindow
         return groups.filter { !InternalTopic.isProbeGroup($0.id.text) }.map { group in
             let commits = group.commits?.compactMap { commit in
                 LogPlace(commit.partition, offset: commit.offset, in: image).map {

@@ -10,7 +10,8 @@ import Shares
 
 /// Makes this broker's reports on share groups.
 struct QueueReporter: Sendable {
-    let services: BrokerServices
+    let metadata: PublishedMetadata
+    let clock: NodeClock
     let shards: CoordinatorShards<ShareCoordinator>
     let leader: ShareLeader
 
@@ -30,7 +31,7 @@ struct QueueReporter: Sendable {
 
     /// Its work grows with the number of share partitions.
     func report(_ coordinators: [(PartitionIndex, ShareCoordinator)]) -> QueueReport {
-        let image = self.services.metadata.current.image
+        let image = self.metadata.current.image
         let positions = coordinators.flatMap(\.1.states).filter { $0.state.startOffset >= 0 }.map { key, state in
             let start = LogPlace(partition: key.partition, offset: state.startOffset)
             return (group: key.group, entry: QueuePosition(start: start, finishedCount: state.finishedCount))
@@ -50,7 +51,7 @@ struct QueueReporter: Sendable {
     private func reported(_ entry: GivenUpRecords.Entry) -> GivenUp {
         GivenUp(
             count: entry.count, last: LogPlace(partition: entry.key.partition, offset: entry.lastOffset),
-            age: (self.services.clock.monotonic - entry.lastAt).milliseconds)
+            age: (self.clock.monotonic - entry.lastAt).milliseconds)
     }
 
     func deliveries(to group: String) -> [QueueDelivery] {
@@ -62,7 +63,7 @@ struct QueueReporter: Sendable {
         delivery.inFlightCount = figures.acquiredCount
         delivery.finishedCount = figures.finishedCount
         delivery.redeliveredCount = figures.redeliveredCount
-        delivery.stalledFor = figures.stalledSince.map { (self.services.clock.monotonic - $0).milliseconds }
+        delivery.stalledFor = figures.stalledSince.map { (self.clock.monotonic - $0).milliseconds }
         return delivery
     }
 }

@@ -1,5 +1,4 @@
 package import ApusCore
-package import Broker
 import BrokerReports
 package import ClusterMetadata
 import Configuration
@@ -28,14 +27,15 @@ package final class StatementSender: NodeComponent, @unchecked Sendable {
     private static let timeout = Interval.seconds(2)
 
     package init(
-        _ subject: StatementQueue.Subject, services: BrokerServices, store: LogStore, calls: NodeCalls, loop: EventLoop
+        _ subject: StatementQueue.Subject, replication: ReplicaServices, store: LogStore, calls: NodeCalls,
+        loop: EventLoop
     ) {
         self.subject = subject
-        self.replication = services.replication
+        self.replication = replication
         self.store = store
         self.calls = calls
         self.loop = loop
-        self.queue = StatementQueue(subject, localID: services.configuration.nodeID)
+        self.queue = StatementQueue(subject, localID: replication.configuration.nodeID)
     }
 
     package func leaderChanged(to leader: NodeID) { self.update { $0.controllerChanged(to: leader) } }

@@ -7,7 +7,7 @@ import Inspection
 package import Inspector
 import Lag
 package import Metering
-import Replicas
+package import Replicas
 import Serving
 package import Telemetry
 import Throughput
@@ -19,7 +19,8 @@ import Throughput
 package final class LedgerDriver: NodeComponent, @unchecked Sendable {
     // Unchecked: the mutable state is accessed on the loop only.
 
-    private let broker: BrokerServices
+    private let replication: ReplicaServices
+    private let meter: UsageMeter
     private let leases: LeaseDriver
     private let inspector: InspectorService
     private let loop: EventLoop
@@ -36,16 +37,20 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
 
     /// - Parameter process: a random number.
     package init(
-        broker: BrokerServices, leases: LeaseDriver, inspector: InspectorService, loop: EventLoop, control: EventLoop,
-        process: UInt64,
-        metrics: MetricRegistry
+        replication: ReplicaServices, meter: UsageMeter, leases: LeaseDriver, inspector: InspectorService,
+        loop: EventLoop, control: EventLoop,
+        process: UInt64, metrics: MetricRegistry
     ) {
-        (self.broker, self.leases, self.inspector, self.loop) = (broker, leases, inspector, loop)
+        self.replication = replication
+        self.meter = meter
+        self.leases = leases
+        self.inspector = inspector
+        self.loop = loop
         self.control = control
-        self.ledger = Ledger(broker: broker.configuration.nodeID, process: process, start: loop.clock.wall)
+        self.ledger = Ledger(broker: replication.configuration.nodeID, process: process, start: loop.clock.wall)
         self.failures = metrics.counter(
             "apus_usage_write_failures_total", "Writes of the ledger that failed. The next one repeats them.")
-        broker.usage.turnOn()
+        meter.turnOn()
     }
 
     package func brokerServes() {
@@ -86,13 +91,13 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
         self.read()
         self.write()
         let left = Interval.milliseconds(min(max(self.ledger.nextMinute - self.loop.clock.wall, 1), 60_000))
-        _ = self.loop.schedule(after: min(left, self.broker.configuration.inspection.interval)) { self.tick() }
+        _ = self.loop.schedule(after: min(left, self.replication.configuration.inspection.interval)) { self.tick() }
     }
 
     private func read() {
         var reading = Ledger.Reading()
-        reading.counts = self.broker.usage.takeCounts()
-        reading.stored = self.broker.replicas.all.compactMap { replica in
+        reading.counts = self.meter.takeCounts()
+        reading.stored = self.replication.replicas.all.compactMap { replica in
             let topic = replica.topicPartition.topic
             return InternalTopic.isOwn(topic) ? nil : replica.leaderLog.map { (replica.id.topicID, topic, $0.logBytes) }
         }

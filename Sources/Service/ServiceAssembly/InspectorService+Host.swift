@@ -1,9 +1,9 @@
 import AdministrationAPI
 import ApusCore
-import Broker
 import Coordinators
 import Inspector
 import NodeAssembly
+import Replicas
 import ServiceContext
 import Serving
 import Telemetry
@@ -17,11 +17,11 @@ extension InspectorService: TopicNoteStore {
             metrics: host.metrics,
             process: InspectorParts.Process(
                 incarnationID: host.incarnationID,
-                isRegistered: { [broker = host.broker] in broker.brokerEpoch != .unknown },
+                isRegistered: { [epoch = host.replication.brokerEpoch] in epoch.value != .unknown },
                 readOutline: host.readOutline),
             environment: environment)
         self.init(
-            parts, clients: clients, coordinator: host.coordinators.management, topicCreation: host.broker.topicCreation
+            parts, clients: clients, coordinator: host.coordinators.management, topicCreation: host.topicCreation
         )
     }
 }

@@ -16,6 +16,7 @@ import MirrorService
 package import NodeAssembly
 import ObjectStore
 import RecordsAPI
+import Replicas
 import SchemaAPI
 import ServiceContext
 package import Serving
@@ -69,7 +70,7 @@ package struct ServiceAssembly {
     private mutating func assemble() throws(StartError) {
         let leases = self.add(
             LeaseDriver(
-                configuration: self.host.configuration, gate: self.host.broker.throughput, calls: self.host.calls,
+                configuration: self.host.configuration, gate: self.host.meters.throughput, calls: self.host.calls,
                 metadata: self.host.metadata, platform: self.host.platform, log: self.host.logs.logger("broker"),
                 metrics: self.host.metrics))
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
@@ -83,7 +84,7 @@ package struct ServiceAssembly {
             id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
             metadata: self.host.metadata, virtual: virtual)
         let schemas = RegistryAccess(
-            self.host.coordinators.schemas, catalog: self.host.broker.schemas.catalog, clients: try self.clients())
+            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients())
         let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
         let commandRoutes =
@@ -115,7 +116,8 @@ package struct ServiceAssembly {
         let sampler = try NodeSampler(
             configuration: host.configuration, platform: host.platform, metrics: host.metrics,
             broker: BrokerSampler(
-                broker: host.broker, coordinators: host.coordinators, store: host.store, reports: host.reports,
+                replication: host.replication, metadata: host.metadata, traffic: host.meters.traffic,
+                coordinators: host.coordinators, store: host.store, reports: host.reports,
                 metrics: host.metrics))
         let environment = try InspectorParts.Environment(
             configuration: host.configuration, clusterID: host.clusterID, sampler: sampler, reports: host.reports,
@@ -125,7 +127,7 @@ package struct ServiceAssembly {
             let pace = Pace(interval: host.configuration.inspection.interval)
             inspector.add(
                 local: StoreProbe(
-                    store, broker: host.configuration.nodeID, replicas: host.broker.replicas, pace: pace,
+                    store, broker: host.configuration.nodeID, replicas: host.replication.replicas, pace: pace,
                     loop: clients.loop, metrics: host.metrics))
         }
         return inspector
@@ -136,7 +138,8 @@ package struct ServiceAssembly {
         inspector.add(ThroughputChecks(leases: leases, pace: Pace(interval: host.configuration.inspection.interval)))
         self.add(
             LedgerDriver(
-                broker: host.broker, leases: leases, inspector: inspector, loop: try self.clients().loop,
+                replication: host.replication, meter: host.meters.usage, leases: leases, inspector: inspector,
+                loop: try self.clients().loop,
                 control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics))
     }
 
@@ -151,7 +154,7 @@ package struct ServiceAssembly {
             await schemas.catchUp()
             return schemas.copy
         }
-        let service = try MirrorService(mirrors, replication: host.broker.replication, metrics: host.metrics) {
+        let service = try MirrorService(mirrors, replication: host.replication, metrics: host.metrics) {
             () throws(StartError) in
             self.add(
                 ServiceClients(on: try self.addLoop("mirror"), configuration: host.configuration, peers: host.peers))

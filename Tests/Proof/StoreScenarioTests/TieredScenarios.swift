@@ -308,11 +308,11 @@ struct TieredScenarios {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1, 2], self.tiered())
             try s.wait(until: "there is a manifest") { s.manifest(of: events) != nil }
-            let services = try #require(s.node(2).node?.parts.broker?.services)
-            let (own, replica) = (try #require(services.tier), try #require(services.replicas[s.id(of: events)]))
+            let parts = try #require(s.node(2).node?.parts.broker?.records)
+            let (own, replica) = (try #require(parts.tier), try #require(parts.replication.replicas[s.id(of: events)]))
             // A simulated loop is never interrupted, so the node's own tier cannot be late.
             let late = RemoteTier(
-                store: own.store, loop: own.loop, clusterID: services.clusterID, services: services.replication)
+                store: own.store, loop: own.loop, clusterID: parts.node.clusterID, services: parts.replication)
             defer { late.abandon() }
             let isAnswered = Mutex(false)
             late.refresh(replica) { isAnswered.withLock { $0 = true } }

@@ -11,12 +11,14 @@ import Serving
 /// DeleteRecords, key 21, versions 0-2: advances the log start offset, and responds when all live replicas have
 /// followed.
 struct DeleteRecordsHandler: Sendable {
-    let services: BrokerServices
+    let replicas: LocalReplicas
+    let waits: RecordDeletionWaits
+    let tier: RemoteTier?
 
     func handle(_ request: Request) throws {
         let message = try request.decode(DeleteRecordsRequest.self)
         let waiting = WaitingDeletion(
-            request, change: request.summary(of: message), services: self.services, loop: request.loop,
+            request, change: request.summary(of: message), waits: self.waits, loop: request.loop,
             topics: message.topics.map(\.name))
         // As in Kafka, a partition has one result, and its last offset counts.
         var offsets: [TopicPartition: Offset] = [:]
@@ -35,7 +37,7 @@ struct DeleteRecordsHandler: Sendable {
                     waiting.add(name.partition, ofTopic: index, nil, DeletionReply(error: error))
                 case .here(let partition):
                     let reply = partition.deleteRecords(before: offset)
-                    self.services.tier?.logStartAdvanced(of: partition.id)
+                    self.tier?.logStartAdvanced(of: partition.id)
                     waiting.add(name.partition, ofTopic: index, partition, reply)
                 }
             }
@@ -45,6 +47,6 @@ struct DeleteRecordsHandler: Sendable {
 
     /// Only the coordinators may delete records of internal topics.
     private func lookup(_ name: TopicPartition) -> ReplicaLookup {
-        InternalTopic.isInternal(name.topic) ? .missing(.invalidTopicException) : self.services.replica(name)
+        InternalTopic.isInternal(name.topic) ? .missing(.invalidTopicException) : self.replicas.replica(name)
     }
 }

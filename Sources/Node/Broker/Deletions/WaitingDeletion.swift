@@ -20,18 +20,19 @@ final class WaitingDeletion: @unchecked Sendable {
 
     private let request: Request
     private let change: ClusterChangeSummary
-    private let services: BrokerServices
+    private let waits: RecordDeletionWaits
     private let loop: EventLoop
     private let topics: [String]
     private var parts: [Part] = []
     private var timer: TimerID?
     private var isAnswered = false
 
-    init(_ request: Request, change: ClusterChangeSummary, services: BrokerServices, loop: EventLoop, topics: [String])
-    {
+    init(
+        _ request: Request, change: ClusterChangeSummary, waits: RecordDeletionWaits, loop: EventLoop, topics: [String]
+    ) {
         self.request = request.withoutBytes()
         self.change = change
-        self.services = services
+        self.waits = waits
         self.loop = loop
         self.topics = topics
     }
@@ -45,7 +46,7 @@ final class WaitingDeletion: @unchecked Sendable {
     func begin(timeout: Interval) {
         for index in self.parts.indices where !self.parts[index].reply.isDone {
             guard let partition = self.parts[index].partition else { continue }
-            self.parts[index].wait = self.services.replication.recordDeletions.add(partition.id) {
+            self.parts[index].wait = self.waits.add(partition.id) {
                 self.loop.execute { self.look() }
             }
         }
@@ -82,7 +83,7 @@ final class WaitingDeletion: @unchecked Sendable {
         }
         for part in self.parts {
             if let partition = part.partition, let wait = part.wait {
-                self.services.replication.recordDeletions.remove(partition.id, wait)
+                self.waits.remove(partition.id, wait)
             }
             var result = DeleteRecordsResponse.DeleteRecordsPartitionResult()
             result.partitionIndex = part.index

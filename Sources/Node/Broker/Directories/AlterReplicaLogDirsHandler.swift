@@ -59,7 +59,7 @@ extension BrokerRuntime {
     package func apis(at place: APIPlace) -> [ServedAPI] {
         guard place == .broker else { return [] }
         let handler = AlterReplicaLogDirsHandler(mover: self.assigner.mover)
-        let large = self.services.threads.proportional
+        let large = self.threads.proportional
         return [
             ServedAPI(.alterReplicaLogDirs, AlterReplicaLogDirsRequest.validVersions, largeRequests: large) {
                 try handler.handle($0)

@@ -31,7 +31,7 @@ struct FetchAccess {
     var deniesAll: Bool { self.scope == .nothing }
 
     /// The authorization error for a partition; nil if the caller is authorized.
-    mutating func denial(of key: FetchPartitionKey, for request: Request, services: BrokerServices) -> ErrorCode? {
+    mutating func denial(of key: FetchPartitionKey, for request: Request, metadata: PublishedMetadata) -> ErrorCode? {
         switch self.scope {
         case .everything: return nil
         // Kafka returns this error to followers and consumers, not CLUSTER_AUTHORIZATION_FAILED.
@@ -39,7 +39,7 @@ struct FetchAccess {
         case .permittedTopics: break
         }
         if let last = self.last, last.key.topic == key.topic, last.key.topicID == key.topicID { return last.denial }
-        let denial = services.denial(of: key.topicID, named: key.topic, request, usesIDs: 13...)
+        let denial = metadata.denial(of: key.topicID, named: key.topic, request, usesIDs: 13...)
         self.last = (key, denial)
         return denial
     }

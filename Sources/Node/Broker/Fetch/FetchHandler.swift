@@ -15,7 +15,7 @@ import Throughput
 /// topic ids. 15: replica state as a tagged field. 16: endpoints of leaders. 17: directory ids. 18: high watermark of
 /// the follower.
 struct FetchHandler: Sendable {
-    let services: BrokerServices
+    let source: FetchSource
     /// The listener on which other brokers fetch.
     let interBrokerListener: String
 
@@ -31,7 +31,7 @@ struct FetchHandler: Sendable {
         {
             throw RequestError(.invalidField, "replica \(replicaID) must fetch on the inter-broker listener")
         }
-        if replicaID < 0, let delay = self.services.throughput.whereNeeded?.delay(of: request, .fetch) {
+        if replicaID < 0, let delay = self.source.meters.throughput.whereNeeded?.delay(of: request, .fetch) {
             _ = request.loop.schedule(after: delay) { [request = request.withoutBytes()] in
                 guard request.largeRequestLoop != nil || !request.connection.isClosed else { return }
                 self.serve(message, of: replicaID, request)
@@ -48,15 +48,15 @@ struct FetchHandler: Sendable {
             message: message, version: request.apiVersion, replicaID: access.deniesAll ? -1 : replicaID)
         if request.throttle != nil { reader.limit(byQuotasOf: request) }
         if !reader.isFollower {
-            reader.limit(to: self.services.fetchBytesMax)
-            if let limit = self.services.throughput.whereNeeded?.fetchBytesMax(for: request.caller.account) {
+            reader.limit(to: self.source.fetchBytesMax)
+            if let limit = self.source.meters.throughput.whereNeeded?.fetchBytesMax(for: request.caller.account) {
                 reader.limit(to: limit)
             }
         }
         if reader.isFollower, request.largeRequestLoop == nil { request.connection.closeFirstOnExit() }
-        var loop = self.services.loops.servingLoop(of: request.loop)
+        var loop = self.source.loops.servingLoop(of: request.loop)
         let requested = FetchPartitions(message, version: request.apiVersion)
-        let context = self.services.loops.fetchSessions.withLock {
+        let context = self.source.loops.fetchSessions.withLock {
             $0.begin(reader.session, partitions: requested.wanted, forgotten: requested.forgotten, now: loop.loop.now)
         }
         var partitions: [FetchSessionPartition] = []
@@ -72,10 +72,10 @@ struct FetchHandler: Sendable {
                 partitions.append(FetchSessionPartition(request: wanted, slot: Int32(slot)))
             }
         case .incremental(let turn):
-            self.services.loops.fetchSessions.withLock { $0.list(turn, into: &partitions) }
+            self.source.loops.fetchSessions.withLock { $0.list(turn, into: &partitions) }
         }
         // A small request can belong to a large session.
-        if partitions.count > Self.partitionsMax { loop = self.services.loops.largeRequests }
+        if partitions.count > Self.partitionsMax { loop = self.source.loops.largeRequests }
         guard loop.loop.isInEventLoop else {
             loop.loop.execute { [loop, reader, partitions] in
                 self.begin(request, reader, access, context, partitions, on: loop)
@@ -90,7 +90,7 @@ struct FetchHandler: Sendable {
         _ partitions: [FetchSessionPartition], on loop: ServingLoop
     ) {
         WaitingFetch(
-            request, services: self.services, loop: loop, reader: reader, access: access, context: context,
+            request, source: self.source, loop: loop, reader: reader, access: access, context: context,
             partitions: partitions
         ).begin()
     }

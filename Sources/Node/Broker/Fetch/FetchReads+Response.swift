@@ -28,13 +28,13 @@ extension FetchReads {
         case .refused, .sessionless:
             break
         case .full:
-            response.sessionId = self.services.loops.fetchSessions.withLock {
+            response.sessionId = self.source.loops.fetchSessions.withLock {
                 $0.open(
                     self.reader.session, partitions: self.partitions.map(\.request), answers: answers,
                     now: self.loop.now)
             }
         case .incremental(let turn):
-            response.errorCode = self.services.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
+            response.errorCode = self.source.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
             response.sessionId = turn.sessionID
             if response.errorCode == .noError { self.awaitChanges(of: answers, turn) }
         }
@@ -52,7 +52,7 @@ extension FetchReads {
             ? .follower(self.reader.replicaID) : .consumer(connection: request.connection.id, self.cold.account)
         for index in self.replies.indices where self.replies[index].byteCount > 0 {
             guard case .here(let replica) = self.replicas[index] else { continue }
-            self.services.storageWork.pageCache.sent(
+            self.source.replication.storageWork.pageCache.sent(
                 self.replies[index], of: replica, to: reader, now: self.loop.now)
         }
     }
@@ -67,7 +67,7 @@ extension FetchReads {
         response.throttleTimeMs = Int32(clamping: wait.milliseconds)
         if case .incremental(let turn) = context {
             var answers: [FetchPartitionAnswer] = []
-            response.errorCode = self.services.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
+            response.errorCode = self.source.loops.fetchSessions.withLock { $0.finish(turn, answers: &answers) }
             response.sessionId = turn.sessionID
         }
         request.respond(response)
@@ -95,7 +95,7 @@ extension FetchReads {
             }
         }
         // No request of the session is waiting now.
-        if !changed.isEmpty { _ = self.services.loops.fetchSessions.withLock { $0.partitionsChanged(changed) } }
+        if !changed.isEmpty { _ = self.source.loops.fetchSessions.withLock { $0.partitionsChanged(changed) } }
     }
 
     private func fill(_ response: inout FetchResponse, _ answers: [FetchPartitionAnswer], for request: Request) {
@@ -117,7 +117,7 @@ extension FetchReads {
             }
         }
         guard self.reader.version >= 16, !leaders.isEmpty else { return }
-        response.nodeEndpoints = self.services.endpoints(
+        response.nodeEndpoints = self.source.metadata.endpoints(
             of: leaders, listener: request.connection.listenerName
         ).map { .init($0) }
     }
@@ -148,10 +148,9 @@ extension FetchReads {
             data.divergingEpoch.epoch = divergence.leaderEpoch
             data.divergingEpoch.endOffset = divergence.endOffset
         }
-        // An epoch without a leader makes librdkafka read uninitialized memory.
-        if reply.error == .notLeaderOrFollower || reply.error == .fencedLeaderEpoch, reply.leader != .none {
-            data.currentLeader.leaderId = reply.leader
-            data.currentLeader.leaderEpoch = reply.leaderEpoch
+        if reply.error == .notLeaderOrFollower || reply.error == .fencedLeaderEpoch, let leader = reply.leader {
+            data.currentLeader.leaderId = leader.id
+            data.currentLeader.leaderEpoch = leader.epoch
         }
         return data
     }

@@ -9,16 +9,16 @@ extension FetchReads {
     /// Whether the follower gets no records of `replica` now, because replication is throttled. Replicas in the ISR are
     /// never throttled.
     func isHeldBack(_ replica: Partition) -> Bool {
-        guard let throttle = self.services.replication.leaderThrottle.whereNeeded, replica.isThrottledAsLeader,
+        guard let throttle = self.source.replication.leaderThrottle.whereNeeded, replica.isThrottledAsLeader,
             throttle.wait(now: self.loop.now) > .zero
         else { return false }
-        let isr = self.services.metadata.current.image.partition(replica.id)?.isr ?? []
+        let isr = self.source.metadata.current.image.partition(replica.id)?.isr ?? []
         return !isr.contains(self.reader.replicaID)
     }
 
     /// Counts the bytes of throttled partitions that a follower gets, including those of replicas in the ISR.
     func countThrottled() {
-        guard self.reader.isFollower, let throttle = self.services.replication.leaderThrottle.whereNeeded else {
+        guard self.reader.isFollower, let throttle = self.source.replication.leaderThrottle.whereNeeded else {
             return
         }
         var bytes = 0

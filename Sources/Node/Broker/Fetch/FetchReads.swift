@@ -15,7 +15,7 @@ import Synchronization
 
 /// The partitions of a fetch request, and what was last read from them.
 struct FetchReads {
-    let services: BrokerServices
+    let source: FetchSource
     let loop: EventLoop
     let reader: FetchReader
     var partitions: [FetchSessionPartition]
@@ -26,10 +26,10 @@ struct FetchReads {
     private var isFirstRead = true
 
     init(
-        _ partitions: [FetchSessionPartition], by reader: FetchReader, access: FetchAccess, services: BrokerServices,
+        _ partitions: [FetchSessionPartition], by reader: FetchReader, access: FetchAccess, source: FetchSource,
         loop: EventLoop
     ) {
-        self.services = services
+        self.source = source
         self.loop = loop
         self.reader = reader
         self.partitions = partitions
@@ -43,15 +43,16 @@ struct FetchReads {
     mutating func findReplicas(for request: Request) {
         for partition in self.partitions[self.replicas.count...] {
             let key = partition.request.key
-            if let denial = self.access.denial(of: key, for: request, services: self.services) {
+            if let denial = self.access.denial(of: key, for: request, metadata: self.source.metadata) {
                 self.replicas.append(.missing(denial))
             } else if self.reader.session.usesTopicIDs {
                 self.replicas.append(
-                    self.services.replica(TopicIDPartition(topicID: key.topicID, partition: key.partition)))
+                    self.source.replicas.replica(TopicIDPartition(topicID: key.topicID, partition: key.partition)))
             } else {
-                self.replicas.append(self.services.replica(TopicPartition(topic: key.topic, partition: key.partition)))
+                self.replicas.append(
+                    self.source.replicas.replica(TopicPartition(topic: key.topic, partition: key.partition)))
             }
-            if let steering = self.services.steering.whereNeeded, !self.reader.isFollower,
+            if let steering = self.source.steering.whereNeeded, !self.reader.isFollower,
                 case .here(let replica) = self.replicas.last, steering.refusesFetch(of: replica, on: request.connection)
             {
                 self.replicas[self.replicas.count - 1] = .missing(.notLeaderOrFollower)
@@ -146,7 +147,7 @@ struct FetchReads {
         let lastEpoch = wanted.lastFetchedEpoch >= 0 ? wanted.lastFetchedEpoch : nil
         guard self.reader.isFollower else {
             if let rack = self.reader.rack,
-                let preferred = self.services.preferredReadReplica(of: replica, rack: rack, offset: wanted.fetchOffset)
+                let preferred = self.source.preferredReadReplica(of: replica, rack: rack, offset: wanted.fetchOffset)
             {
                 var reply = FetchReply()
                 reply.preferredReadReplica = preferred
@@ -157,7 +158,7 @@ struct FetchReads {
                 isolation: self.reader.isolation, mayReadFollower: self.reader.version >= 11)
             if !self.reader.knowsZstd, replica.storesZstd { return .refusal(.unsupportedCompressionType) }
             guard let magic = self.reader.legacyMagic else {
-                return self.services.fetch(fetch, from: replica, budget: budget, pass: &cold)
+                return self.source.fetch(fetch, from: replica, budget: budget, pass: &cold)
             }
             return self.legacyReply(fetch, replica, magic: magic, budget: budget, cold: &cold)
         }
@@ -182,27 +183,18 @@ struct FetchReads {
         let isHard = self.reader.hasHardLimits
         var budget = budget
         if isHard { budget.minOneBatch = budget.bytesMax > 0 }
-        let services = self.services
-        var reply = services.fetch(fetch, from: replica, budget: budget, pass: &cold)
+        let source = self.source
+        var reply = source.fetch(fetch, from: replica, budget: budget, pass: &cold)
         guard reply.byteCount > 0 else { return reply }
         let reader = LegacyRecordsWriter.Reader(
             magic: magic, firstOffset: fetch.fetchOffset, bytesMax: budget.bytesMax,
             largeMessage: isHard ? .cut : budget.minOneBatch ? .whole : .leftOut)
         let conversion = RecordConversion(fetch: fetch, reader: reader) { [account = cold.account] fetch, budget in
             var pass = ColdPass(account: account)
-            return services.fetch(fetch, from: replica, budget: budget, pass: &pass)
+            return source.fetch(fetch, from: replica, budget: budget, pass: &pass)
         }
         reply.records = .pending(.conversion(conversion, storedBytes: reply.byteCount))
         return reply
-    }
-}
-
-extension BrokerServices {
-    /// Reads for a consumer from the local log, or from the object store if there is one.
-    func fetch(_ fetch: ConsumerFetch, from replica: Partition, budget: FetchBudget, pass: inout ColdPass)
-        -> FetchReply
-    {
-        self.coldReads?.fetch(fetch, from: replica, budget: budget, pass: &pass) ?? replica.fetch(fetch, budget: budget)
     }
 }
 

@@ -20,7 +20,7 @@ import Synchronization
 /// Runs on the data loop of its connection.
 final class WaitingFetch: DelayedFetch {
     private let request: Request
-    private let services: BrokerServices
+    private let source: FetchSource
     private let loop: ServingLoop
     private let reader: FetchReader
     private let context: FetchContext
@@ -46,17 +46,17 @@ final class WaitingFetch: DelayedFetch {
     }
 
     init(
-        _ request: Request, services: BrokerServices, loop: ServingLoop, reader: FetchReader, access: FetchAccess,
+        _ request: Request, source: FetchSource, loop: ServingLoop, reader: FetchReader, access: FetchAccess,
         context: FetchContext, partitions: [FetchSessionPartition]
     ) {
         var request = request.withoutBytes()
         if reader.isFollower { request.throttle = nil }
         self.request = request
-        self.services = services
+        self.source = source
         self.loop = loop
         self.reader = reader
         self.context = context
-        self.reads = FetchReads(partitions, by: reader, access: access, services: services, loop: loop.loop)
+        self.reads = FetchReads(partitions, by: reader, access: access, source: source, loop: loop.loop)
         self.reads.findReplicas(for: request)
     }
 
@@ -106,7 +106,7 @@ final class WaitingFetch: DelayedFetch {
         guard self.id != nil, self.afterPending == nil else { return }
         self.cancelWaits()
         if case .incremental(let turn) = self.context {
-            self.services.loops.fetchSessions.withLock { $0.listChanges(turn, into: &self.reads.partitions) }
+            self.source.loops.fetchSessions.withLock { $0.listChanges(turn, into: &self.reads.partitions) }
             self.reads.findReplicas(for: self.request)
         }
         self.read(isFirst: false, then: .goOn)
@@ -158,7 +158,7 @@ final class WaitingFetch: DelayedFetch {
     private static let highWatermarkPatience = Interval.milliseconds(5)
 
     private var tellsHighWatermarks: Bool {
-        self.reader.isFollower && self.services.configuration.replication.selectsReplicaByRack
+        self.reader.isFollower && self.source.replication.configuration.replication.selectsReplicaByRack
     }
 
     private var hasHighWatermarkToTell: Bool {
@@ -172,9 +172,9 @@ final class WaitingFetch: DelayedFetch {
         guard self.reads.cold.signals.isEmpty else {
             // A fetch that has other records does not wait longer for the store.
             guard self.reads.replies.allSatisfy({ $0.byteCount == 0 }) else { return self.reader.maxWait }
-            return max(self.reader.maxWait, self.services.replication.dynamic.withLock { $0.remoteFetchWaitMax })
+            return max(self.reader.maxWait, self.source.replication.dynamic.withLock { $0.remoteFetchWaitMax })
         }
-        let (replication, now) = (self.services.replication, self.loop.loop.now)
+        let (replication, now) = (self.source.replication, self.loop.loop.now)
         guard self.reader.isFollower,
             replication.recentElections.exist(at: now) || !replication.suspicions.current(now: now).isEmpty
         else { return self.reader.maxWait }
@@ -200,7 +200,7 @@ final class WaitingFetch: DelayedFetch {
         }
         self.afterPending = step
         let (id, loop, work) = (self.registered(), self.loop, pending)
-        self.services.storageWork.perform {
+        self.source.replication.storageWork.perform {
             let found = work.map { (index: $0.index, records: $0.records.perform()) }
             loop.loop.execute { (loop.confined.fetches[id] as? WaitingFetch)?.found(found) }
         }
@@ -250,7 +250,7 @@ final class WaitingFetch: DelayedFetch {
             self.tokens.append((replica, token))
         }
         guard case .incremental(let turn) = self.context else { return true }
-        return self.services.loops.fetchSessions.withLock { $0.awaitChange(turn, id) }
+        return self.source.loops.fetchSessions.withLock { $0.awaitChange(turn, id) }
     }
 
     private func cancelWaits() {

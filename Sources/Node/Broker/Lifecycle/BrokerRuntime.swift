@@ -1,6 +1,6 @@
 package import ApusCore
 package import ClusterMetadata
-import ColdReads
+package import ColdReads
 import Configuration
 import Controller
 import EventLoop
@@ -8,7 +8,7 @@ import KafkaProtocol
 import LogStorage
 import MirrorMetadata
 import Networking
-import RemoteTier
+package import RemoteTier
 package import Replicas
 import Replication
 package import RequestChannels
@@ -25,7 +25,13 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     // Unchecked: mutable state is accessed on the control loop only, or on the storage loop if documented; every entry
     // point asserts that.
 
-    package let services: BrokerServices
+    private let replication: ReplicaServices
+    private let metadata: PublishedMetadata
+    private let clusterID: String
+    private let loops: ServingLoops
+    let threads: RequestThreads
+    private let tier: RemoteTier?
+    private let coldReads: ColdReads?
     private let configuration: BrokerConfiguration
     private let control: EventLoop
     private let storage: EventLoop
@@ -57,12 +63,20 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     ///   - observers: the observers of the internal topics' leadership, by topic.
     ///   - ended: called once on the control loop, when the broker has shut down or was rejected.
     package init(
-        _ services: BrokerServices, store: LogStore, platform: NodePlatform, access: PeerAccess, calls: NodeCalls,
+        replication: ReplicaServices, metadata: PublishedMetadata, clusterID: String, loops: ServingLoops,
+        threads: RequestThreads, tier: RemoteTier?, coldReads: ColdReads?, store: LogStore, platform: NodePlatform,
+        access: PeerAccess, calls: NodeCalls,
         observers: [String: any LeadershipObserver], components: NodeComponents, incarnationID: KafkaUUID,
         log: Logger, seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) {
-        let configuration = services.configuration
-        self.services = services
+        let configuration = replication.configuration
+        self.replication = replication
+        self.metadata = metadata
+        self.clusterID = clusterID
+        self.loops = loops
+        self.threads = threads
+        self.tier = tier
+        self.coldReads = coldReads
         self.configuration = configuration
         self.control = platform.control
         self.storage = platform.storage
@@ -72,13 +86,13 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.ended = ended
         self.incarnationID = incarnationID
         self.fetchers = FetcherPool(
-            services: services.replication, tier: services.tier, network: access.network, listener: access.listener,
+            services: replication, tier: tier, network: access.network, listener: access.listener,
             tls: access.tls, login: access.login)
         self.assigner = ReplicaAssigner(
-            loop: platform.storage, services: services.replication, tier: services.tier, store: store,
+            loop: platform.storage, services: replication, tier: tier, store: store,
             fetchers: self.fetchers, observers: observers, seed: seed)
-        self.housekeeping = Housekeeping(loop: platform.storage, services: services.replication, store: store)
-        if let tier = services.tier, let cloud = configuration.cloud {
+        self.housekeeping = Housekeeping(loop: platform.storage, services: replication, store: store)
+        if let tier, let cloud = configuration.cloud {
             tier.trials.connect(to: calls, tier: tier)
             self.cloudPartitions = CloudPartitions(
                 tier: tier, configuration: cloud, store: store, incarnationID: incarnationID,
@@ -90,14 +104,14 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             timing: BrokerLifecycle.Timing(
                 heartbeatInterval: configuration.liveness.heartbeatInterval,
                 leaveTimeout: configuration.liveness.controlledShutdownEnable ? .seconds(30) : .zero))
-        services.storageWork.failures.setHandler { [weak self] partition in
+        replication.storageWork.failures.setHandler { [weak self] partition in
             guard let self else { return }
             self.storage.execute { self.logFailed(partition) }
         }
     }
 
     package func start() {
-        self.services.replication.controller.setObserver(self)
+        self.replication.controller.setObserver(self)
         self.watchRegistration()
     }
 
@@ -115,10 +129,10 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     /// may now belong to other topics.
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
         self.control.assertInEventLoop()
-        self.services.tier?.noteDeletions(in: publication.delta)
+        self.tier?.noteDeletions(in: publication.delta)
         guard self.isCaughtUp else {
             self.replayed = Replayed(image: publication.image, controller: controller)
-            self.services.metadata.publish(
+            self.metadata.publish(
                 PublishedMetadata.Snapshot(
                     image: publication.image, endOffset: publication.image.lastOffset + 1, controller: controller))
             self.catchUp()
@@ -147,7 +161,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             self.checkDirectories()
             for component in self.components.all { component.replicasUpdated(publication) }
             let end = publication.image.lastOffset + 1
-            self.services.metadata.publish(
+            self.metadata.publish(
                 PublishedMetadata.Snapshot(image: publication.image, endOffset: end, controller: controller))
             self.control.execute { self.applied(publication.image) }
         }
@@ -217,7 +231,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.control.assertInEventLoop()
         let limit = self.configuration.liveness.registrationTimeout
         _ = self.control.schedule(after: limit) { [weak self] in
-            guard let self, self.ended != nil, self.services.brokerEpoch == .unknown else { return }
+            guard let self, self.ended != nil, self.replication.brokerEpoch.value == .unknown else { return }
             self.log.error(
                 "shutting down because the registration timed out", ["ms": LogValue(limit.milliseconds)])
             self.end(clean: false)
@@ -257,7 +271,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
                 self.perform(self.lifecycle.timerFired(now: self.control.now))
             }
         case .registered(let epoch):
-            self.services.brokerEpoch = epoch
+            self.replication.brokerEpoch.value = epoch
             self.log.info("registered", ["epoch": LogValue(epoch)])
             if !self.isCaughtUp { self.catchUp() }
         case .unfenced:
@@ -281,7 +295,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private func sendRegistration() {
         var request = BrokerRegistrationRequest()
         request.brokerId = self.configuration.nodeID
-        request.clusterId = self.services.clusterID
+        request.clusterId = self.clusterID
         request.incarnationId = self.incarnationID
         request.rack = self.configuration.rack
         request.previousBrokerEpoch = self.store.previousBrokerEpoch
@@ -324,7 +338,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         let failed = self.store.failedDirectoryIDs
         request.offlineLogDirs = failed
         // The controller also logs an empty report, so it is not sent.
-        let registration = self.services.metadata.current.image.brokers[self.configuration.nodeID]
+        let registration = self.metadata.current.image.brokers[self.configuration.nodeID]
         let cordoned = self.store.cordonedDirectoryIDs
         if cordoned != registration?.cordonedLogDirectories ?? [] { request.cordonedLogDirs = cordoned }
         self.channel?.send(request, timeout: self.configuration.network.controllerRequestTimeout) {
@@ -346,15 +360,15 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     /// no log recovery.
     package func stop(completion: @escaping @Sendable () -> Void) {
         self.fetchers.stop()
-        self.services.tier?.stop()
+        self.tier?.stop()
         self.storage.execute {
             self.housekeeping.stop()
             self.assigner.mover.stop()
-            let partitions = self.services.replicas.all
+            let partitions = self.replication.replicas.all
             for partition in partitions { partition.stop(refusal: .notLeaderOrFollower) }
             self.flush(partitions)
             do {
-                try self.store.close(partitions, brokerEpoch: self.services.brokerEpoch)
+                try self.store.close(partitions, brokerEpoch: self.replication.brokerEpoch.value)
                 self.log.info("closed all logs", ["partitions": LogValue(partitions.count)])
             } catch {
                 self.log.error(
@@ -367,8 +381,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     /// Flushes the logs of each directory in parallel (`num.recovery.threads.per.data.dir`), so that closing them one
     /// after the other is fast.
     private func flush(_ partitions: [Partition]) {
-        let threads = self.services.replication.dynamic.withLock { $0.recoveryThreadsPerDirectory }
-        self.services.storageWork.performAll(self.store.byDirectory(partitions), threadsPerGroup: threads) {
+        let threads = self.replication.dynamic.withLock { $0.recoveryThreadsPerDirectory }
+        self.replication.storageWork.performAll(self.store.byDirectory(partitions), threadsPerGroup: threads) {
             partition in
             do throws(LogError) {
                 try partition.flush()
@@ -381,11 +395,10 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
 
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
-        self.services.loops.abandon()
-        for admissions in self.services.admissions { admissions.abandon() }
-        self.services.tier?.abandon()
-        self.services.coldReads?.abandon()
-        self.services.replication.abandon()
+        self.loops.abandon()
+        self.tier?.abandon()
+        self.coldReads?.abandon()
+        self.replication.abandon()
         self.channel = nil
     }
 }

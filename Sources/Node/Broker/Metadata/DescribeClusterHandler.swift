@@ -9,11 +9,13 @@ import Serving
 ///
 /// Version 1: endpoint type. 2: fenced brokers, if requested.
 struct DescribeClusterHandler: Sendable {
-    let broker: BrokerServices
+    let metadata: PublishedMetadata
+    let clusterID: String
+    let seeds: SeedSource
 
     func handle(_ request: Request) throws {
         let message = try request.decode(DescribeClusterRequest.self)
-        let snapshot = self.broker.metadata.current
+        let snapshot = self.metadata.current
         var response = DescribeClusterResponse()
         if message.endpointType == ClusterEndpointType.brokers {
             self.describeBrokers(snapshot, message, request, &response)
@@ -32,12 +34,12 @@ struct DescribeClusterHandler: Sendable {
         _ snapshot: PublishedMetadata.Snapshot, _ message: DescribeClusterRequest, _ request: Request,
         _ response: inout DescribeClusterResponse
     ) {
-        response.clusterId = self.broker.clusterID
+        response.clusterId = self.clusterID
         if message.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = request.authorizedClusterOperations()
         }
         let view = ListenerView(image: snapshot.image, listener: request.caller.listener)
-        var random = SeededRandom(seed: self.broker.replication.seeds.next())
+        var random = SeededRandom(seed: self.seeds.next())
         response.controllerId = view.brokerForController(random: &random)
         for id in snapshot.image.brokerIDs {
             guard let registration = snapshot.image.brokers[id],

@@ -12,13 +12,16 @@ import Serving
 /// Topics are sorted by name. If the partition limit is reached, the cursor contains the start of the next page. A
 /// cursor with a negative partition, or in a topic that is not requested, is an INVALID_REQUEST for all topics.
 struct DescribeTopicPartitionsHandler: Sendable {
-    let broker: BrokerServices
+    let metadata: PublishedMetadata
+    let suspicions: PeerSuspicions
+    /// The maximum number of partitions in a response: `max.request.partition.size.limit`.
+    let partitionsMax: Int
 
     func handle(_ request: Request) throws {
         let message = try request.decode(DescribeTopicPartitionsRequest.self)
         let view = ListenerView(
-            image: self.broker.metadata.current.image, listener: request.connection.listenerName,
-            suspected: self.broker.replication.suspicions.current(now: request.receivedAt))
+            image: self.metadata.current.image, listener: request.connection.listenerName,
+            suspected: self.suspicions.current(now: request.receivedAt))
         let wanted = message.topics.map(\.name)
         if let cursor = message.cursor,
             cursor.partitionIndex < 0 || !(wanted.isEmpty || wanted.contains(cursor.topicName))
@@ -30,7 +33,7 @@ struct DescribeTopicPartitionsHandler: Sendable {
         }
         let names = wanted.isEmpty ? view.image.topicIDs.sortedKeys() : Set(wanted).sorted()
         var denied: [TopicPartitionPage.Topic] = []
-        let limit = min(Int(message.responsePartitionLimit), self.broker.describedPartitionsMax)
+        let limit = min(Int(message.responsePartitionLimit), self.partitionsMax)
         var page = TopicPartitionPage(view: view, limit: limit)
         for name in names {
             if let cursor = message.cursor, name < cursor.topicName { continue }

@@ -16,7 +16,11 @@ import Serving
 /// LISTENER_NOT_FOUND for a leader without the listener. 7: leader epoch. 8: authorized operations. 10: topic ids, used
 /// in requests from version 12.
 struct MetadataHandler: Sendable {
-    let broker: BrokerServices
+    let replication: ReplicaServices
+    let metadata: PublishedMetadata
+    let clusterID: String
+    let steering: ClientSteering
+    let topicCreation: AutoTopicCreation
 
     /// If a partition's leader is suspected to have failed, the response waits up to this long for the election of a
     /// new leader. This is longer than the quorum needs to elect a controller first. Without the wait, librdkafka would
@@ -29,18 +33,18 @@ struct MetadataHandler: Sendable {
 
     func handle(_ request: Request) throws {
         let message = try request.decode(MetadataRequest.self)
-        self.broker.replication.suspicions.checkConnections(now: request.loop.now)
+        self.replication.suspicions.checkConnections(now: request.loop.now)
         self.answer(request, message)
     }
 
     private func answer(_ request: Request, _ message: MetadataRequest) {
         let loop = request.loop
-        let suspected = self.broker.replication.suspicions.current(now: loop.now)
-        let snapshot = self.broker.metadata.current
+        let suspected = self.replication.suspicions.current(now: loop.now)
+        let snapshot = self.metadata.current
         let listing = TopicListing(
             view: ListenerView(
                 image: snapshot.image, listener: request.connection.listenerName,
-                suspected: suspected, aside: self.broker.steering.standsAside ? self.broker.configuration.nodeID : nil),
+                suspected: suspected, aside: self.steering.standsAside ? self.replication.configuration.nodeID : nil),
             request: request, version: request.apiVersion,
             includesTopicOperations: message.includeTopicAuthorizedOperations)
 
@@ -61,13 +65,13 @@ struct MetadataHandler: Sendable {
             return
         }
         if message.allowAutoTopicCreation || request.apiVersion < 4,
-            self.broker.configuration.topicCreation.autoCreateEnable
+            self.replication.configuration.topicCreation.autoCreateEnable
         {
             for index in topics.indices where !Self.mayCreate(topics[index], request) {
                 topics[index].errorCode = .topicAuthorizationFailed
             }
             // The response contains UNKNOWN_TOPIC_OR_PARTITION, and the client retries until the topic exists.
-            self.broker.topicCreation.create(
+            self.topicCreation.create(
                 topics.filter { $0.errorCode == .unknownTopicOrPartition }.compactMap(\.name), for: request.caller)
         }
         self.respond(request, message, listing, topics)
@@ -80,8 +84,8 @@ struct MetadataHandler: Sendable {
     ) {
         _ = request.loop.schedule(after: Self.electionCheckInterval) {
             let now = request.loop.now
-            guard now < request.receivedAt + Self.electionWaitMax, self.broker.metadata.current === snapshot,
-                self.broker.replication.suspicions.current(now: now) == suspected
+            guard now < request.receivedAt + Self.electionWaitMax, self.metadata.current === snapshot,
+                self.replication.suspicions.current(now: now) == suspected
             else { return self.answer(request, message) }
             self.answer(request, message, afterChangeOf: snapshot, suspected)
         }
@@ -119,7 +123,7 @@ struct MetadataHandler: Sendable {
         _ topics: [MetadataResponse.MetadataResponseTopic]
     ) {
         var response = MetadataResponse()
-        var fenced = self.broker.replication.suspicions.stillListed(now: request.loop.now)
+        var fenced = self.replication.suspicions.stillListed(now: request.loop.now)
         // Most clients give up their requests to a silent broker only when it is no longer listed.
         if !fenced.isEmpty { fenced.subtract(listing.view.image.suspectedBrokers) }
         var listed = listing.view.listedBrokers(with: fenced)
@@ -137,8 +141,8 @@ struct MetadataHandler: Sendable {
             answer.rack = broker.rack
             return answer
         }
-        response.clusterId = self.broker.clusterID
-        var random = SeededRandom(seed: self.broker.replication.seeds.next())
+        response.clusterId = self.clusterID
+        var random = SeededRandom(seed: self.replication.seeds.next())
         response.controllerId = listing.view.brokerForController(random: &random)
         response.topics = topics
         if message.includeClusterAuthorizedOperations {

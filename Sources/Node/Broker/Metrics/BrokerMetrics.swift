@@ -5,30 +5,37 @@ import EventLoop
 import FileSystem
 import LogStorage
 package import Replicas
-import Serving
+package import Serving
 package import Telemetry
 
 /// The metrics of the broker role: traffic, replicas and logs.
 package final class BrokerMetrics: NodeComponent {
     /// Its gauges refer to this object.
     private unowned let registry: MetricRegistry
-    private let services: BrokerServices
+    private let replication: ReplicaServices
+    private let metadata: PublishedMetadata
+    private let traffic: BrokerTraffic
     private let store: LogStore
     private let census = RecentValue<PartitionCensus>(age: .seconds(1))
     private let transactionTimeoutMax: Int64
     private let zoneRisk = RecentValue<ZoneRiskCensus>(age: .seconds(1))
 
     /// Registers all metrics. Gauges are computed when they are read.
-    package init(registry: MetricRegistry, services: BrokerServices, store: LogStore) {
+    package init(
+        registry: MetricRegistry, replication: ReplicaServices, metadata: PublishedMetadata, traffic: BrokerTraffic,
+        store: LogStore
+    ) {
         self.registry = registry
-        self.services = services
+        self.replication = replication
+        self.metadata = metadata
+        self.traffic = traffic
         self.store = store
-        self.transactionTimeoutMax = services.configuration.settings.integer("transaction.max.timeout.ms")
+        self.transactionTimeoutMax = replication.configuration.settings.integer("transaction.max.timeout.ms")
         self.registerTraffic(registry)
         self.countZones([FetchTraffic.unnamedZone, FetchTraffic.unknownZone], registry)
         self.registerReplicas(registry)
-        services.replication.compaction.register(in: registry, store: store, clock: services.clock)
-        services.storageWork.pageCache.register(in: registry)
+        replication.compaction.register(in: registry, store: store, clock: replication.clock)
+        replication.storageWork.pageCache.register(in: registry)
         registry.gauge("apus_log_open_files", "Open log files.") {
             // All log directories of a node share one cache.
             Double(store.directories.first?.directory.cache.openCount ?? 0)
@@ -37,21 +44,21 @@ package final class BrokerMetrics: NodeComponent {
             Double(store.failedDirectoryIDs.count + store.offlinePaths.count)
         }
         registry.gauge("apus_broker_epoch", "Broker epoch; -1 before the broker is registered.") {
-            Double(services.brokerEpoch.rawValue)
+            Double(replication.brokerEpoch.value.rawValue)
         }
     }
 
     package func replicasUpdated(_ publication: MetadataPublication) {
-        let before = self.services.metadata.current.image
-        self.services.traffic.add(
-            LeadershipChanges(from: before, to: publication, localID: self.services.configuration.nodeID))
+        let before = self.metadata.current.image
+        self.traffic.add(
+            LeadershipChanges(from: before, to: publication, localID: self.replication.configuration.nodeID))
         if !publication.delta.changedBrokers.isEmpty { self.countZones(publication.image.zones, self.registry) }
     }
 
     /// Registers counters of fetched bytes for these consumer racks. Not used if this broker has no rack.
     private func countZones(_ zones: [String], _ registry: MetricRegistry) {
-        guard let ownZone = self.services.configuration.rack else { return }
-        let traffic = self.services.traffic
+        guard let ownZone = self.replication.configuration.rack else { return }
+        let traffic = self.traffic
         for (reader, fetched) in [("consumer", traffic.consumed), ("follower", traffic.replicated)] {
             for zone in zones {
                 guard let counter = fetched.count(zone: zone) else { continue }
@@ -65,7 +72,7 @@ package final class BrokerMetrics: NodeComponent {
     }
 
     private func registerTraffic(_ registry: MetricRegistry) {
-        let traffic = self.services.traffic
+        let traffic = self.traffic
         func show(_ name: MetricName, _ help: String, _ counter: Counter, _ labels: MetricLabels = [:]) {
             registry.counter(name, help, labels) { Double(counter.value) }
         }
@@ -104,8 +111,8 @@ package final class BrokerMetrics: NodeComponent {
         ) {
             let census = self.zoneRisk.value(now: MonotonicClock.now()) {
                 ZoneRiskCensus(
-                    self.services.metadata.current.image, leader: self.services.configuration.nodeID,
-                    defaultMinInsyncReplicas: self.services.configuration.topicDefaults.minInsyncReplicas)
+                    self.metadata.current.image, leader: self.replication.configuration.nodeID,
+                    defaultMinInsyncReplicas: self.replication.configuration.topicDefaults.minInsyncReplicas)
             }
             return Double(census.partitionCount)
         }
@@ -119,7 +126,7 @@ package final class BrokerMetrics: NodeComponent {
         self.register(registry, "apus_log_size_bytes", "Size of all log segments in bytes.") { Double($0.logBytes) }
         self.register(registry, "apus_log_segments", "Log segments.") { Double($0.segments) }
         self.register(registry, "apus_log_failed", "Logs that failed with an I/O error or cannot be opened.") {
-            let (image, localID) = (self.services.metadata.current.image, self.services.configuration.nodeID)
+            let (image, localID) = (self.metadata.current.image, self.replication.configuration.nodeID)
             let unopened = self.store.unopenedReplicas.count { image.partition($0)?.replicas.contains(localID) == true }
             return Double($0.failedLogs + unopened)
         }
@@ -131,9 +138,9 @@ package final class BrokerMetrics: NodeComponent {
     ) {
         registry.gauge(name, help) {
             figure(
-                self.census.value(now: self.services.clock.monotonic) {
+                self.census.value(now: self.replication.clock.monotonic) {
                     PartitionCensus(
-                        self.services.replicas.all, now: self.services.clock.wall,
+                        self.replication.replicas.all, now: self.replication.clock.wall,
                         transactionTimeoutMax: self.transactionTimeoutMax)
                 })
         }

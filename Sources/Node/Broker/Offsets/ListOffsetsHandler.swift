@@ -19,7 +19,10 @@ import Synchronization
 /// time. 4: leader epochs. 7: maximum timestamp. 8, 9, 11: offsets of tiered storage. 10: a timeout for searches in the
 /// object store.
 struct ListOffsetsHandler: Sendable {
-    let services: BrokerServices
+    let replication: ReplicaServices
+    let replicas: LocalReplicas
+    let metadata: PublishedMetadata
+    let coldReads: ColdReads?
 
     static let versions: ClosedRange<Int16> = 0...11
 
@@ -41,7 +44,7 @@ struct ListOffsetsHandler: Sendable {
             self.answer(request, message)
             return
         }
-        self.services.storageWork.perform {
+        self.replication.storageWork.perform {
             self.answer(request, message)
         }
     }
@@ -76,7 +79,7 @@ struct ListOffsetsHandler: Sendable {
             }
             return answer
         }
-        guard !searches.isEmpty, let coldReads = self.services.coldReads else {
+        guard !searches.isEmpty, let coldReads = self.coldReads else {
             return request.respond(response)
         }
         self.complete(response, to: request, message, by: searches, in: coldReads)
@@ -87,10 +90,10 @@ struct ListOffsetsHandler: Sendable {
         _ local: ListOffsetsResponse, to request: Request, _ message: ListOffsetsRequest, by searches: [RemoteSearch],
         in coldReads: ColdReads
     ) {
-        var layers = self.services.configuration.layers
-        let image = self.services.metadata.current.image
+        var layers = self.replication.configuration.layers
+        let image = self.metadata.current.image
         layers.dynamicDefault = image.configuration(of: .defaultBroker)
-        layers.dynamicBroker = image.configuration(of: .broker(self.services.configuration.nodeID))
+        layers.dynamicBroker = image.configuration(of: .broker(self.replication.configuration.nodeID))
         let timeout =
             message.timeoutMs > 0
             ? .milliseconds(Int64(message.timeoutMs)) : TieringConfiguration(layers).listOffsetsTimeout
@@ -147,7 +150,8 @@ struct ListOffsetsHandler: Sendable {
     private func segmentOffsets(
         _ partition: Partition, _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ query: OffsetQuery
     ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
-        switch partition.segmentOffsets(for: query, now: self.services.clock.wall, countMax: Int(wanted.maxNumOffsets))
+        switch partition.segmentOffsets(
+            for: query, now: self.replication.clock.wall, countMax: Int(wanted.maxNumOffsets))
         {
         case .failure(let error):
             return Self.refusal(error.code, wanted)
@@ -162,7 +166,7 @@ struct ListOffsetsHandler: Sendable {
         _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ name: TopicPartition, _ message: ListOffsetsRequest,
         version: Int16, searches: inout [RemoteSearch]
     ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
-        switch self.services.replica(name) {
+        switch self.replicas.replica(name) {
         case .missing(let error):
             return Self.refusal(error, wanted)
         case .here(let partition):
@@ -176,7 +180,7 @@ struct ListOffsetsHandler: Sendable {
             if version == 0 { return self.segmentOffsets(partition, wanted, query) }
             let local = partition.offset(for: query)
             if case .success(let found) = local, found.timestamp >= 0 {
-                self.services.storageWork.pageCache.searched(partition, inSegmentWith: found.offset)
+                self.replication.storageWork.pageCache.searched(partition, inSegmentWith: found.offset)
             }
             if partition.needsRemoteSearch(for: query, local: local) {
                 searches.append(RemoteSearch(name: name, partition: partition, query: query, local: local))

@@ -10,7 +10,7 @@ import Serving
 ///
 /// Version 1: the epoch in the response. 2: current leader epoch, throttle time. 3: replica id.
 struct OffsetForLeaderEpochHandler: Sendable {
-    let services: BrokerServices
+    let replicas: LocalReplicas
 
     func handle(_ request: Request) throws {
         let message = try request.decode(OffsetForLeaderEpochRequest.self)
@@ -41,7 +41,7 @@ struct OffsetForLeaderEpochHandler: Sendable {
     ) -> OffsetForLeaderEpochResponse.EpochEndOffset {
         var answer = OffsetForLeaderEpochResponse.EpochEndOffset()
         answer.partition = wanted.partition
-        switch self.services.replica(name) {
+        switch self.replicas.replica(name) {
         case .missing(let error):
             answer.errorCode = error
         case .here(let partition):

@@ -11,76 +11,69 @@ import StateMachine
 import Transactions
 
 extension ProduceCall {
-    /// Appends a transactional batch. Before the first batch of a producer in the partition, the coordinator verifies
-    /// the transaction. Later batches of the producer wait for it, so that they are appended in order. If the verification
-    /// fails, they are refused until the first one is appended.
-    func admit(
-        _ batch: LeaderBatch, to partition: Partition, for produce: WaitingProduce, at place: WaitingProduce.Place,
-        _ given: ProduceResponse.PartitionProduceResponse
-    ) {
-        var outcome = given
-        guard let transactionalID = self.transactionalID else {
-            // The request has no transactional id. Kafka reports that as a missing authorization.
-            outcome.errorCode = .transactionalIDAuthorizationFailed
-            produce.refused(place, outcome)
-            return
+    /// Before the first batch of a producer in the partition, the coordinator verifies the transaction. Later batches of
+    /// the producer wait too, so that they are appended in order. If the verification fails, they are refused until the
+    /// first batch is appended.
+    ///
+    /// - Returns: whether the batch waits. The answer of the coordinator then appends or refuses it.
+    func awaitTransaction(of batch: ProducedBatch) throws(ProduceRefusal) -> Bool {
+        // Kafka reports a missing transactional id as a missing authorization.
+        guard let transactionalID = self.message.transactionalId else {
+            throw ProduceRefusal.code(.transactionalIDAuthorizationFailed)
         }
-        let client = TransactionClient.produce(version: self.version)
         let producer = TransactionalProducer(id: batch.header.producerID, epoch: batch.header.producerEpoch)
         // As in Kafka. Each further producer would take a request to the coordinator.
-        guard produce.producer ?? producer == producer else {
-            outcome.errorCode = .invalidProducerIDMapping
-            return produce.refused(place, outcome)
+        guard self.results.producer ?? producer == producer else {
+            throw ProduceRefusal.code(.invalidProducerIDMapping)
         }
-        produce.producer = producer
-        let admission = ProduceAdmission(
-            partition: partition.id, transactionalID: transactionalID, producer: producer)
-        let appended = { (answer: TransactionGate.Answer) in
-            switch answer {
-            case .confirmed(let token):
-                self.append(
-                    batch, to: partition, for: produce, at: place, outcome,
-                    transaction: token.map { ConfirmedTransaction(token: $0, raisesEpoch: client.isAddition) })
-            case .refused(let error):
-                outcome.errorCode = error
-                produce.refused(place, outcome)
-            }
-            produce.release()
-        }
-        let admissions = self.services.admissions[self.loop.index]
+        self.results.producer = producer
+
+        let partition = batch.partition
+        let client = TransactionClient.produce(version: self.request.apiVersion)
+        let admission = ProduceAdmission(partition: partition.id, transactionalID: transactionalID, producer: producer)
+        let admissions = self.handler.admissions[self.loop.index]
         if admissions.waiting[admission] != nil {
-            partition.expect(batch.header, time: self.services.clock.wall)
-            produce.hold()
-            admissions.waiting[admission]?.append(appended)
-            return
+            self.hold(batch, for: admission, raisesEpoch: client.isAddition)
+            return true
         }
-        guard let token = partition.transactionGuard(for: producer, isAddition: client.isAddition) else {
-            self.append(batch, to: partition, for: produce, at: place, outcome)
-            return
-        }
+        guard let token = partition.transactionGuard(for: producer, isAddition: client.isAddition) else { return false }
         guard !partition.hasFenced(producer) else {
             partition.release(token)
-            outcome.errorCode = .invalidProducerEpoch
-            return produce.refused(place, outcome)
+            throw ProduceRefusal.code(.invalidProducerEpoch)
         }
-        partition.expect(batch.header, time: self.services.clock.wall)
-        produce.hold()
-        admissions.waiting[admission] = [appended]
+        self.hold(batch, for: admission, raisesEpoch: client.isAddition)
         let question = TransactionGate.Question(
             transactionalID: transactionalID, producer: producer, partition: partition, client: client)
-        let loop = self.loop
-        self.gate.ask(question, guardedBy: token, on: loop.loop) { answer in
-            loop.loop.execute {
-                for appended in admissions.waiting.removeValue(forKey: admission) ?? [] { appended(answer) }
+        let loop = self.loop.loop
+        self.handler.transactions.ask(question, guardedBy: token, on: loop) { answer in
+            loop.execute {
+                for proceed in admissions.waiting.removeValue(forKey: admission) ?? [] { proceed(answer) }
                 if case .confirmed(let token?) = answer { partition.release(token) }
             }
         }
+        return true
+    }
+
+    /// Queues the batch for the answer of the coordinator.
+    private func hold(_ batch: ProducedBatch, for admission: ProduceAdmission, raisesEpoch: Bool) {
+        batch.partition.expect(batch.header, time: self.handler.replication.clock.wall)
+        self.results.hold()
+        let proceed = { (answer: TransactionGate.Answer) in
+            switch answer {
+            case .confirmed(let token):
+                self.append(batch, in: token.map { ConfirmedTransaction(token: $0, raisesEpoch: raisesEpoch) })
+            case .refused(let error):
+                self.results.refused(batch.place, .code(error))
+            }
+            self.results.release()
+        }
+        self.handler.admissions[self.loop.index].waiting[admission, default: []].append(proceed)
     }
 
     /// Notes a batch that is invalid or not validated yet. If it is a producer's first in a transaction, later ones must
     /// not be appended before it: the client may send its records again, for example in smaller batches.
     func expect(unchecked records: RecordsPayload, in partition: Partition) {
-        guard let header = Self.header(ofUnchecked: records), header.isTransactional else { return }
-        partition.expect(header, time: self.services.clock.wall)
+        guard let header = records.uncheckedHeader, header.isTransactional else { return }
+        partition.expect(header, time: self.handler.replication.clock.wall)
     }
 }

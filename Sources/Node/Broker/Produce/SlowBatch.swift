@@ -1,37 +1,22 @@
 import ApusCore
 import KafkaPrimitives
-import KafkaProtocol
 import KafkaRecords
 import LogStorage
-import Replicas
 
 /// A batch that takes too long for a data loop: it is large when it is decompressed, or the topic compresses it again.
 ///
 /// Another thread prepares it. Meanwhile the next requests of its connection wait.
-struct SlowBatch {
-    enum Work: Sendable {
-        /// Validate the records of a request with this version at this time.
-        case validate(ByteSlice, BatchValidator, version: Int16, time: Timestamp)
-        case rewrite(BatchRewrite)
-        /// Validate messages of the old formats at this time, and convert them.
-        case convert(ByteSlice, BatchValidator, time: Timestamp)
-    }
-
-    let work: Work
-    /// Not validated; nil in older message formats.
-    let header: RecordBatchHeader?
-    let partition: Partition
-    let place: WaitingProduce.Place
-    let outcome: ProduceResponse.PartitionProduceResponse
+enum SlowBatch: Sendable {
+    /// Validate the records of a request with this version at this time. Messages of the old formats are converted.
+    case validate(ByteSlice, BatchValidator, version: Int16, time: Timestamp)
+    case rewrite(BatchRewrite)
 
     /// Batches with more decompressed bytes than this are validated on another thread.
     static let decompressedOnLoopMax = 8 << 20
     /// Batches with more decompressed bytes than this are compressed on another thread. To hand over smaller ones would
     /// be more work than to compress them.
     static let compressedOnLoopMax = 16 << 10
-}
 
-extension SlowBatch.Work {
     /// Prepares the batch for the append. Thread-safe.
     func perform() -> Result<LeaderBatch, RecordError> {
         let scratch = CompressionScratch()
@@ -39,7 +24,7 @@ extension SlowBatch.Work {
             switch self {
             case .rewrite(let rewrite):
                 return .success(LeaderBatch(try rewrite.run(scratch: scratch)))
-            case .convert(let bytes, let validator, let time):
+            case .validate(let bytes, let validator, let version, let time) where version < 3:
                 guard let batch = try validator.validate(legacy: bytes, now: time, scratch: scratch) else {
                     throw RecordError(.corruptBatch, "the request has no complete message for the partition")
                 }

@@ -18,10 +18,11 @@ import Throughput
 /// Runs on the data loop of its connection.
 final class WaitingProduce: DelayedProduce {
     private let request: Request
-    private let services: BrokerServices
+    private let meters: TrafficMeters
+    private let metadata: PublishedMetadata
     private let loop: ServingLoop
-    private var response: ProduceResponse
-    private var acks: Int16 = -1
+    private var response = ProduceResponse()
+    private let acks: Int16
     private var outstanding = 0
     /// The number of batches that wait for their append.
     private var heldCount = 0
@@ -37,23 +38,41 @@ final class WaitingProduce: DelayedProduce {
     /// The producer of the first transactional batch.
     var producer: TransactionalProducer?
     /// The number of records for which a reason of their rejection was made.
-    var rejectionCount = 0
+    private(set) var rejectionCount = 0
 
     typealias Place = ProducePlace
 
-    /// - Parameter response: has an entry for every partition of the request.
-    init(_ request: Request, services: BrokerServices, loop: ServingLoop, response: ProduceResponse) {
+    init(
+        _ request: Request, _ message: ProduceRequest, on loop: ServingLoop, meters: TrafficMeters,
+        metadata: PublishedMetadata
+    ) {
         self.request = request.withoutBytes()
-        self.services = services
+        self.meters = meters
+        self.metadata = metadata
         self.loop = loop
-        self.response = response
+        self.acks = message.acks
+        self.response.responses = message.topicData.map { topic in
+            var answer = ProduceResponse.TopicProduceResponse()
+            answer.name = topic.name
+            answer.topicId = topic.topicId
+            answer.partitionResponses = topic.partitionData.map { partition in
+                var outcome = ProduceResponse.PartitionProduceResponse()
+                outcome.index = partition.index
+                outcome.baseOffset = .unknown
+                return outcome
+            }
+            return answer
+        }
         // Counted now, because further requests would begin before the response.
         if request.throttle != nil {
             self.response.throttleTimeMs = Int32(clamping: request.produced(request.frame.count).milliseconds)
         }
     }
 
-    var connection: Connection { self.request.connection }
+    private subscript(place: Place) -> ProduceResponse.PartitionProduceResponse {
+        get { self.response.responses[place.topic].partitionResponses[place.partition] }
+        set { self.response.responses[place.topic].partitionResponses[place.partition] = newValue }
+    }
 
     /// Registers a partition as waiting. Must be called before the append.
     func expect(_ place: Place) -> ProduceWaiterID {
@@ -72,6 +91,7 @@ final class WaitingProduce: DelayedProduce {
 
     /// Must be called when the batch was appended or rejected.
     func release() {
+        precondition(self.heldCount > 0, "only a held batch is released")
         self.outstanding -= 1
         self.heldCount -= 1
         guard self.isFilled else { return }
@@ -84,16 +104,6 @@ final class WaitingProduce: DelayedProduce {
         }
     }
 
-    /// If the disk cannot keep up with the partition, delays the next requests of this connection, but not those of
-    /// others. If the batch waits for the store, lets more of them begin meanwhile.
-    func pace(_ reply: AppendReply, to partition: Partition) {
-        let connection = self.request.connection
-        if reply.isWrittenAhead { connection.served?.wroteToStore(on: connection) }
-        guard self.services.storageWork.isDiskBehind(reply.cachedByteCount) else { return }
-        connection.holdForDisk()
-        partition.afterWriteOut { connection.releaseFromDisk() }
-    }
-
     /// An idempotent batch waits for the store. Shortens the linger if its producer can send no more.
     func hurryIfBlocked(_ partition: Partition) {
         if self.isProducerBlocked == nil {
@@ -104,7 +114,7 @@ final class WaitingProduce: DelayedProduce {
 
     /// Charges an appended batch to the throughput of the cluster, and keeps it for the ledger.
     func account(_ header: RecordBatchHeader, _ reply: AppendReply, to partition: Partition, at place: Place) {
-        if let gate = self.services.throughput.whereNeeded {
+        if let gate = self.meters.throughput.whereNeeded {
             if let delay = gate.delay(of: self.request, .produce) {
                 // Only the response waits. A waiting batch would hold its memory, and another connection could overtake it.
                 self.outstanding += 1
@@ -115,9 +125,10 @@ final class WaitingProduce: DelayedProduce {
             self.response.throttleTimeMs = max(self.response.throttleTimeMs, Int32(clamping: wait.milliseconds))
             self.request.leaveUnread(for: wait)
         }
-        guard self.services.usage.whereNeeded != nil, !reply.isDuplicate else { return }
+        guard self.meters.usage.whereNeeded != nil, !reply.isDuplicate else { return }
         let batch = UsageMeter.AppendedBatch(
-            partition: partition, byteCount: header.sizeInBytes, baseOffset: reply.baseOffset, epoch: reply.leaderEpoch)
+            partition: partition, byteCount: header.sizeInBytes, baseOffset: reply.baseOffset,
+            epoch: reply.leader?.epoch ?? .unknown)
         if self.firstMetered == nil {
             self.firstMetered = (place, batch)
         } else {
@@ -131,10 +142,11 @@ final class WaitingProduce: DelayedProduce {
             error, of: header, in: self.partitionHash(at: place), now: self.loop.loop.now)
     }
 
-    /// The error of the batch that this one follows on the connection; nil if that was not refused.
-    func errorOfPredecessor(of header: RecordBatchHeader, at place: Place) -> ErrorCode? {
-        self.request.connection.served?.refusedBatches.error(
-            for: header, in: self.partitionHash(at: place), now: self.loop.loop.now)
+    /// Throws the error of the producer's previous batch on the connection, if the previous batch was refused.
+    func checkPredecessor(of batch: ProducedBatch) throws(ProduceRefusal) {
+        let error = self.request.connection.served?.refusedBatches.error(
+            for: batch.header, in: self.partitionHash(at: batch.place), now: self.loop.loop.now)
+        if let error { throw ProduceRefusal.code(error) }
     }
 
     private func partitionHash(at place: Place) -> Int {
@@ -147,29 +159,52 @@ final class WaitingProduce: DelayedProduce {
     }
 
     /// Sets the result of a partition without an append.
-    func refused(_ place: Place, _ outcome: ProduceResponse.PartitionProduceResponse) {
-        self.response.responses[place.topic].partitionResponses[place.partition] = outcome
+    func refused(_ place: Place, _ refusal: ProduceRefusal) {
+        switch refusal {
+        case .code(let error):
+            self[place].errorCode = error
+        case .records(let error):
+            self[place].errorCode = error.code.errorCode
+            self[place].errorMessage = error.message
+            // The reasons are much larger than compressed records, so their limit applies to the whole request.
+            let room = max(0, RecordError.rejectionCountMax - self.rejectionCount)
+            self.rejectionCount += error.rejections.count
+            self[place].recordErrors = error.rejections.prefix(room).map { rejection in
+                var record = ProduceResponse.BatchIndexAndErrorMessage()
+                record.batchIndex = rejection.index
+                record.batchIndexErrorMessage = rejection.message
+                return record
+            }
+        }
     }
 
     /// Sets the result of an append. If it failed, the partition does not wait.
-    func appended(
-        _ place: Place, waiter: ProduceWaiterID?, _ outcome: ProduceResponse.PartitionProduceResponse,
-        to replica: Partition
-    ) {
-        self.response.responses[place.topic].partitionResponses[place.partition] = outcome
+    func appended(_ batch: ProducedBatch, _ reply: AppendReply, waiter: ProduceWaiterID?) {
+        if reply.error != .noError { self.note(reply.error, of: batch.header, at: batch.place) }
+        var outcome = self[batch.place]
+        outcome.errorCode = reply.error
+        outcome.baseOffset = reply.baseOffset
+        outcome.logStartOffset = reply.error == .noError ? reply.logStartOffset : .unknown
+        outcome.logAppendTimeMs = reply.logAppendTime.rawValue
+        outcome.errorMessage = reply.errorMessage
+        if reply.error == .notLeaderOrFollower, let leader = reply.leader {
+            outcome.currentLeader.leaderId = leader.id
+            outcome.currentLeader.leaderEpoch = leader.epoch
+        }
+        self[batch.place] = outcome
         guard let waiter else { return }
         if outcome.errorCode != .noError {
             self.loop.confined.produces.removeValue(forKey: waiter)
             self.outstanding -= 1
         } else {
-            self.waiting.append(replica)
+            self.waiting.append(batch.partition)
         }
     }
 
     /// All partitions were processed. Responds, or waits for the remaining ones until the deadline.
-    func filled(deadline: Instant, acks: Int16) {
+    func filled(deadline: Instant) {
+        precondition(!self.isFilled, "a call reaches its end once")
         self.isFilled = true
-        self.acks = acks
         self.allowNextProduce()
         guard self.outstanding > 0 else {
             self.answer()
@@ -191,8 +226,8 @@ final class WaitingProduce: DelayedProduce {
     func completed(_ place: Place, _ error: ErrorCode) {
         self.outstanding -= 1
         if error != .noError {
-            self.response.responses[place.topic].partitionResponses[place.partition].errorCode = error
-            self.response.responses[place.topic].partitionResponses[place.partition].baseOffset = .unknown
+            self[place].errorCode = error
+            self[place].baseOffset = .unknown
         }
         if self.outstanding == 0, self.isFilled { self.answer() }
     }
@@ -217,8 +252,8 @@ final class WaitingProduce: DelayedProduce {
     }
 
     private func meter(_ batch: UsageMeter.AppendedBatch, at place: Place) {
-        let error = self.response.responses[place.topic].partitionResponses[place.partition].errorCode
-        self.services.usage.answered(
+        let error = self[place].errorCode
+        self.meters.usage.answered(
             batch, isAcknowledged: error == .noError, user: self.request.caller.principal.name, on: self.loop)
     }
 
@@ -229,7 +264,7 @@ final class WaitingProduce: DelayedProduce {
         for topic in self.response.responses {
             for partition in topic.partitionResponses where partition.errorCode != .noError {
                 // From version 13 on, a request has only the id of a topic.
-                let known = self.services.metadata.current.image.topic(id: topic.topicId)?.name
+                let known = self.metadata.current.image.topic(id: topic.topicId)?.name
                 let name = topic.name.isEmpty ? known ?? topic.topicId.description : topic.name
                 self.request.connection.close(
                     .requested("acks=0 and \(name)-\(partition.index) failed with \(partition.errorCode)"))
@@ -252,7 +287,7 @@ final class WaitingProduce: DelayedProduce {
         let leaders = self.response.responses.flatMap(\.partitionResponses).map(\.currentLeader.leaderId)
             .filter { $0 != .none }
         guard !leaders.isEmpty else { return }
-        self.response.nodeEndpoints = self.services.endpoints(
+        self.response.nodeEndpoints = self.metadata.endpoints(
             of: leaders, listener: self.request.connection.listenerName
         ).map { .init($0) }
     }

@@ -3,7 +3,7 @@ import ClusterMetadata
 package import Configuration
 import Networking
 import Replicas
-import Serving
+package import Serving
 import Synchronization
 
 /// Answers requests with NOT_LEADER_OR_FOLLOWER although this broker leads, which makes clients ask for metadata.
@@ -28,7 +28,7 @@ package final class ClientSteering: Sendable {
     /// Its producer keeps the batches that it has sent to a silent broker, whatever the metadata says.
     private static let javaClient = "apache-kafka-java"
 
-    init(metadata: PublishedMetadata) { self.metadata = metadata }
+    package init(metadata: PublishedMetadata) { self.metadata = metadata }
 
     /// Nil if no request needs to be looked at, which costs one load.
     var whereNeeded: ClientSteering? { self.isActive.load(ordering: .relaxed) ? self : nil }

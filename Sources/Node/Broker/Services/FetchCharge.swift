@@ -16,17 +16,17 @@ struct FetchCharge {
     private let loop: EventLoop
     private let zone: String?
     private let isFollower: Bool
-    private let services: BrokerServices
+    private let source: FetchSource
     private var total = 0
     private var charged = 0
 
     /// - Parameter zone: the rack of the reader; nil if it is unknown.
-    init(_ request: Request, on loop: EventLoop, zone: String?, isFollower: Bool, services: BrokerServices) {
+    init(_ request: Request, on loop: EventLoop, zone: String?, isFollower: Bool, source: FetchSource) {
         self.request = request
         self.loop = loop
         self.zone = zone
         self.isFollower = isFollower
-        self.services = services
+        self.source = source
     }
 
     mutating func add(_ count: Int, of replica: Partition) {
@@ -34,21 +34,24 @@ struct FetchCharge {
         if !self.isFollower { replica.traffic.consumed(bytes: count) }
         guard !replica.isInternal || !InternalTopic.isOwn(replica.topicPartition.topic) else { return }
         self.charged += count
-        let ownZone = self.services.configuration.rack
+        let ownZone = self.source.replication.configuration.rack
         let crossesZones = self.zone != nil && ownZone != nil && self.zone != ownZone
         guard crossesZones || !self.isFollower else { return }
-        self.services.usage.whereNeeded?.count(
+        self.source.meters.usage.whereNeeded?.count(
             Usage(bytesOut: self.isFollower ? 0 : Int64(count), bytesAcrossZones: crossesZones ? Int64(count) : 0),
             of: replica, user: self.isFollower ? nil : self.request.caller.principal.name,
-            on: self.services.loops.servingLoop(of: self.loop))
+            on: self.source.loops.servingLoop(of: self.loop))
     }
 
     /// - Returns: the throttle time. The connection is not read during this time.
     func finish() -> Interval {
-        let traffic = self.isFollower ? self.services.traffic.replicated : self.services.traffic.consumed
+        let traffic = self.isFollower ? self.source.meters.traffic.replicated : self.source.meters.traffic.consumed
         traffic.add(
-            self.isFollower ? self.total : self.charged, zone: self.zone, ownZone: self.services.configuration.rack)
-        guard !self.isFollower, self.charged > 0, let gate = self.services.throughput.whereNeeded else { return .zero }
+            self.isFollower ? self.total : self.charged, zone: self.zone,
+            ownZone: self.source.replication.configuration.rack)
+        guard !self.isFollower, self.charged > 0, let gate = self.source.meters.throughput.whereNeeded else {
+            return .zero
+        }
         let wait = gate.charge(self.charged, .fetch, to: self.request.caller.account, now: self.loop.now)
         self.request.leaveUnread(for: wait)
         return wait

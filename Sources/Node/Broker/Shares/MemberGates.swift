@@ -73,7 +73,7 @@ extension ShareLeader {
     /// A fetch has read a last attempt.
     func claim(_ member: ShareSessions.Key, for partition: TopicIDPartition, waiter: UInt64) {
         let number = self.gates.claimCount.add(1, ordering: .relaxed).newValue
-        let claim = MemberGate.Claim(broker: self.services.configuration.nodeID, number: number)
+        let claim = MemberGate.Claim(broker: self.source.replication.configuration.nodeID, number: number)
         self.changeGate(of: member) { $0.want(partition, as: claim, waiter: waiter, now: $1, effects: &$2) }
     }
 
@@ -87,7 +87,7 @@ extension ShareLeader {
     func changeGate<Result: Sendable>(
         of member: ShareSessions.Key, _ body: (inout MemberGate, Instant, inout MemberGate.Effects) -> Result
     ) -> Result {
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         var effects = MemberGate.Effects()
         let result = self.gates.withGate(of: member) { body(&$0, now, &effects) }
         if effects.isUnconfirmed {
@@ -96,7 +96,7 @@ extension ShareLeader {
         if let claim = effects.ended { self.send(ClaimCall(member: member, claim: claim, hasEnded: true)) { _ in } }
         if let claim = effects.asked { self.ask(claim, of: member) }
         if let waiter = effects.woken {
-            self.services.loops.wake(fetches: [FetchWaiterID(rawValue: waiter)], produces: [])
+            self.source.loops.wake(fetches: [FetchWaiterID(rawValue: waiter)], produces: [])
         }
         if let instant = effects.timer { self.setTimer(instant, of: member) }
         return result
@@ -121,7 +121,7 @@ extension ShareLeader {
 
     /// Calls the other brokers that are not fenced.
     private func send(_ call: ClaimCall, completion: @escaping @Sendable (MemberGate.Answer) -> Void) {
-        let image = self.services.metadata.current.image
+        let image = self.source.metadata.current.image
         let brokers = image.brokerIDs.filter { $0 != call.claim.broker && image.brokers[$0]?.isFenced == false }
         guard !brokers.isEmpty else { return completion(.idle) }
         let answers = CollectedParts<MemberGate.Answer>(count: brokers.count) { completion($0.max() ?? .idle) }
@@ -134,14 +134,14 @@ extension ShareLeader {
                 case .failure(.unsupported): answer = .idle
                 case .failure: answer = .silent
                 }
-                let now = self.services.clock.monotonic
+                let now = self.clock.monotonic
                 answers.add(self.gates.silent.withLock { $0.judge(answer, of: broker, now: now) }, at: index)
             }
         }
     }
 
     private func setTimer(_ instant: Instant, of member: ShareSessions.Key) {
-        let loop = self.services.loops.largeRequests.loop
+        let loop = self.source.loops.largeRequests.loop
         loop.execute { [weak self] in
             _ = loop.schedule(at: instant) { [weak self] in
                 guard let self else { return }

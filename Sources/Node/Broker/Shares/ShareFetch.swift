@@ -53,10 +53,10 @@ struct ShareFetch {
         self.deadline = request.loop.now + (call.limits?.maxWait ?? .zero)
         self.parts = call.partitions.map { SharePart(id: $0.id, isNamed: true) }
         guard var limits = call.limits, limits.demand.recordCount > 0, !turn.partitions.isEmpty else { return }
-        let services = leader.services
+        let source = leader.source
         limits.maxBytes = min(
-            limits.maxBytes, services.fetchBytesMax, request.fetchBytesMax ?? .max,
-            services.throughput.whereNeeded?.fetchBytesMax(for: request.caller.account) ?? .max)
+            limits.maxBytes, source.fetchBytesMax, request.fetchBytesMax ?? .max,
+            source.meters.throughput.whereNeeded?.fetchBytesMax(for: request.caller.account) ?? .max)
         limits.minBytes = min(limits.minBytes, max(limits.maxBytes, 1))
         self.limits = limits
         let named = Dictionary(uniqueKeysWithValues: zip(self.parts.lazy.map(\.id), self.parts.indices))
@@ -66,13 +66,13 @@ struct ShareFetch {
         }
     }
 
-    private var services: BrokerServices { self.leader.services }
+    private var source: FetchSource { self.leader.source }
 
     private func replica(of id: TopicIDPartition) -> Result<Partition, ShareRefusal> {
-        if let denial = self.services.denial(of: id.topicID, named: "", self.request, usesIDs: 0...) {
+        if let denial = self.source.metadata.denial(of: id.topicID, named: "", self.request, usesIDs: 0...) {
             return .failure(ShareRefusal(denial))
         }
-        switch self.services.replica(id) {
+        switch self.source.replicas.replica(id) {
         case .here(let replica): return .success(replica)
         case .missing(let error): return .failure(ShareRefusal(error))
         }
@@ -124,7 +124,7 @@ struct ShareFetch {
 
     private func queue(of replica: Partition) -> Result<ShareQueue, ShareRefusal> {
         if self.request.largeRequestLoop == nil,
-            self.services.steering.whereNeeded?.refusesFetch(of: replica, on: self.request.connection) == true
+            self.source.steering.whereNeeded?.refusesFetch(of: replica, on: self.request.connection) == true
         {
             return .failure(.notLeader)
         }
@@ -216,7 +216,7 @@ struct ShareFetch {
                 isolation: self.settings.isolation, mayReadFollower: false)
             let bytesMax = min(self.left.bytes, queue.bytesToRead(for: offer))
             let budget = FetchBudget(bytesMax: bytesMax, minOneBatch: self.isEmpty)
-            return ShareRead(offer, self.services.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
+            return ShareRead(offer, self.source.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
         }
         return nil
     }
@@ -296,18 +296,18 @@ struct ShareFetch {
     /// Leaves the lines, counts the acquired records as consumed, and sends the response.
     func respond() {
         var charge = FetchCharge(
-            self.request, on: self.request.loop, zone: nil, isFollower: false, services: self.services)
+            self.request, on: self.request.loop, zone: nil, isFollower: false, source: self.source)
         for part in self.parts {
             guard let queue = part.queue else { continue }
             queue.change { $0.leave(self.waiter, effects: &$1) }
             guard !part.acquired.isEmpty, let reply = part.read?.reply else { continue }
             charge.add(reply.byteCount, of: queue.replica)
-            self.services.storageWork.pageCache.sent(
+            self.source.replication.storageWork.pageCache.sent(
                 reply, of: queue.replica, to: .consumer(connection: self.request.connection.id, self.cold.account),
                 now: self.request.loop.now)
         }
         self.request.respond(
             with: self.parts, lockDuration: self.settings.policy.lockDuration,
-            throttleTime: max(self.throttleTime, charge.finish()), services: self.services)
+            throttleTime: max(self.throttleTime, charge.finish()), metadata: self.source.metadata)
     }
 }

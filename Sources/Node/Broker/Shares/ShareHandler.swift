@@ -22,7 +22,7 @@ struct ShareHandler: Sendable {
 
     func fetch(_ request: Request) throws {
         let call = ShareCall(try request.decode(ShareFetchRequest.self))
-        guard let delay = self.leader.services.throughput.whereNeeded?.delay(of: request, .fetch) else {
+        guard let delay = self.leader.source.meters.throughput.whereNeeded?.delay(of: request, .fetch) else {
             return self.serve(call, request)
         }
         _ = request.loop.schedule(after: delay) { [request = request.withoutBytes()] in
@@ -55,7 +55,7 @@ struct ShareHandler: Sendable {
     }
 
     private func admit(_ call: ShareCall, _ request: Request) throws(ShareRefusal) -> ShareSessions.Key {
-        guard self.leader.services.metadata.current.image.hasShareGroups else {
+        guard self.leader.source.metadata.current.image.hasShareGroups else {
             throw ShareRefusal(
                 .unsupportedVersion,
                 "share groups are off in this cluster; turn them on with `apus features upgrade --feature share.version=1`"

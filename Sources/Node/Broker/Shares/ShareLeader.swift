@@ -32,10 +32,11 @@ package final class ShareLeader: NodeComponent {
         }
     }
 
-    let services: BrokerServices
+    let source: FetchSource
     let coordinators: ShareStateClient
     let calls: NodeCalls
     let log: Logger
+    let clock: NodeClock
     let gates = MemberGates()
     let metrics = ShareMetrics()
     private let defaults: ShareDefaults
@@ -43,14 +44,15 @@ package final class ShareLeader: NodeComponent {
     private let state: Mutex<State>
 
     package init(
-        services: BrokerServices, coordinators: ShareStateClient, calls: NodeCalls, log: Logger,
+        source: FetchSource, coordinators: ShareStateClient, calls: NodeCalls, log: Logger,
         registry: MetricRegistry
     ) {
-        let settings = services.configuration.settings
-        self.services = services
+        let settings = source.replication.configuration.settings
+        self.source = source
         self.coordinators = coordinators
         self.calls = calls
         self.log = log
+        self.clock = source.replication.clock
         self.defaults = ShareDefaults(settings)
         self.state = Mutex(State(sessions: ShareSessions(countMax: settings.int("group.share.max.share.sessions"))))
         self.serveClaims()
@@ -58,7 +60,7 @@ package final class ShareLeader: NodeComponent {
         registry.counters("apus_share_given_up_total", "Records of a group that have reached the limit of deliveries.")
         { [weak self] in
             guard let self else { return [] }
-            let image = self.services.metadata.current.image
+            let image = self.source.metadata.current.image
             return self.givenUp.all.compactMap { entry -> MetricRegistry.Sample? in
                 let id = entry.key.partition
                 guard let topic = image.topic(id: id.topicID)?.name else { return nil }
@@ -107,7 +109,7 @@ package final class ShareLeader: NodeComponent {
 
     /// Reports a record before it is stored as finished, so that no crash can hide it.
     func gaveUp(_ offset: Offset, in queue: ShareQueue, account: Account) {
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         self.state.withLock { $0.givenUp.add(offset, of: queue.key, account: account, now: now) }
         self.log.warn(
             ShareWarning.givenUp,
@@ -118,14 +120,14 @@ package final class ShareLeader: NodeComponent {
     }
 
     func settings(of group: ExactText) -> ShareSettings {
-        self.defaults.settings(of: group, self.services.metadata.current.image)
+        self.defaults.settings(of: group, self.source.metadata.current.image)
     }
 
     // MARK: - Sessions
 
     /// Applies a request to its session.
     func begin(_ request: ShareSessions.Request, on connection: Connection) throws(ShareRefusal) -> ShareSessions.Turn {
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         let turn = try self.state.withLock { (state) throws(ShareRefusal) -> ShareSessions.Turn in
             let turn = try state.sessions.handle(request)
             if request.epoch == ShareSessions.openingEpoch { state.closing.remove(request.key) }
@@ -145,7 +147,7 @@ package final class ShareLeader: NodeComponent {
     }
 
     private func connectionClosed(_ connection: UInt64) {
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         let sessions = self.state.withLock { state -> [ShareSessions.Ended] in
             let sessions = state.sessions.connectionClosed(connection)
             for ended in sessions { state.noteEnd(of: ended.key, ended.holder, now: now) }
@@ -156,7 +158,7 @@ package final class ShareLeader: NodeComponent {
 
     /// Releases the records of a session that has ended, also in partitions that it had forgotten.
     func release(_ holder: ShareHolder, of group: ExactText) {
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         for queue in self.queues(of: group) {
             queue.change { $0.detach(holder, now: now, effects: &$1) }
         }
@@ -175,7 +177,7 @@ package final class ShareLeader: NodeComponent {
     /// Whether a record of this broker may still end the member.
     func isBusy(_ member: ShareSessions.Key) -> Bool {
         if self.hasLocks(of: member) { return true }
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         return self.state.withLock { $0.closing.contains(member, now: now) }
     }
 
@@ -221,7 +223,7 @@ package final class ShareLeader: NodeComponent {
 
     /// Limits a warning that each fetch would repeat to one in a minute for each group.
     func mayWarn(of group: ExactText) -> Bool {
-        let now = self.services.clock.monotonic
+        let now = self.clock.monotonic
         return self.state.withLock { state in
             if state.warningsEnd <= now {
                 state.warned = []

@@ -47,19 +47,19 @@ extension Request {
     }
 
     /// Answers a ShareFetch or a ShareAcknowledge.
-    func respond(with parts: [SharePart], lockDuration: Interval, throttleTime: Interval, services: BrokerServices) {
+    func respond(with parts: [SharePart], lockDuration: Interval, throttleTime: Interval, metadata: PublishedMetadata) {
         let listed = parts.filter(\.isListed).sorted { $0.id < $1.id }.map { (partition: $0.id, value: $0) }
         var leaders: [NodeID] = []
         func leader(of part: SharePart) -> (NodeID, LeaderEpoch) {
             guard part.isMisdirected else { return (0, 0) }
-            guard let state = services.metadata.current.image.partition(part.id), state.leader != .none else {
+            guard let state = metadata.current.image.partition(part.id), state.leader != .none else {
                 return (.none, .unknown)
             }
             leaders.append(state.leader)
             return (state.leader, state.leaderEpoch)
         }
         var addresses: [NodeAddress] {
-            leaders.isEmpty ? [] : services.endpoints(of: leaders, listener: self.connection.listenerName)
+            leaders.isEmpty ? [] : metadata.endpoints(of: leaders, listener: self.connection.listenerName)
         }
         guard self.apiKey == .shareFetch else {
             var response = ShareAcknowledgeResponse()

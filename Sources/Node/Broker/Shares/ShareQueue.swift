@@ -35,7 +35,7 @@ final class ShareQueue: Sendable {
         self.machine = Mutex(SharePartition(leaderEpoch: epoch, policy: SharePolicy()))
     }
 
-    private var services: BrokerServices { self.leader.services }
+    private var source: FetchSource { self.leader.source }
 
     /// Calls `body` with the lock held. The caller must `execute` the effects.
     func withMachine<Result: Sendable>(_ body: (inout SharePartition) -> Result) -> Result {
@@ -55,7 +55,7 @@ final class ShareQueue: Sendable {
         self.leader.metrics.add(effects.tally)
         for offset in effects.tally.givenUp { self.leader.gaveUp(offset, in: self, account: self.account) }
         if !effects.woken.isEmpty || !effects.completions.isEmpty {
-            self.services.loops.wake(
+            self.source.loops.wake(
                 fetches: effects.woken.map { FetchWaiterID(rawValue: $0) },
                 produces: effects.completions.map {
                     ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0.waiter), error: $0.error)
@@ -65,7 +65,7 @@ final class ShareQueue: Sendable {
         if let instant = effects.timer { self.setTimer(instant) }
         switch effects.call {
         case nil: break
-        case .chooseStart: self.services.storageWork.perform { self.chooseStart() }
+        case .chooseStart: self.source.replication.storageWork.perform { self.chooseStart() }
         case .coordinator(let operation, let argument):
             self.leader.coordinators.send(operation, self.key, argument, patience: Self.patience) { answer in
                 self.resume { machine, logEnd, now, effects in
@@ -92,7 +92,7 @@ final class ShareQueue: Sendable {
     /// Passes an event that no request brings, unless this broker has lost the leadership.
     private func resume(_ body: (inout SharePartition, _ logEnd: Offset, Instant, inout ShareEffects) -> Void) {
         let bounds = self.replica.leaderBounds(.logEnd)
-        let now = self.services.clock.monotonic
+        let now = self.leader.clock.monotonic
         self.change { machine, effects in
             guard machine.continues(in: bounds?.epoch, effects: &effects), let bounds else { return }
             body(&machine, bounds.log.endOffset, now, &effects)
@@ -100,7 +100,7 @@ final class ShareQueue: Sendable {
     }
 
     private func setTimer(_ instant: Instant) {
-        let loop = self.services.loops.largeRequests.loop
+        let loop = self.source.loops.largeRequests.loop
         loop.execute { [weak self] in
             _ = loop.schedule(at: instant) { [weak self] in
                 self?.resume { machine, _, now, effects in machine.tick(now: now, effects: &effects) }
@@ -117,7 +117,7 @@ final class ShareQueue: Sendable {
             switch settings.reset {
             case .earliest: ListOffsetsTimestamp.earliest
             case .latest: ListOffsetsTimestamp.latest
-            case .byDuration(let age): max(self.services.clock.wall - age.milliseconds, 0)
+            case .byDuration(let age): max(self.leader.clock.wall - age.milliseconds, 0)
             }
         // The end is read first, so that no record falls between it and a search that finds nothing.
         let end = self.replica.offset(for: Self.query(ListOffsetsTimestamp.latest))
@@ -128,7 +128,7 @@ final class ShareQueue: Sendable {
             let offset: Offset? = if case .success(let offset) = result { offset } else { nil }
             self.resume { machine, _, now, effects in machine.startChosen(offset, now: now, effects: &effects) }
         }
-        guard self.replica.needsRemoteSearch(for: query, local: local), let store = self.services.coldReads else {
+        guard self.replica.needsRemoteSearch(for: query, local: local), let store = self.source.coldReads else {
             return finish(local.map(\.offset))
         }
         store.search(.notOlderThan(timestamp), in: self.replica, for: self.account, timeout: Self.searchTimeout) {

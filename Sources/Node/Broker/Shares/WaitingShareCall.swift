@@ -42,7 +42,7 @@ final class WaitingShareCall: DelayedFetch {
     ) {
         self.request = request.withoutBytes()
         self.leader = leader
-        self.loop = leader.services.loops.servingLoop(of: request.loop)
+        self.loop = leader.source.loops.servingLoop(of: request.loop)
         self.id = FetchWaiterID(rawValue: self.loop.confined.nextWaiterNumber())
         self.fetch = ShareFetch(self.request, call, session: session, turn, waiter: self.id.rawValue, leader: leader)
     }
@@ -138,7 +138,7 @@ final class WaitingShareCall: DelayedFetch {
     private func continueReading(isWoken: Bool) {
         guard let slow = self.fetch.read() else { return self.conclude(isWoken: isWoken) }
         self.step = .reading(isWoken: isWoken)
-        self.leader.services.storageWork.perform { [id = self.id, loop = self.loop] in
+        self.leader.source.replication.storageWork.perform { [id = self.id, loop = self.loop] in
             var read = slow
             _ = read.scan(mayBlock: true)
             loop.loop.execute { [read] in (loop.confined.fetches[id] as? WaitingShareCall)?.found(read) }

@@ -17,9 +17,10 @@ extension Node {
         status.isStalled = self.parts.quorum.isStalled
         status.isHung = self.parts.quorum.isHung
         status.broker = self.parts.broker.map {
-            NodeStatus.Broker(epoch: $0.services.brokerEpoch, refusal: $0.runtime.refusal.withLock { $0 })
+            NodeStatus.Broker(
+                epoch: $0.records.replication.brokerEpoch.value, refusal: $0.runtime.refusal.withLock { $0 })
         }
-        status.broker?.standsAside = self.parts.broker?.services.steering.standsAside == true
+        status.broker?.standsAside = self.parts.broker?.records.steering.standsAside == true
         status.controllerIncarnation = self.parts.controller?.incarnationID
         return status
     }

@@ -69,10 +69,10 @@ package final class StorageWork: Sendable {
 
     /// Starts the writes that an append requires.
     package func follow(_ reply: AppendReply, of partition: Partition) {
-        if reply.mustFlush { self.flush(partition) }
-        if reply.mustStartDueFlush { self.performDueFlush(of: partition) }
-        reply.writeAheadInbox?.add(partition.id)
-        if reply.mustWriteOut { self.writeOut(partition) }
+        if reply.writes.mustFlush { self.flush(partition) }
+        if reply.writes.mustStartDueFlush { self.performDueFlush(of: partition) }
+        reply.writes.writeAheadInbox?.add(partition.id)
+        if reply.writes.mustWriteOut { self.writeOut(partition) }
     }
 
     /// Writes the partition's records from the page cache to the disk, after the partitions that are already waiting.

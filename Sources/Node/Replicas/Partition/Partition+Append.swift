@@ -13,25 +13,11 @@ package struct AppendReply: Sendable {
     /// The log append time of the stored batch, which for a retry is that of the first attempt; -1 if it has create times.
     package var logAppendTime: Timestamp = .none
     package var logStartOffset: Offset = .unknown
-    /// The leader known to this replica, which helps clients that sent the request to the wrong broker (KIP-951).
-    package var leader: NodeID = .none
-    package var leaderEpoch: LeaderEpoch = .unknown
     /// The log already had the batch, from an earlier attempt of its producer.
     package var isDuplicate = false
-    /// A segment was rolled and must be flushed soon.
-    package var mustFlush = false
-    /// `flush.messages` requires a flush, and none is in progress. The caller must start it with `performDueFlush`.
-    package var mustStartDueFlush = false
-    /// Enough records are in the page cache to write them to the disk (`StorageWork.writeOut`).
-    package var mustWriteOut = false
-    /// The size of the partition's records that are only in the page cache.
-    package var cachedByteCount = 0
-    /// With `acks=1`, the response must wait until the log is durable up to this offset (`awaitFlush`).
-    package var unflushedEnd: Offset?
-    /// The batch waits for the object store.
-    package var isWrittenAhead = false
-    /// For a cloud partition, the inbox that must be told of it.
-    var writeAheadInbox: WriteAheadInbox?
+    /// After a successful append, this broker and the epoch of the append.
+    package var leader: LeaderHint?
+    package var writes = PendingWrites()
 
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
@@ -44,6 +30,30 @@ package struct AppendReply: Sendable {
         default: nil
         }
     }
+}
+
+/// The leader that a replica knows, which helps clients that sent a request to the wrong broker (KIP-951).
+package struct LeaderHint: Sendable {
+    package let id: NodeID
+    package let epoch: LeaderEpoch
+}
+
+/// What remains to be written to the disk or the object store after an append. `StorageWork.follow` starts the writes.
+package struct PendingWrites: Sendable {
+    /// A segment was rolled and must be flushed soon.
+    package var mustFlush = false
+    /// `flush.messages` requires a flush, and none is in progress.
+    package var mustStartDueFlush = false
+    /// Enough records are in the page cache to write them to the disk (`StorageWork.writeOut`).
+    package var mustWriteOut = false
+    /// The size of the partition's records that are only in the page cache.
+    package var cachedByteCount = 0
+    /// With `acks=1`, the response must wait until the log is durable up to this offset (`awaitFlush`).
+    package var unflushedEnd: Offset?
+    /// The batch waits for the object store.
+    package var isWrittenAhead = false
+    /// For a cloud partition, the inbox that must be told of it.
+    var writeAheadInbox: WriteAheadInbox?
 }
 
 /// A produce request with `acks=all` that waits for its replicas, with its timeout.
@@ -125,7 +135,7 @@ extension Partition {
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
                 effects.urgency = urgency
                 state.appended(result, byteCount: batch.header.sizeInBytes, reply: &reply, now: now, effects: &effects)
-                if state.replica.isFlushOwed(upTo: requiredOffset) { reply.unflushedEnd = requiredOffset }
+                if state.replica.isFlushOwed(upTo: requiredOffset) { reply.writes.unflushedEnd = requiredOffset }
                 if let waiter {
                     state.replica.awaitReplication(
                         waiter.id, requiredOffset: requiredOffset, appendEpoch: state.replica.leaderEpoch,
@@ -205,25 +215,27 @@ extension Partition.State {
         _ result: AppendResult, byteCount: Int, reply: inout AppendReply, now: Instant, effects: inout ReplicaEffects
     ) {
         if self.writeAhead == nil {
-            reply.mustStartDueFlush = self.noteDueFlush()
+            reply.writes.mustStartDueFlush = self.noteDueFlush()
         } else {
-            reply.isWrittenAhead = true
-            reply.writeAheadInbox = self.noteWriteAhead(byteCount: byteCount)
+            reply.writes.isWrittenAhead = true
+            reply.writes.writeAheadInbox = self.noteWriteAhead(byteCount: byteCount)
         }
-        reply.mustFlush = result.rolled
-        (reply.mustWriteOut, reply.cachedByteCount) = self.noteCachedBytes()
+        reply.writes.mustFlush = result.rolled
+        (reply.writes.mustWriteOut, reply.writes.cachedByteCount) = self.noteCachedBytes()
         self.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
     }
 
     func reply() -> AppendReply {
-        var reply = AppendReply()
-        reply.logStartOffset = self.log.logStartOffset
-        reply.leader = self.knownLeader
-        reply.leaderEpoch = self.replica.leaderEpoch
-        return reply
+        AppendReply(logStartOffset: self.log.logStartOffset, leader: self.leaderHint)
     }
 
-    var knownLeader: NodeID {
+    /// Nil if no leader is known. An epoch without a leader would make librdkafka read uninitialized memory.
+    var leaderHint: LeaderHint? {
+        let leader = self.knownLeader
+        return leader == .none ? nil : LeaderHint(id: leader, epoch: self.replica.leaderEpoch)
+    }
+
+    private var knownLeader: NodeID {
         switch self.replica.role {
         case .offline: .none
         case .follower(let follower): follower.leader

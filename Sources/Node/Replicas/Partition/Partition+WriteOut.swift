@@ -4,7 +4,7 @@ package import LogStorage
 ///
 /// If there are too many dirty pages, the system blocks the next thread that writes, which may serve other clients. To avoid
 /// this, records are written to the disk in pieces while they arrive. A producer that is faster than the disk waits for its
-/// own records (`AppendReply.cachedByteCount`).
+/// own records (`PendingWrites.cachedByteCount`).
 ///
 /// Transitions: idle -> queued (`begins(cachedByteCount:)`) -> in progress -> queued if enough records have arrived
 /// meanwhile, otherwise idle.

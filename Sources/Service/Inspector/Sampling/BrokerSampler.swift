@@ -10,7 +10,7 @@ import Inspection
 import LogStorage
 package import Replicas
 package import Reporting
-import Serving
+package import Serving
 import StateMachine
 import Synchronization
 package import Telemetry
@@ -18,7 +18,9 @@ import Transactions
 
 /// The part of a `NodeSampler` for the broker role: its logs, transactions, traffic and clients. Thread-safe.
 package final class BrokerSampler: Sendable {
-    private let broker: BrokerServices
+    private let replication: ReplicaServices
+    private let metadata: PublishedMetadata
+    private let traffic: BrokerTraffic
     private let coordinators: BrokerCoordinators
     private let store: LogStore
     private let reports: ReportKeeper
@@ -29,10 +31,13 @@ package final class BrokerSampler: Sendable {
     private static let clientsInterval = Interval.seconds(1800)
 
     package init(
-        broker: BrokerServices, coordinators: BrokerCoordinators, store: LogStore, reports: ReportKeeper,
+        replication: ReplicaServices, metadata: PublishedMetadata, traffic: BrokerTraffic,
+        coordinators: BrokerCoordinators, store: LogStore, reports: ReportKeeper,
         metrics: MetricRegistry
     ) {
-        self.broker = broker
+        self.replication = replication
+        self.metadata = metadata
+        self.traffic = traffic
         self.coordinators = coordinators
         self.store = store
         self.reports = reports
@@ -44,7 +49,7 @@ package final class BrokerSampler: Sendable {
 
     /// Adds what is known without waiting.
     func addCounters(to sample: inout NodeSample) {
-        let (clients, traffic) = (self.clients.withLock { $0 }, self.broker.traffic.totals)
+        let (clients, traffic) = (self.clients.withLock { $0 }, self.traffic.totals)
         (sample.topClients, sample.oldClients) = (clients?.top ?? [], clients?.old ?? [])
         (sample.totals.bytesIn, sample.totals.bytesOut) = (Int64(traffic.bytesIn), Int64(traffic.bytesOut))
         sample.totals.batches = self.metrics.sum("apus_produced_batches_total")
@@ -53,7 +58,7 @@ package final class BrokerSampler: Sendable {
     /// Adds the rest to the measurements of the process. It may wait for a disk.
     func read(into sample: inout NodeSample) {
         let uncompactable = self.metrics.samples(of: "apus_log_uncompactable_partitions")
-        for usage in self.store.usage(by: self.broker.replicas.all) {
+        for usage in self.store.usage(by: self.replication.replicas.all) {
             var directory = NodeSample.Directory(path: usage.path, volume: usage.volume.map { ($0.total, $0.usable) })
             directory.logBytes = usage.replicas.reduce(0) { $0 + $1.size }
             directory.hasFailed = usage.volume == nil
@@ -77,8 +82,8 @@ package final class BrokerSampler: Sendable {
 
     /// The use of `max.connections`.
     private var connections: NodeSample.Use {
-        let configuration = self.broker.configuration
-        let dynamicLimit = self.broker.metadata.current.image.dynamicValue(
+        let configuration = self.replication.configuration
+        let dynamicLimit = self.metadata.current.image.dynamicValue(
             broker: configuration.nodeID, key: "max.connections")
         let listeners = Set(
             configuration.listeners.advertised.filter { !configuration.listeners.isController($0) }.map(\.name))
@@ -89,12 +94,12 @@ package final class BrokerSampler: Sendable {
 
     /// The result is part of the next measurement.
     private func listClients(isUrgent: Bool) {
-        let now = self.broker.clock.monotonic
+        let now = self.replication.clock.monotonic
         guard isUrgent || self.clients.withLock({ $0.map { now - $0.at >= Self.clientsInterval } ?? true }) else {
             return
         }
         Task {
-            let clients = await self.reports.clients(of: self.broker.configuration.nodeID)?.clients ?? []
+            let clients = await self.reports.clients(of: self.replication.configuration.nodeID)?.clients ?? []
             let counts = Dictionary(clients.map { ("\($0.principal) at \($0.address)", 1) }, uniquingKeysWith: +)
             let top = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.prefix(3)
             // Kafka 4 has removed Produce before version 3 and Fetch before version 4 (KIP-896).

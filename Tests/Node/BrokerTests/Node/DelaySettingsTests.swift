@@ -120,7 +120,7 @@ import Testing
         #expect(try self.produce(peer, to: "other", as: producer) == .noError)
         // Each partition has its own directory. The transaction cannot end without a marker in this one.
         let replica = try #require(test.node?.replicas.first { $0.topicPartition.topic == "other" })
-        test.node?.parts.broker?.services.replication.storageWork.failures.report(replica)
+        test.node?.parts.broker?.records.replication.storageWork.failures.report(replica)
         _ = test.machine.run(for: .seconds(1)) { false }
         var end = EndTxnRequest()
         end.transactionalId = "orders"
@@ -140,7 +140,7 @@ import Testing
         let test = try self.serving([
             "replication.quota.window.num": "\(count)", "replication.quota.window.size.seconds": "\(sizeSeconds)",
         ])
-        let services = try #require(test.node?.parts.broker?.services.replication)
+        let services = try #require(test.node?.parts.broker?.records.replication)
         for throttle in [services.leaderThrottle, services.followerThrottle] {
             throttle.setLimit(100)
             throttle.copied(10_000, now: test.machine.now)

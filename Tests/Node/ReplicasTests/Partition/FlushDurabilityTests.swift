@@ -65,7 +65,7 @@ struct FlushDurabilityTests {
         let waiter = AppendWaiter(id: ProduceWaiterID(rawValue: number), deadline: .distantFuture)
         let reply = partition.append(
             try Self.batch(), requiredAcks: acks, waiter: acks == -1 ? waiter : nil, now: self.now, time: Self.time)
-        if acks == 1, let end = reply.unflushedEnd {
+        if acks == 1, let end = reply.writes.unflushedEnd {
             partition.awaitFlush(waiter, requiredOffset: end)
         }
         return reply
@@ -84,14 +84,14 @@ struct FlushDurabilityTests {
             try self.append(to: partition, acks: -1, waiter: 3),
         ]
         #expect(replies.map(\.error) == [.noError, .noError, .noError])
-        #expect(replies.map(\.mustStartDueFlush) == [true, false, false], "one flush is asked for")
+        #expect(replies.map(\.writes.mustStartDueFlush) == [true, false, false], "one flush is asked for")
         let early = self.effects.take()
         #expect(early.completedProduces == [] && early.highWatermark == nil)
         #expect(try partition.performDueFlush(now: self.now) == false)
         let effects = self.effects.take()
         #expect(effects.completedProduces == Self.completions(2, 1, 3))
         #expect(effects.highWatermark == 3)
-        #expect(try self.append(to: partition, acks: -1, waiter: 4).mustStartDueFlush)
+        #expect(try self.append(to: partition, acks: -1, waiter: 4).writes.mustStartDueFlush)
     }
 
     @Test(

@@ -29,7 +29,7 @@ struct WriteOutTests {
             LeaderBatch(header: view.header, records: view.records), requiredAcks: 1, waiter: nil,
             now: Instant(nanoseconds: 0), time: Self.time)
         #expect(reply.error == .noError)
-        return [reply.mustWriteOut ? 1 : 0, reply.cachedByteCount / Self.mebibyte]
+        return [reply.writes.mustWriteOut ? 1 : 0, reply.writes.cachedByteCount / Self.mebibyte]
     }
 
     @Test("a write-out is asked for once for each piece, and covers what came before it began")

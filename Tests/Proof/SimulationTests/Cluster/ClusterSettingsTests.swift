@@ -144,7 +144,7 @@ extension ClusterSettingsTests {
         try self.run(["log.dir.failure.timeout.ms": timeout, "log.dirs": "/one,/two"]) { scene, leader in
             if !canReport { scene.controller.pause() }
             for replica in leader.node?.replicas ?? [] {
-                leader.node?.parts.broker?.services.replication.storageWork.failures.report(replica)
+                leader.node?.parts.broker?.records.replication.storageWork.failures.report(replica)
             }
             #expect(scene.world.run(atMost: .seconds(3)) { !leader.isRunning } == ends)
         }

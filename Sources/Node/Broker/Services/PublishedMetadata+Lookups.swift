@@ -1,8 +1,6 @@
 import ApusCore
+import Authorization
 import ClusterMetadata
-import Configuration
-import Replicas
-import Replication
 import Serving
 
 /// The address of a broker on a listener.
@@ -29,11 +27,11 @@ extension NodeEndpointMessage {
     }
 }
 
-extension BrokerServices {
+extension PublishedMetadata {
     /// The addresses of `nodes` on `listener` without duplicates, in ascending order of node id. Unreachable nodes are
     /// omitted.
     func endpoints(of nodes: [NodeID], listener: String) -> [NodeAddress] {
-        let view = ListenerView(image: self.metadata.current.image, listener: listener)
+        let view = ListenerView(image: self.current.image, listener: listener)
         return Set(nodes).sorted().compactMap { id in
             view.endpoint(of: id).map { endpoint in
                 NodeAddress(
@@ -42,15 +40,14 @@ extension BrokerServices {
         }
     }
 
-    /// The maximum record bytes in a response to a consumer: `fetch.max.bytes`.
-    var fetchBytesMax: Int { self.configuration.settings.int("fetch.max.bytes") }
-
-    /// The in-sync replica in the consumer's rack from which it should fetch instead of this leader (KIP-392).
-    func preferredReadReplica(of partition: Partition, rack: String, offset: Offset) -> NodeID? {
-        guard self.configuration.replication.selectsReplicaByRack else { return nil }
-        let image = self.metadata.current.image
-        guard let state = image.partition(partition.id) else { return nil }
-        let racks = state.replicas.map { ReplicaRack(id: $0, rack: image.brokers[$0]?.rack) }
-        return partition.preferredReadReplica(clientRack: rack, fetchOffset: offset, racks: racks)
+    /// The authorization error for a topic, which newer versions identify by topic id. An id without a known name is
+    /// denied, because the replicas of a new topic exist slightly before the published metadata contains its name.
+    func denial(
+        of id: TopicID, named name: String, _ request: Request, usesIDs versions: PartialRangeFrom<Int16>
+    ) -> ErrorCode? {
+        guard request.caller.identity.access.isEnabled else { return nil }
+        guard versions.contains(request.apiVersion) else { return request.denial(.topic, name) }
+        guard let topic = self.current.image.topic(id: id) else { return .unknownTopicID }
+        return request.denial(.topic, topic.name)
     }
 }

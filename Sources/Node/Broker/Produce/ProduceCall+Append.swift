@@ -1,0 +1,69 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+import EventLoop
+import KafkaProtocol
+import KafkaRecords
+import LogStorage
+import Networking
+import Replicas
+import Replication
+import Serving
+import Telemetry
+
+/// The steps around the append to the log.
+extension ProduceCall {
+    /// Makes the response wait until the partition completes the returned waiter.
+    func waiter(for batch: ProducedBatch) -> AppendWaiter {
+        AppendWaiter(id: self.results.expect(batch.place), deadline: self.deadline)
+    }
+
+    /// Counts an appended batch, unless it is the inspection's own.
+    func countTraffic(of batch: ProducedBatch, _ reply: AppendReply) {
+        guard reply.error == .noError, self.writer != .inspector || !batch.partition.isInternal else { return }
+        let traffic = self.handler.meters.traffic
+        traffic.producedBatches.increment()
+        traffic.producedRecords.increment(by: Int(batch.header.recordCount))
+        traffic.producedBytes.increment(by: batch.header.sizeInBytes)
+        batch.partition.traffic.produced(bytes: batch.header.sizeInBytes, records: Int(batch.header.recordCount))
+        self.results.account(batch.header, reply, to: batch.partition, at: batch.place)
+    }
+
+    /// Beside a newer store, older disks can give a producer id or epoch out again. A refusal would make an honest producer
+    /// write its batch twice, so a retry that lacks the timestamp of its first try is only logged.
+    func logDoubtfulRetry(of batch: ProducedBatch, _ reply: AppendReply) {
+        guard reply.isDuplicate, reply.logAppendTime != Timestamp.none, batch.partition.storage != .local,
+            let omitted = self.handler.doubtfulRetryLines.admit(now: self.loop.loop.now)
+        else { return }
+        var fields: LogFields = [
+            "partition": LogValue(batch.partition.topicPartition), "offset": LogValue(reply.baseOffset),
+            "producer": LogValue(batch.header.producerID),
+        ]
+        fields.add(omitted: omitted, as: "lines_left_out")
+        // With log append times, every retry looks like this.
+        self.handler.replication.log.log(
+            batch.header.timestampType == .createTime ? .warn : .info,
+            "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
+                + "check that this offset has the producer's records", fields)
+    }
+
+    /// If the disk cannot keep up with the partition, delays the next requests of this connection only. If the batch
+    /// waits for the store, lets more requests begin meanwhile.
+    func paceConnection(after batch: ProducedBatch, _ writes: PendingWrites) {
+        let connection = self.request.connection
+        if writes.isWrittenAhead { connection.served?.wroteToStore(on: connection) }
+        if self.handler.replication.storageWork.isDiskBehind(writes.cachedByteCount) {
+            connection.holdForDisk()
+            batch.partition.afterWriteOut { connection.releaseFromDisk() }
+        }
+        if writes.isWrittenAhead, batch.header.hasProducerID { self.results.hurryIfBlocked(batch.partition) }
+    }
+
+    /// With `acks=1`, makes the response wait for a flush that the topic requires. Returns nil if it need not wait.
+    func awaitFlush(of batch: ProducedBatch, _ reply: AppendReply) -> ProduceWaiterID? {
+        guard self.message.acks == 1, let end = reply.writes.unflushedEnd else { return nil }
+        let waiter = self.waiter(for: batch)
+        batch.partition.awaitFlush(waiter, requiredOffset: end, appendEpoch: reply.leader?.epoch ?? .unknown)
+        return waiter.id
+    }
+}

@@ -1,0 +1,122 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
+import SchemaRegistry
+
+/// Compares the schemas that the records of a batch name with one state of the registry. It does not decode their data.
+struct SchemaCheck {
+    let topic: String
+    let registry: Registry
+    let catalog: SchemaCatalog
+    let stage: Stage
+
+    enum Stage {
+        /// The check must not parse a schema, and the registry may be behind.
+        case onLoop
+        /// The check may parse schemas, and the registry may be behind.
+        case offLoop
+        /// The registry is current, so a schema that it lacks does not exist.
+        case confirmed
+    }
+
+    private enum Field: String {
+        case key, value
+    }
+
+    private enum Verdict {
+        /// Every record with this schema is valid.
+        case validSchema
+        /// Only this record is known to be valid. A Protobuf schema has several messages, each with its own subject.
+        case validRecord
+        case refused(String)
+        case undecided
+    }
+
+    /// The bytes of a key or value that are searched for the indexes of its Protobuf message.
+    private static let frameBytesMax = 1024
+
+    /// Returns false if only a later stage can decide. Throws `invalidRecord` with the reason for each refused record.
+    func passes(_ records: ByteSlice, _ rules: SchemaRules) throws(RecordError) -> Bool {
+        var reasons: [Int32: String] = [:]
+        if let strategy = rules.key, !self.scan(.key, of: records, strategy, reasons: &reasons) { return false }
+        if let strategy = rules.value, !self.scan(.value, of: records, strategy, reasons: &reasons) { return false }
+        let rejections = reasons.sorted { $0.key < $1.key }.map {
+            RecordError.Rejection(index: $0.key, message: $0.value)
+        }
+        guard let first = rejections.first else { return true }
+        throw RecordError(.invalidRecord, "The topic validates schemas. \(first.message)", rejections: rejections)
+    }
+
+    /// Judges one field of all records, and adds refusals to `reasons` by record index. Returns false if it cannot decide.
+    private func scan(
+        _ field: Field, of records: ByteSlice, _ strategy: SchemaRules.Strategy, reasons: inout [Int32: String]
+    ) -> Bool {
+        let headerName = SchemaFrame.headerName(isKey: field == .key)
+        var isDecided = true
+        // Most batches have one schema, which is then judged once.
+        var lastValid: SchemaFrame.Name?
+        RawRecord.forEach(in: records) { index, record in
+            guard let bytes = field == .key ? record.key : record.value else { return true }
+            let header = record.hasHeaders ? record.header(headerName) : nil
+            let frame = header ?? bytes
+            let name = SchemaFrame.Name(frame, isHeader: header != nil)
+            if name != nil, name == lastValid { return true }
+            switch self.judge(name, in: frame, of: field, strategy) {
+            case .validSchema: lastValid = name
+            case .validRecord: lastValid = nil
+            case .refused(let reason): reasons[index] = "The \(field.rawValue) \(reason)"
+            case .undecided: isDecided = false
+            }
+            return isDecided && reasons.count < RecordError.rejectionCountMax
+        }
+        return isDecided
+    }
+
+    /// - Parameter frame: the key, the value or the header that begins with `name`.
+    private func judge(
+        _ name: SchemaFrame.Name?, in frame: UnsafeRawBufferPointer, of field: Field, _ strategy: SchemaRules.Strategy
+    ) -> Verdict {
+        guard let name else { return .refused("names no schema") }
+        guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
+        if strategy == .topicName {
+            return self.objection(to: name, under: "\(self.topic)-\(field.rawValue)") ?? .validSchema
+        }
+
+        guard self.stage != .onLoop || self.catalog.hasParsed(key, in: self.registry) else { return .undecided }
+        guard let record = self.recordType(in: frame, of: key) else {
+            return .refused("has the schema with \(name), but no name of a record")
+        }
+        let subject = strategy == .recordName ? record.name : "\(self.topic)-\(record.name)"
+        return self.objection(to: name, under: subject) ?? (record.isProtobuf ? .validRecord : .validSchema)
+    }
+
+    /// The type of record that `frame` selects in its schema; nil if it has no name, or the schema or frame is malformed.
+    private func recordType(in frame: UnsafeRawBufferPointer, of key: SchemaKey) -> (name: String, isProtobuf: Bool)? {
+        let start = ByteSlice(copying: UnsafeRawBufferPointer(rebasing: frame.prefix(Self.frameBytesMax)))
+        do {
+            let schema = try self.catalog.schema(key, in: self.registry)
+            guard let content = try SchemaFrame(start, header: start)?.content(schema.format),
+                let name = schema.parsed.recordName(of: content.message)
+            else { return nil }
+            return (name, schema.format == .protobuf)
+        } catch {
+            return nil
+        }
+    }
+
+    /// Nil if the schema is registered under `subject`.
+    private func objection(to name: SchemaFrame.Name, under subject: String) -> Verdict? {
+        func isOfSubject(_ key: SchemaKey) -> Bool {
+            self.registry.has(id: key.id, under: Subject(context: key.context, name: subject))
+        }
+        if let key = self.registry.key(of: name, preferring: isOfSubject), isOfSubject(key) { return nil }
+        return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
+    }
+
+    private func missing(_ name: SchemaFrame.Name, _ reason: String) -> Verdict {
+        self.stage == .confirmed ? .refused("has the schema with \(name), \(reason)") : .undecided
+    }
+}
