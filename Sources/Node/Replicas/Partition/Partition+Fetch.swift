@@ -23,8 +23,7 @@ package struct FetchReply: Sendable {
     /// The aborted transactions that begin before the end of the records, by last offset; nil if the reader also gets
     /// the records of open transactions.
     package var abortedTransactions: [AbortedTransaction]?
-    package var leader: NodeID = .none
-    package var leaderEpoch: LeaderEpoch = .unknown
+    package var leader: LeaderHint?
     /// The end offset visible to the reader, for a delayed fetch.
     package var endOffset: Offset = .unknown
     /// The replica from which the consumer should fetch instead (KIP-392).
@@ -197,7 +196,7 @@ extension Partition {
     package func awaitChange(_ session: FetchSessionSlot, of replicaID: NodeID, since reply: FetchReply) -> Bool {
         self.change { state, effects in
             state.replica.awaitChange(
-                session, of: replicaID, leaderEpoch: reply.leaderEpoch,
+                session, of: replicaID, leaderEpoch: reply.leader?.epoch ?? .unknown,
                 told: LogBounds(startOffset: reply.logStartOffset, endOffset: reply.highWatermark),
                 effects: &effects)
         }
@@ -210,8 +209,7 @@ extension Partition.State {
         to decision: FetchDecision, from offset: Offset, budget: FetchBudget, listsAborted: Bool = false
     ) -> FetchReply {
         var reply = FetchReply()
-        reply.leader = self.knownLeader
-        reply.leaderEpoch = self.replica.leaderEpoch
+        reply.leader = self.leaderHint
         switch decision {
         case .refuse(let error):
             reply.error = error

@@ -12,7 +12,7 @@ package struct FollowerProgress: Sendable {
     var highWatermark: Offset
     /// A segment was rolled and must be flushed soon.
     var mustFlush = false
-    /// As in `AppendReply`.
+    /// As in `PendingWrites`.
     var mustWriteOut = false
     var cachedByteCount = 0
     /// `flush.messages` requires a flush before the next fetch acknowledges the records.
