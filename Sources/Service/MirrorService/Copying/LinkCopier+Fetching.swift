@@ -317,7 +317,7 @@ extension LinkCopier {
         copy.works()
         copy.machine.appended(batches, time: copy.answeredAt)
         copy.window.appended(batches.bytes.count)
-        copy.isDiskBehind = self.services.storageWork.isDiskBehind(reply.cachedByteCount)
+        copy.isDiskBehind = self.services.storageWork.isDiskBehind(reply.writes.cachedByteCount)
         if copy.isDiskBehind {
             partition.afterWriteOut { [loop] in loop.execute { copy.isDiskBehind = false } }
         }
