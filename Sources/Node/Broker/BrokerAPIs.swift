@@ -2,6 +2,7 @@ package import Configuration
 package import Coordinators
 import KafkaPrimitives
 import KafkaProtocol
+package import NodeConfigs
 package import RemoteTier
 package import Replicas
 package import Serving

@@ -6,6 +6,7 @@ import EventLoop
 import LogStorage
 import Logins
 import Networking
+import NodeConfigs
 import Replicas
 import Serving
 import Telemetry

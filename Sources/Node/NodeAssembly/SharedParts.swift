@@ -3,6 +3,7 @@ import Configuration
 import ControllerRole
 import EventLoop
 import Logins
+import NodeConfigs
 import Serving
 import Telemetry
 

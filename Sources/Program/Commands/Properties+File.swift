@@ -2,7 +2,7 @@ import CommandLineArguments
 import Configuration
 import Glibc
 import LocalCluster
-import Serving
+import Logins
 
 extension Properties {
     /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.

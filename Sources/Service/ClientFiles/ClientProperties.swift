@@ -4,7 +4,6 @@ package import Configuration
 import Logins
 package import Networking
 package import SASL
-import Serving
 
 /// Kafka's client configs.
 package struct ClientProperties {

@@ -3,8 +3,8 @@ import CommandLineArguments
 package import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
+package import KafkaProtocol
 package import SchemaLanguage
-package import Serving
 
 /// Calls the routes of the schema registry over a Kafka connection, as its user.
 package struct RegistryCall: Sendable {

@@ -5,6 +5,7 @@ package import Coordinators
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
+import KafkaProtocol
 package import ManagementAPI
 package import SchemaCatalog
 package import SchemaFormats

@@ -1,6 +1,7 @@
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
+import KafkaProtocol
 import ManagementAPI
 import ServiceContext
 import Serving

@@ -1,5 +1,6 @@
+import AccessRequests
 import ApusCore
-package import Authorization
+import Authorization
 import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
@@ -134,26 +135,6 @@ extension Controller {
                     + "from the principal name)")
         }
         return nil
-    }
-}
-
-extension AccessControlEntry {
-    package init(_ creation: CreateAclsRequest.AclCreation) {
-        self.init(
-            resourceType: ResourceType(rawValue: creation.resourceType), resourceName: creation.resourceName,
-            patternType: PatternType(rawValue: creation.resourcePatternType), principal: creation.principal,
-            host: creation.host, operation: AccessOperation(rawValue: creation.operation),
-            permission: AccessPermission(rawValue: creation.permissionType))
-    }
-}
-
-extension AccessControlFilter {
-    package init(_ filter: DeleteAclsRequest.DeleteAclsFilter) {
-        self.init(
-            resourceType: ResourceType(rawValue: filter.resourceTypeFilter), resourceName: filter.resourceNameFilter,
-            patternType: PatternType(rawValue: filter.patternTypeFilter), principal: filter.principalFilter,
-            host: filter.hostFilter, operation: AccessOperation(rawValue: filter.operation),
-            permission: AccessPermission(rawValue: filter.permissionType))
     }
 }
 

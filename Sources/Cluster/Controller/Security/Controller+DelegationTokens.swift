@@ -1,3 +1,4 @@
+import AccessRequests
 import ApusCore
 package import Authorization
 import ClusterMetadata
@@ -173,14 +174,6 @@ extension Controller {
         var draft = self.draft(at: context.appendOffset)
         draft.append(.delegationToken(token.record(id: id)))
         return self.finish(draft, response, now: context.now)
-    }
-}
-
-extension CreateDelegationTokenRequest {
-    /// The owner of the new token: `requester`, unless the request names another principal.
-    package func owner(or requester: Principal) -> Principal {
-        guard let name = self.ownerPrincipalName, !name.isEmpty else { return requester }
-        return Principal(type: self.ownerPrincipalType ?? "", name: name)
     }
 }
 

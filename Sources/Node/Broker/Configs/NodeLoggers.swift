@@ -4,6 +4,7 @@ import ClusterMetadata
 import Configuration
 import KafkaPrimitives
 import KafkaProtocol
+import NodeConfigs
 package import Serving
 package import Telemetry
 

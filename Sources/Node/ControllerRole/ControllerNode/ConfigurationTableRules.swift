@@ -3,6 +3,7 @@ import Authorization
 package import ClusterMetadata
 package import Configuration
 package import Controller
+import NodeConfigs
 import Serving
 
 /// The rules for configurations that the controller applies, derived from the declared settings.

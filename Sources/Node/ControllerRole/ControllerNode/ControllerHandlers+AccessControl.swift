@@ -1,3 +1,4 @@
+import AccessRequests
 import ApusCore
 import Authorization
 import Controller

@@ -4,6 +4,7 @@ import Controller
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
+package import NodeConfigs
 package import Serving
 import StateMachine
 

@@ -1,6 +1,6 @@
+import AccessRequests
 package import ApusCore
 package import Authorization
-import Controller
 package import KafkaProtocol
 import Networking
 import Serving

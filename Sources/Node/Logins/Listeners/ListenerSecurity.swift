@@ -222,11 +222,14 @@ extension ListenerSecurity {
 
 // MARK: Checking changes
 
-extension ListenerSecurity: NodeTLSCheck {
+extension ListenerSecurity {
+    /// Whether the config `name`, which may have a listener prefix, is one of TLS.
     package func reads(_ name: String) -> Bool {
         TLSSettings.Part(config: ListenerConfig.suffix(of: name) ?? name) != nil
     }
 
+    /// Why this node cannot use the configs `names` as they are in `dynamic`, all its own dynamic configs after a change;
+    /// nil if it can. Blocks on the disk.
     package func refusal(ofChanging names: [String], to dynamic: [String: String]) -> String? {
         self.reloadIfDue()
         let configuration: BrokerConfiguration

@@ -1,7 +1,7 @@
+import AccessRequests
 import ApusCore
 import Authorization
 import ClusterMetadata
-import Controller
 package import KafkaProtocol
 
 /// A request for an administrative change of the cluster, which is logged with its result.

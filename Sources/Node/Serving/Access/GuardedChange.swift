@@ -1,7 +1,7 @@
+import AccessRequests
 import ApusCore
 import Authorization
 import ClusterMetadata
-import Controller
 import KafkaProtocol
 
 /// A request for a change that is authorized for each of its resources, and not as a whole.

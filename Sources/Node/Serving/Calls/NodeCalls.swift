@@ -3,7 +3,7 @@ import Authorization
 package import ClusterMetadata
 import EventLoop
 package import KafkaPrimitives
-import KafkaProtocol
+package import KafkaProtocol
 import Networking
 import RequestChannels
 import Synchronization

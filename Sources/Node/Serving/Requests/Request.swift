@@ -99,7 +99,7 @@ package struct Request: Sendable {
     }
 
     /// The request with the same header and another body, made of parts of the decoded one.
-    func replacingBody(by message: some KafkaRequest) -> Request {
+    package func replacingBody(by message: some KafkaRequest) -> Request {
         let bodyStart = self.frame.count - self.body.count
         var writer = ByteWriter(capacity: self.frame.count)
         writer.writeRaw(self.frame[0..<bodyStart])

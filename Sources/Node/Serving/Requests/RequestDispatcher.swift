@@ -147,7 +147,7 @@ package final class RequestDispatcher: FrameHandler {
     /// fewer.
     package static let elementsMax = 125_000
     /// The same for controllers, which handle all requests on one loop.
-    static let controllerElementsMax = 100_000
+    package static let controllerElementsMax = 100_000
 
     /// Handles a request on the loop of its connection, unless it has too many elements.
     private func handle(_ request: Request, by api: ServedAPI) throws {

@@ -4,9 +4,9 @@ import Inspection
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
+import KafkaProtocol
 import ManagementAPI
 import RegistryClient
-import Serving
 
 /// Calls routes under `/apus/v1` over the Kafka connection of a command, as its user.
 struct RouteCall: Sendable {

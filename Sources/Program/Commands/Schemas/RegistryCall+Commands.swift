@@ -11,7 +11,6 @@ import SchemaCatalog
 import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
-import Serving
 import Synchronization
 
 extension RegistryCall {

@@ -3,7 +3,7 @@ import EventLoop
 import Inspection
 import KafkaClient
 import KafkaPrimitives
-import Serving
+import KafkaProtocol
 import Synchronization
 
 /// Asks the cluster for its findings throughout a run, because one that cannot be committed is shown only while it lasts.

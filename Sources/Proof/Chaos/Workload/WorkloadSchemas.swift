@@ -1,7 +1,7 @@
 import ApusCore
 import KafkaClient
 import KafkaPrimitives
-import Serving
+import KafkaProtocol
 
 /// Registers ever new schemas for the keys of some topics. Producers use each id as soon as it is acknowledged, so every
 /// leader must know it at once.

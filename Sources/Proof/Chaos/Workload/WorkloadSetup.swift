@@ -2,7 +2,7 @@ import ApusCore
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
-import Serving
+import KafkaProtocol
 
 /// Creates what the clients of a scenario need: their ACLs, the configs of the share group, the topics and the mirrors.
 struct WorkloadSetup: Sendable {

@@ -3,6 +3,7 @@ package import ClusterMetadata
 package import Configuration
 package import Controller
 package import KafkaProtocol
+package import Serving
 
 /// AlterConfigs or IncrementalAlterConfigs.
 package protocol ConfigChangeRequest: RefusableRequest {

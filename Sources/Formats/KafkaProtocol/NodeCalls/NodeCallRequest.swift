@@ -1,6 +1,5 @@
 package import ApusCore
 package import KafkaPrimitives
-package import KafkaProtocol
 
 extension APIKey {
     /// The private API between the nodes of Apus. The key is far above Kafka's.
@@ -17,20 +16,23 @@ package struct NodeCallRequest: KafkaRequest {
     package static let validVersions: ClosedRange<Int16> = 0...0
     package static let flexibleVersions = Int16.max...
 
-    var kind: Int16
-    package var payload = ByteSlice.empty
+    package var kind: Int16
+    package var payload: ByteSlice
 
-    package func encode(into writer: inout ByteWriter, version: Int16) {
-        writer.writeInt16(self.kind)
-        writer.writeBytes(self.payload, compact: false)
+    package init(kind: Int16, payload: ByteSlice = .empty) {
+        self.kind = kind
+        self.payload = payload
     }
-}
 
-extension NodeCallRequest {
     package init() { self.init(kind: 0) }
 
     package init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
         self.init(kind: try reader.readInt16(), payload: try reader.readBytes(compact: false))
+    }
+
+    package func encode(into writer: inout ByteWriter, version: Int16) {
+        writer.writeInt16(self.kind)
+        writer.writeBytes(self.payload, compact: false)
     }
 }
 
@@ -40,7 +42,18 @@ package struct NodeCallResponse: KafkaResponse {
     package static let flexibleVersions = Int16.max...
 
     package var errorCode: ErrorCode
-    package var payload = ByteSlice.empty
+    package var payload: ByteSlice
+
+    package init(errorCode: ErrorCode, payload: ByteSlice = .empty) {
+        self.errorCode = errorCode
+        self.payload = payload
+    }
+
+    package init() { self.init(errorCode: .noError) }
+
+    package init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
+        self.init(errorCode: ErrorCode(rawValue: try reader.readInt16()), payload: try reader.readBytes(compact: false))
+    }
 
     package func encode(into writer: inout ByteWriter, version: Int16) {
         writer.writeInt16(self.errorCode.rawValue)
@@ -48,12 +61,4 @@ package struct NodeCallResponse: KafkaResponse {
     }
 
     package func reportErrors(_ report: (ErrorCode) -> Void) { report(self.errorCode) }
-}
-
-extension NodeCallResponse {
-    package init() { self.init(errorCode: .noError) }
-
-    package init(from reader: inout ByteReader, version: Int16) throws(DecodeError) {
-        self.init(errorCode: ErrorCode(rawValue: try reader.readInt16()), payload: try reader.readBytes(compact: false))
-    }
 }

@@ -1,6 +1,5 @@
 package import ApusCore
 package import KafkaPrimitives
-package import KafkaProtocol
 
 /// A request of the `apus` command to a route of the management API, over a Kafka connection. The commands thereby have the
 /// same options and logins as all others, and need no HTTP listener.
@@ -13,7 +12,7 @@ package struct CommandRequest: KafkaRequest {
     package static let apiKey = APIKey.nodeCall
     package static let validVersions: ClosedRange<Int16> = 0...0
     package static let flexibleVersions = Int16.max...
-    static let kind: Int16 = 0
+    package static let kind: Int16 = 0
 
     package var method = "GET"
     /// Path and query are percent-encoded.

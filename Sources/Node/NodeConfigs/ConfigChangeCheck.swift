@@ -6,17 +6,9 @@ package import Controller
 import EventLoop
 import KafkaPrimitives
 package import KafkaProtocol
+package import Logins
+package import Serving
 import Synchronization
-
-/// The TLS of a node, which tries new settings without using them.
-package protocol NodeTLSCheck: Sendable {
-    /// Whether the config `name`, which may have a listener prefix, is one of TLS.
-    func reads(_ name: String) -> Bool
-
-    /// Why this node cannot use the configs `names` as they are in `dynamic`, all its own dynamic configs after a change;
-    /// nil if it can. Blocks on the disk.
-    func refusal(ofChanging names: [String], to dynamic: [String: String]) -> String?
-}
 
 /// Has a change of the configs of a node checked by that node, before the controller gets it. Only the node knows its
 /// file and can read its key stores. A change of the default of all brokers is checked by the node that receives it, as
@@ -34,7 +26,7 @@ package final class ConfigChangeCheck: Sendable {
     private let configuration: BrokerConfiguration
     private let metadata: PublishedMetadata
     private let rules: any ConfigurationRules
-    private let tls: any NodeTLSCheck
+    private let tls: ListenerSecurity
     private let control: EventLoop
     private let pool: BlockingPool
     private let link = Mutex(WeakCalls())
@@ -49,7 +41,7 @@ package final class ConfigChangeCheck: Sendable {
 
     package init(
         configuration: BrokerConfiguration, metadata: PublishedMetadata, rules: any ConfigurationRules,
-        tls: any NodeTLSCheck, platform: NodePlatform
+        tls: ListenerSecurity, platform: NodePlatform
     ) {
         self.configuration = configuration
         self.metadata = metadata

@@ -3,6 +3,7 @@ package import ClusterMetadata
 package import Configuration
 import Controller
 import MirrorMetadata
+import Serving
 import Synchronization
 package import Telemetry
 
