@@ -52,7 +52,8 @@ let hot: Set = [
 let cold: Set = [
     "Alerts", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration", "Console",
     "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns", "KafkaAdmin",
-    "LocalCluster", "MirrorAPI", "NodeAssembly", "QuorumRecovery", "RegistryClient", "Scaling", "ServiceAssembly",
+    "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient", "Scaling",
+    "ServiceAssembly",
     "StorageFormat", "StoreAdministration", "StoreKeeping", "ThroughputAPI", "TimeZones",
 ]
 
@@ -198,6 +199,7 @@ let targets: [Target] =
             target("StateMachine", ["ApusCore", "KafkaPrimitives"]),
             target("Raft", ["ApusCore"]),
             target("Authorization", ["ApusCore"]),
+            target("AccessRequests", ["Authorization", "KafkaProtocol"]),
             target("ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"]),
             target("Quotas", ["ApusCore", "ClusterMetadata"]),
             target("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
@@ -216,7 +218,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "BrokerReports",
-                    "MirrorMetadata",
+                    "MirrorMetadata", "AccessRequests",
                 ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
@@ -302,17 +304,23 @@ let targets: [Target] =
             target(
                 "Serving",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
-                    "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
-                    "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Telemetry", "ObjectStore", "MirrorMetadata",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
+                    "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication", "RequestChannels", "SASL",
+                    "Telemetry", "ObjectStore", "AccessRequests",
                 ]),
             target(
                 "Logins",
                 [
-                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "Controller",
-                    "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL",
-                    "Serving", "Telemetry",
+                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "EventLoop",
+                    "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL", "Serving", "Telemetry",
+                    "AccessRequests",
+                ]),
+            target(
+                "NodeConfigs",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
+                    "KafkaPrimitives", "KafkaProtocol", "Logins", "MirrorMetadata", "Serving", "Telemetry",
                 ]),
             target(
                 "ControllerRole",
@@ -321,7 +329,7 @@ let targets: [Target] =
                     "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
                     "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
                     "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "BrokerReports", "LossReports",
-                    "MirrorMetadata",
+                    "MirrorMetadata", "AccessRequests", "NodeConfigs",
                 ]),
             target(
                 "SchemaCatalog",
@@ -345,9 +353,9 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
                     "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
                     "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
-                    "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
-                    "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
-                    "SchemaRegistry", "MirrorMetadata",
+                    "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "RemoteTier", "WriteAheadLog",
+                    "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
+                    "MirrorMetadata", "NodeConfigs",
                 ]),
             target(
                 "Balancer",
@@ -391,7 +399,8 @@ let targets: [Target] =
                     "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "BrokerReports",
+                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "BrokerReports", "ColdReads",
+                    "NodeConfigs",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -458,9 +467,8 @@ let targets: [Target] =
                 "SchemaAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "Coordinators", "KafkaAdmin", "KafkaClient",
-                    "KafkaPrimitives",
-                    "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog", "SchemaFormats",
-                    "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving",
+                    "KafkaPrimitives", "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog",
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving", "KafkaProtocol",
                 ]),
             target(
                 "RecordsAPI",
@@ -492,24 +500,22 @@ let targets: [Target] =
                 ]),
             target(
                 "ClientFiles",
-                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL", "Serving"]),
+                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL"]),
             target(
                 "RegistryClient",
                 [
-                    "SchemaFormats",
-                    "ApusCore", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "SchemaCatalog",
-                    "SchemaLanguage", "SchemaRegistry", "Serving",
+                    "SchemaFormats", "ApusCore", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
+                    "SchemaCatalog", "SchemaLanguage", "SchemaRegistry", "KafkaProtocol",
                 ]),
             target(
                 "MirrorService",
                 [
-                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
-                    "ApusCore", "Authorization", "BrokerReports", "ClientFiles", "ClusterMetadata", "Configuration",
-                    "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
-                    "KafkaPrimitives",
-                    "KafkaProtocol", "KafkaRecords", "LogStorage", "MirrorMetadata", "Mirroring", "Networking",
-                    "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
-                    "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments",
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ApusCore", "Authorization", "BrokerReports",
+                    "ClientFiles", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Inspection",
+                    "Inspector", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
+                    "LogStorage", "MirrorMetadata", "Mirroring", "Networking", "RegistryClient", "RegularExpressions",
+                    "Replicas", "Replication", "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving",
+                    "Telemetry", "CommandLineArguments", "Logins",
                 ]),
             target(
                 "MirrorAPI",
@@ -523,10 +529,9 @@ let targets: [Target] =
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaAdmin", "KafkaClient", "Logins", "ManagementAPI",
-                    "ManagementServer",
-                    "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI", "Coordinators", "Inspection",
-                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore", "SchemaAPI", "MirrorAPI",
-                    "MirrorService",
+                    "ManagementServer", "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
+                    "Coordinators", "Inspection", "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
+                    "SchemaAPI", "MirrorAPI", "MirrorService", "KafkaProtocol", "Replicas",
                 ]),
             target(
                 "StoreAdministration",
@@ -594,8 +599,7 @@ let targets: [Target] =
                 [
                     "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
                     "KafkaProtocol", "KafkaRecords", "KafkaAdmin", "KafkaClient", "LocalCluster", "Authorization",
-                    "Networking",
-                    "SASL", "Inspection", "Serving", "FaultTruth", "Shares",
+                    "Networking", "SASL", "Inspection", "FaultTruth", "Shares",
                 ]),
         ])
     + room(
@@ -614,13 +618,12 @@ let targets: [Target] =
                     "Alerts", "ApusCore", "Authorization", "Balancing", "Chaos", "ClusterMetadata",
                     "CommandLineArguments", "Configuration", "Coordinators", "Elasticity", "EventLoop", "FileSystem",
                     "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
-                    "KafkaRecords",
-                    "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering", "Monitoring",
-                    "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
-                    "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
-                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports", "KafkaProtocol",
-                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient", "ClientFiles",
-                    "RegistryClient",
+                    "KafkaRecords", "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering",
+                    "Monitoring", "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling",
+                    "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
+                    "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
+                    "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
+                    "ClientFiles", "RegistryClient", "Logins",
                 ]),
             program("apus", ["Commands"]),
         ])
