@@ -10,6 +10,7 @@ package import Logins
 import LossReports
 import MirrorMetadata
 package import Networking
+package import NodeConfigs
 import Quorum
 import Raft
 package import Replicas

@@ -3,6 +3,7 @@ import BrokerReports
 import EventLoop
 import KafkaAdmin
 import KafkaClient
+import KafkaProtocol
 import LossReports
 import Serving
 

@@ -5,6 +5,7 @@ import EventLoop
 import FileSystem
 import KafkaClient
 import KafkaPrimitives
+import Logins
 import MirrorMetadata
 import Mirroring
 import Networking
