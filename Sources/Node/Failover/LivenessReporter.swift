@@ -51,8 +51,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     /// - Parameter controller: a connection of its own, because other requests wait for their commits.
     package init(
         replication: ReplicaServices, steering: ClientSteering, store: LogStore, platform: NodePlatform,
-        peers: PeerAccess, calls: NodeCalls,
-        controller: ControllerChannel, log: Logger
+        peers: PeerAccess, calls: NodeCalls, controller: ControllerChannel, log: Logger
     ) {
         self.replication = replication
         self.steering = steering

@@ -45,8 +45,8 @@ package final class BrokerReporter: NodeComponent {
     /// - Parameter listeners: the request metrics of the broker's listeners.
     package init(
         replication: ReplicaServices, metadata: PublishedMetadata, traffic: BrokerTraffic,
-        coordinators: BrokerCoordinators, shares: ShareLeader, platform: NodePlatform,
-        calls: NodeCalls, listeners: @escaping @Sendable () -> [RequestMetrics]
+        coordinators: BrokerCoordinators, shares: ShareLeader, platform: NodePlatform, calls: NodeCalls,
+        listeners: @escaping @Sendable () -> [RequestMetrics]
     ) {
         self.replication = replication
         self.metadata = metadata

@@ -38,8 +38,7 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
     /// - Parameter process: a random number.
     package init(
         replication: ReplicaServices, meter: UsageMeter, leases: LeaseDriver, inspector: InspectorService,
-        loop: EventLoop, control: EventLoop,
-        process: UInt64, metrics: MetricRegistry
+        loop: EventLoop, control: EventLoop, process: UInt64, metrics: MetricRegistry
     ) {
         self.replication = replication
         self.meter = meter

@@ -65,9 +65,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     package init(
         replication: ReplicaServices, metadata: PublishedMetadata, clusterID: String, loops: ServingLoops,
         threads: RequestThreads, tier: RemoteTier?, coldReads: ColdReads?, store: LogStore, platform: NodePlatform,
-        access: PeerAccess, calls: NodeCalls,
-        observers: [String: any LeadershipObserver], components: NodeComponents, incarnationID: KafkaUUID,
-        log: Logger, seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
+        access: PeerAccess, calls: NodeCalls, observers: [String: any LeadershipObserver], components: NodeComponents,
+        incarnationID: KafkaUUID, log: Logger, seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) {
         let configuration = replication.configuration
         self.replication = replication

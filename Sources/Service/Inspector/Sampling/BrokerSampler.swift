@@ -32,8 +32,7 @@ package final class BrokerSampler: Sendable {
 
     package init(
         replication: ReplicaServices, metadata: PublishedMetadata, traffic: BrokerTraffic,
-        coordinators: BrokerCoordinators, store: LogStore, reports: ReportKeeper,
-        metrics: MetricRegistry
+        coordinators: BrokerCoordinators, store: LogStore, reports: ReportKeeper, metrics: MetricRegistry
     ) {
         self.replication = replication
         self.metadata = metadata
