@@ -9,9 +9,9 @@ package import Serving
 
 /// The APIs for data and metadata. `ProduceHandler` and `ShareLeader` have state, and offer their APIs themselves.
 package enum BrokerAPIs {
-    /// The APIs that read, search, shorten and describe the logs of this broker.
+    /// The APIs that read, search, shorten, describe and move the logs of this broker.
     package static func ofLogs(
-        source: FetchSource, store: LogStore, tier: RemoteTier?, threads: RequestThreads
+        source: FetchSource, store: LogStore, mover: ReplicaMover, tier: RemoteTier?, threads: RequestThreads
     ) -> ServedAPIs {
         let replication = source.replication
         let interBroker = replication.configuration.listeners.interBrokerName ?? ""
@@ -30,6 +30,9 @@ package enum BrokerAPIs {
             ServedAPI(.deleteRecords, DeleteRecordsRequest.validVersions) { try deletions.handle($0) },
             ServedAPI(.describeLogDirs, DescribeLogDirsRequest.validVersions, largeRequests: threads.always) {
                 try DescribeLogDirsHandler(replicas: replication.replicas, store: store).handle($0)
+            },
+            ServedAPI(.alterReplicaLogDirs, AlterReplicaLogDirsRequest.validVersions, largeRequests: large) {
+                try AlterReplicaLogDirsHandler(mover: mover).handle($0)
             },
         ])
     }
@@ -64,11 +67,11 @@ package enum BrokerAPIs {
         configuration: BrokerConfiguration, metadata: PublishedMetadata, forwarded: ForwardedHandler,
         loggers: NodeLoggers, configs: ConfigChangeCheck, threads: RequestThreads
     ) -> ServedAPIs {
+        let describe = DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers)
         let whole = threads.always
         let rows: [ServedAPI] = [
             ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions, largeRequests: threads.demanding) {
-                try DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers).handle(
-                    $0)
+                try describe.handle($0)
             },
             ServedAPI(.listConfigResources, ListConfigResourcesRequest.validVersions, largeRequests: whole) {
                 try ListConfigResourcesHandler(metadata: metadata).handle($0)

@@ -74,10 +74,10 @@ package struct BrokerParts: Sendable {
             source: records.source, coordinators: self.coordinators.shareState, calls: self.calls,
             log: logs.logger("groups"), registry: node.metrics)
         self.runtime = BrokerRuntime(
-            replication: replication, metadata: metadata, clusterID: node.clusterID, loops: records.loops,
-            threads: threads, tier: records.tier, coldReads: records.coldReads, store: store, platform: platform,
-            access: access, calls: self.calls, observers: self.coordinators.observers, components: node.components,
-            incarnationID: incarnationID, log: logs.logger("broker"), seed: random.next(), ended: ended)
+            replication: replication, metadata: metadata, clusterID: node.clusterID, tier: records.tier, store: store,
+            platform: platform, access: access, calls: self.calls, observers: self.coordinators.observers,
+            components: node.components, incarnationID: incarnationID, log: logs.logger("broker"), seed: random.next(),
+            ended: ended)
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.listeners = NodeListeners(.broker, of: node)
         self.reporter = BrokerReporter(
@@ -88,15 +88,18 @@ package struct BrokerParts: Sendable {
         self.recoveries = RecoveryCaller(calls: self.calls)
         self.storeMonitor = StoreMonitor(records.tier, coldReads: records.coldReads, metrics: node.metrics)
         var components: [any NodeComponent] = [
-            ControllerLink(forwarding.channel), forwarding, producerIDs, self.runtime, self.throttle,
-            self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter, self.reports,
-            self.recoveries, BrokerAPIs.ofProducerIDs(producerIDs, transactions: self.coordinators.transactions),
+            ControllerLink(forwarding.channel), forwarding, producerIDs, records.source, self.runtime, records.loops,
+            self.throttle, self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter,
+            self.reports, self.recoveries,
+            BrokerAPIs.ofProducerIDs(producerIDs, transactions: self.coordinators.transactions),
             BrokerAPIs.ofAdministration(
                 configuration: configuration, metadata: metadata, forwarded: forwarded, loggers: node.loggers,
                 configs: node.configChanges, threads: threads),
             ServedAPIs.credentials(metadata: metadata, tokens: node.tokens, forwarded: forwarded, threads: threads),
         ]
-        components += records.handlers(store, self.schemaGate, self.coordinators.transactions, self.topicCreation)
+        components += records.handlers(
+            store: store, mover: self.runtime.assigner.mover, schemas: self.schemaGate,
+            transactions: self.coordinators.transactions.gate, topicCreation: self.topicCreation)
         components += Self.ofUpkeep(node, records, store, access)
         components += Self.ofStore(self.storeMonitor, records.tier, self.coordinators, self.reporter)
         components += Self.statementSenders(replication, store, self.calls, on: platform.largeRequests)

@@ -62,14 +62,15 @@ struct RecordParts: Sendable {
 
     /// The components that serve producers, consumers and followers.
     func handlers(
-        _ store: LogStore, _ schemas: SchemaGate, _ transactions: TransactionService, _ topicCreation: AutoTopicCreation
+        store: LogStore, mover: ReplicaMover, schemas: SchemaGate, transactions: TransactionGate,
+        topicCreation: AutoTopicCreation
     ) -> [any NodeComponent] {
         [
             ProduceHandler(
                 replication: self.replication, metadata: self.node.metadata, loops: self.loops, threads: self.threads,
-                steering: self.steering, schemas: schemas, transactions: transactions.gate, meters: self.meters,
+                steering: self.steering, schemas: schemas, transactions: transactions, meters: self.meters,
                 hasObjectStore: self.tier != nil),
-            BrokerAPIs.ofLogs(source: self.source, store: store, tier: self.tier, threads: self.threads),
+            BrokerAPIs.ofLogs(source: self.source, store: store, mover: mover, tier: self.tier, threads: self.threads),
             BrokerAPIs.ofMetadata(
                 self.node.metadata, clusterID: self.node.clusterID, replication: self.replication,
                 steering: self.steering, topicCreation: topicCreation),

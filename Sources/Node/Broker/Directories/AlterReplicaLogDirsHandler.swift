@@ -54,16 +54,3 @@ struct AlterReplicaLogDirsHandler: Sendable {
 extension AlterReplicaLogDirsRequest: ClusterChange {
     package var subjects: [String] { Set(self.dirs.flatMap { $0.topics.map { "topic:\($0.name)" } }).sorted() }
 }
-
-extension BrokerRuntime {
-    package func apis(at place: APIPlace) -> [ServedAPI] {
-        guard place == .broker else { return [] }
-        let handler = AlterReplicaLogDirsHandler(mover: self.assigner.mover)
-        let large = self.threads.proportional
-        return [
-            ServedAPI(.alterReplicaLogDirs, AlterReplicaLogDirsRequest.validVersions, largeRequests: large) {
-                try handler.handle($0)
-            }
-        ]
-    }
-}

@@ -1,6 +1,5 @@
 package import ApusCore
 package import ClusterMetadata
-package import ColdReads
 import Configuration
 import Controller
 import EventLoop
@@ -28,17 +27,14 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private let replication: ReplicaServices
     private let metadata: PublishedMetadata
     private let clusterID: String
-    private let loops: ServingLoops
-    let threads: RequestThreads
     private let tier: RemoteTier?
-    private let coldReads: ColdReads?
     private let configuration: BrokerConfiguration
     private let control: EventLoop
     private let storage: EventLoop
     package let store: LogStore
     /// The error of the latest registration.
     package let refusal = Mutex(ErrorCode.noError)
-    let assigner: ReplicaAssigner
+    package let assigner: ReplicaAssigner
     private let fetchers: FetcherPool
     private let housekeeping: Housekeeping
     private let cloudPartitions: CloudPartitions?
@@ -63,19 +59,16 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     ///   - observers: the observers of the internal topics' leadership, by topic.
     ///   - ended: called once on the control loop, when the broker has shut down or was rejected.
     package init(
-        replication: ReplicaServices, metadata: PublishedMetadata, clusterID: String, loops: ServingLoops,
-        threads: RequestThreads, tier: RemoteTier?, coldReads: ColdReads?, store: LogStore, platform: NodePlatform,
-        access: PeerAccess, calls: NodeCalls, observers: [String: any LeadershipObserver], components: NodeComponents,
-        incarnationID: KafkaUUID, log: Logger, seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
+        replication: ReplicaServices, metadata: PublishedMetadata, clusterID: String, tier: RemoteTier?,
+        store: LogStore, platform: NodePlatform, access: PeerAccess, calls: NodeCalls,
+        observers: [String: any LeadershipObserver], components: NodeComponents, incarnationID: KafkaUUID, log: Logger,
+        seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) {
         let configuration = replication.configuration
         self.replication = replication
         self.metadata = metadata
         self.clusterID = clusterID
-        self.loops = loops
-        self.threads = threads
         self.tier = tier
-        self.coldReads = coldReads
         self.configuration = configuration
         self.control = platform.control
         self.storage = platform.storage
@@ -392,11 +385,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         }
     }
 
-    /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
-        self.loops.abandon()
         self.tier?.abandon()
-        self.coldReads?.abandon()
         self.replication.abandon()
         self.channel = nil
     }

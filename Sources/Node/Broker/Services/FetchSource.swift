@@ -7,7 +7,7 @@ import Replication
 package import Serving
 
 /// The read path that Fetch and ShareFetch share: where they find records, wait for more, and count what they send.
-package final class FetchSource: Sendable {
+package final class FetchSource: NodeComponent {
     let replication: ReplicaServices
     let metadata: PublishedMetadata
     let replicas: LocalReplicas
@@ -29,6 +29,8 @@ package final class FetchSource: Sendable {
         self.steering = steering
         self.meters = meters
     }
+
+    package func abandon() { self.coldReads?.abandon() }
 
     /// Reads for a consumer from the local log, or from the object store if there is one.
     func fetch(_ fetch: ConsumerFetch, from replica: Partition, budget: FetchBudget, pass: inout ColdPass)
