@@ -29,6 +29,9 @@ struct ProduceCall {
     /// The error for all partitions, if the request as a whole is denied.
     private let denial: ErrorCode?
 
+    private typealias TopicData = ProduceRequest.TopicProduceData
+    private typealias PartitionData = ProduceRequest.PartitionProduceData
+
     /// What the call waits for. Its later batches and the later requests of its connection wait too.
     private enum Pause {
         case nextTurn
@@ -56,11 +59,13 @@ struct ProduceCall {
     // MARK: - The steps
 
     /// The steps of an authorized batch. Returns nil unless the batch must wait.
-    private func check(at place: ProducePlace) throws(ProduceRefusal) -> Pause? {
-        let partition = try self.findPartition(at: place)
+    private func check(_ data: PartitionData, of topic: TopicData, at place: ProducePlace) throws(ProduceRefusal)
+        -> Pause?
+    {
+        let partition = try self.findPartition(data.index, of: topic, at: place)
         try self.writer.checkAccess(to: partition)
         if let wait = self.awaitTakeover(of: partition) { return .takeover(wait) }
-        switch try self.validate(self.records(at: place), for: partition) {
+        switch try self.validate(data.records, for: partition) {
         case .ready(let batch): try self.admit(ProducedBatch(content: batch, partition: partition, place: place))
         case .slow(let slow): return .preparation(slow, partition)
         case .empty: break
@@ -109,11 +114,14 @@ struct ProduceCall {
                 guard scratch.decompressedBytes < byteLimit, self.results.rejectionCount < countLimit else {
                     return self.suspend(for: .nextTurn, at: place)
                 }
+                let data = topic.partitionData[partitionIndex]
                 countLimit -= 1
-                byteLimit -= topic.partitionData[partitionIndex].records.count
+                byteLimit -= data.records.count
                 do throws(ProduceRefusal) {
                     if let denial { throw ProduceRefusal.code(denial) }
-                    if let pause = try self.check(at: place) { return self.suspend(for: pause, at: place) }
+                    if let pause = try self.check(data, of: topic, at: place) {
+                        return self.suspend(for: pause, at: place)
+                    }
                 } catch {
                     self.results.refused(place, error)
                 }
@@ -154,14 +162,10 @@ struct ProduceCall {
 
     // MARK: - The partition
 
-    private func records(at place: ProducePlace) -> RecordsPayload {
-        self.message.topicData[place.topic].partitionData[place.partition].records
-    }
-
     /// The local replica, unless this broker steers the client away from it.
-    private func findPartition(at place: ProducePlace) throws(ProduceRefusal) -> Partition {
-        let topic = self.message.topicData[place.topic]
-        let index = topic.partitionData[place.partition].index
+    private func findPartition(
+        _ index: PartitionIndex, of topic: TopicData, at place: ProducePlace
+    ) throws(ProduceRefusal) -> Partition {
         let lookup =
             self.request.apiVersion >= 13
             ? self.handler.replicas.replica(TopicIDPartition(topicID: topic.topicId, partition: index))
@@ -184,7 +188,8 @@ struct ProduceCall {
 
     /// The producer will send a refused batch again, so its next batches must not pass the refused batch.
     private func holdBackSuccessors(of place: ProducePlace, with error: ErrorCode) {
-        if let header = self.records(at: place).uncheckedHeader { self.results.note(error, of: header, at: place) }
+        let records = self.message.topicData[place.topic].partitionData[place.partition].records
+        if let header = records.uncheckedHeader { self.results.note(error, of: header, at: place) }
     }
 
     private func awaitTakeover(of partition: Partition) -> TakeoverWait? {
