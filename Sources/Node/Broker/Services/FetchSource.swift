@@ -16,6 +16,8 @@ package final class FetchSource: NodeComponent {
     let coldReads: ColdReads?
     let steering: ClientSteering
     let meters: TrafficMeters
+    /// The maximum record bytes in a response to a consumer: `fetch.max.bytes`.
+    let fetchBytesMax: Int
 
     package init(
         replication: ReplicaServices, metadata: PublishedMetadata, loops: ServingLoops, coldReads: ColdReads?,
@@ -28,6 +30,7 @@ package final class FetchSource: NodeComponent {
         self.coldReads = coldReads
         self.steering = steering
         self.meters = meters
+        self.fetchBytesMax = replication.configuration.settings.int("fetch.max.bytes")
     }
 
     package func abandon() { self.coldReads?.abandon() }
@@ -38,9 +41,6 @@ package final class FetchSource: NodeComponent {
     {
         self.coldReads?.fetch(fetch, from: replica, budget: budget, pass: &pass) ?? replica.fetch(fetch, budget: budget)
     }
-
-    /// The maximum record bytes in a response to a consumer: `fetch.max.bytes`.
-    var fetchBytesMax: Int { self.replication.configuration.settings.int("fetch.max.bytes") }
 
     /// The in-sync replica in the consumer's rack from which it should fetch instead of this leader (KIP-392).
     func preferredReadReplica(of partition: Partition, rack: String, offset: Offset) -> NodeID? {
