@@ -53,7 +53,8 @@ let hot: Set = [
 let cold: Set = [
     "Alerts", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration", "Console",
     "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns", "KafkaAdmin",
-    "LocalCluster", "MirrorAPI", "NodeAssembly", "QuorumRecovery", "RegistryClient", "Scaling", "ServiceAssembly",
+    "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient", "Scaling",
+    "ServiceAssembly",
     "StorageFormat", "StoreAdministration", "StoreKeeping", "ThroughputAPI", "TimeZones",
 ]
 
@@ -199,6 +200,7 @@ let targets: [Target] =
             target("StateMachine", ["ApusCore", "KafkaPrimitives"]),
             target("Raft", ["ApusCore"]),
             target("Authorization", ["ApusCore"]),
+            target("AccessRequests", ["Authorization", "KafkaProtocol"]),
             target(
                 "ClusterMetadata", ["ApusCore", "Authorization", "KafkaPrimitives", "KafkaStoredMessages"],
                 exclude: ["Schemas"]),
@@ -310,9 +312,15 @@ let targets: [Target] =
             target(
                 "Logins",
                 [
-                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "Controller",
-                    "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL",
-                    "Serving", "Telemetry",
+                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "EventLoop",
+                    "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL", "Serving", "Telemetry",
+                    "AccessRequests",
+                ]),
+            target(
+                "NodeConfigs",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
+                    "KafkaPrimitives", "KafkaProtocol", "Logins", "MirrorMetadata", "Serving", "Telemetry",
                 ]),
             target(
                 "ControllerRole",
@@ -455,9 +463,8 @@ let targets: [Target] =
                 "SchemaAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "Coordinators", "KafkaAdmin", "KafkaClient",
-                    "KafkaPrimitives",
-                    "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog", "SchemaFormats",
-                    "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving",
+                    "KafkaPrimitives", "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog",
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving", "KafkaProtocol",
                 ]),
             target(
                 "RecordsAPI",
@@ -489,13 +496,12 @@ let targets: [Target] =
                 ]),
             target(
                 "ClientFiles",
-                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL", "Serving"]),
+                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL"]),
             target(
                 "RegistryClient",
                 [
-                    "SchemaFormats",
-                    "ApusCore", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "SchemaCatalog",
-                    "SchemaLanguage", "SchemaRegistry", "Serving",
+                    "SchemaFormats", "ApusCore", "CommandLineArguments", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
+                    "SchemaCatalog", "SchemaLanguage", "SchemaRegistry", "KafkaProtocol",
                 ]),
             target(
                 "MirrorService",
@@ -519,10 +525,9 @@ let targets: [Target] =
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaAdmin", "KafkaClient", "Logins", "ManagementAPI",
-                    "ManagementServer",
-                    "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI", "Coordinators", "Inspection",
-                    "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore", "SchemaAPI", "MirrorAPI",
-                    "MirrorService",
+                    "ManagementServer", "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
+                    "Coordinators", "Inspection", "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
+                    "SchemaAPI", "MirrorAPI", "MirrorService", "KafkaProtocol", "Replicas",
                 ]),
             target(
                 "StoreAdministration",
@@ -588,8 +593,7 @@ let targets: [Target] =
                 [
                     "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
                     "KafkaProtocol", "KafkaRecords", "KafkaAdmin", "KafkaClient", "LocalCluster", "Authorization",
-                    "Networking",
-                    "SASL", "Inspection", "Serving", "FaultTruth", "Shares",
+                    "Networking", "SASL", "Inspection", "FaultTruth", "Shares",
                 ]),
         ])
     + room(
@@ -608,13 +612,12 @@ let targets: [Target] =
                     "Alerts", "ApusCore", "Authorization", "Balancing", "Chaos", "ClusterMetadata",
                     "CommandLineArguments", "Configuration", "Coordinators", "Elasticity", "EventLoop", "FileSystem",
                     "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
-                    "KafkaRecords",
-                    "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering", "Monitoring",
-                    "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling", "ServiceAssembly",
-                    "Serving", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects", "Telemetry",
-                    "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports", "KafkaProtocol",
-                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient", "ClientFiles",
-                    "RegistryClient",
+                    "KafkaRecords", "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering",
+                    "Monitoring", "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling",
+                    "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
+                    "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
+                    "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
+                    "ClientFiles", "RegistryClient", "Logins",
                 ]),
             program("apus", ["Commands"]),
         ])

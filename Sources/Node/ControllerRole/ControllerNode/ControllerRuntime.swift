@@ -7,6 +7,7 @@ import KafkaPrimitives
 import Liveness
 package import Logins
 package import Networking
+package import NodeConfigs
 import Quorum
 import Raft
 package import Replicas

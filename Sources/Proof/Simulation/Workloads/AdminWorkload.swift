@@ -3,6 +3,7 @@ import EventLoop
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
+import KafkaProtocol
 import LossReports
 import Serving
 

@@ -6,6 +6,7 @@ import EventLoop
 import FileSystem
 import KafkaClient
 import KafkaPrimitives
+import Logins
 import Mirroring
 import Networking
 import Serving

@@ -2,6 +2,7 @@ package import ApusCore
 package import ClusterMetadata
 package import Configuration
 import Controller
+import Serving
 import Synchronization
 package import Telemetry
 
