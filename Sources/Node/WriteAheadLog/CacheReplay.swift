@@ -10,9 +10,7 @@ import Tiering
 
 extension ClosedCache {
     var claim: CacheClaim {
-        // Without an epoch, nothing can prove that the store has all of its records.
-        CacheClaim(
-            epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal && self.mark.epoch >= 0)
+        CacheClaim(epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal)
     }
 
     /// What a partition begins with in a new store, so that this log continues it; nil for offset 0. Blocks on the disk.

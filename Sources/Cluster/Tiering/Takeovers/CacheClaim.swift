@@ -10,16 +10,16 @@ package struct CacheClaim: Equatable, Sendable {
     /// False after a crash: the log may have further acknowledged records.
     package var isFinal: Bool
 
+    /// A claim without an epoch proves nothing: neither that the store lacks records, nor that it has them all.
     package init(epoch: LeaderEpoch, endOffset: Offset, isFinal: Bool) {
+        let hasEpoch = epoch >= 0
         self.epoch = epoch
-        self.endOffset = endOffset
-        self.isFinal = isFinal
+        self.endOffset = hasEpoch ? endOffset : 0
+        self.isFinal = hasEpoch && isFinal
     }
 
-    /// The claimed offsets that a log with these leader epochs lacks, or has given to other records; nil if there are none,
-    /// or if the claim has no epoch to compare.
+    /// The claimed offsets that a log with these leader epochs lacks, or has given to other records; nil if there are none.
     package func missing(from epochs: [Manifest.EpochStart], endOffset: Offset) -> Range<Offset>? {
-        guard self.epoch >= 0 else { return nil }
         let end = min(endOffset, epochs.first { $0.epoch > self.epoch }?.startOffset ?? endOffset)
         return end < self.endOffset ? end..<self.endOffset : nil
     }

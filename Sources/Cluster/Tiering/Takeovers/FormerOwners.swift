@@ -182,7 +182,7 @@ package struct FormerOwners: Sendable {
     }
 
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {
-        let known = self.report.claims[id].map { ($0.log.epoch, $0.log.endOffset) } ?? (.unknown, Offset(.max))
+        let known = self.report.claims[id].map { ($0.log.epoch, $0.log.endOffset) } ?? (.unknown, Offset(0))
         if (claim.log.epoch, claim.log.endOffset) > known { self.report.claims[id] = claim }
     }
 }

@@ -3,6 +3,7 @@ import ClusterMetadata
 package import LogStorage
 import Synchronization
 import Telemetry
+import Tiering
 
 /// The log of a cloud partition that this broker has served and closed. It is a stray directory with a `StoreMark`, and stays
 /// until the store is known to have its acknowledged records.
@@ -27,12 +28,13 @@ package struct ClosedCache: Sendable {
 }
 
 extension StoreMark {
-    /// Makes this the mark of a closed cache. Without its leader epoch, a high watermark proves nothing.
+    /// Makes this the mark of a closed cache.
     mutating func close(at highWatermark: Offset?, isFinal: Bool) {
         self.isClosed = true
-        guard self.epoch >= 0, let highWatermark else { return }
-        self.endOffset = max(self.endOffset, highWatermark)
-        self.isFinal = isFinal
+        guard let highWatermark else { return }
+        let claim = CacheClaim(epoch: self.epoch, endOffset: highWatermark, isFinal: isFinal)
+        self.endOffset = max(self.endOffset, claim.endOffset)
+        self.isFinal = claim.isFinal
     }
 }
 

@@ -16,13 +16,13 @@ extension LogStore {
         let directory: Int
         var folder: PartitionFolder
 
-        /// Takes the full name of its topic, because a long one is shortened in a directory's. Returns false if the
-        /// directory has another name, as an operator's copy does.
-        mutating func adopt(_ topic: String) -> Bool {
+        /// The future with the full name of its topic, which a directory's name may shorten. Nil if the directory has
+        /// another name, as an operator's copy does.
+        func named(_ topic: String) -> FoundFuture? {
             let name = TopicPartition(topic: topic, partition: self.id.partition)
-            guard self.folder.isShortened(from: name) else { return false }
-            self.folder.partition = name
-            return true
+            var renamed = self
+            renamed.folder.partition = name
+            return self.folder.isShortened(from: name) ? renamed : nil
         }
     }
 
@@ -156,8 +156,9 @@ extension LogStore {
     /// Sets aside the future logs of cloud partitions, whose new logs then prefer the target directories. Call this before
     /// the originals are set aside: after a crash in between, a copy would look like the only log.
     func setAsideFutureCaches(_ image: MetadataImage, random: inout some RandomNumberGenerator) {
-        for var found in self.foundFutures {
-            guard let topic = image.topic(id: found.id.topicID), image.isCloudTopic(topic.name), found.adopt(topic.name)
+        for found in self.foundFutures {
+            guard let topic = image.topic(id: found.id.topicID), image.isCloudTopic(topic.name),
+                let found = found.named(topic.name)
             else { continue }
             guard self.directories[found.directory].origin(image) != .rival else {
                 self.setAside(found, because: .rivalRecovery, random: &random)
@@ -185,14 +186,15 @@ extension LogStore {
         with image: MetadataImage, localID: NodeID, isOnlyVoter: Bool, random: inout some RandomNumberGenerator
     ) -> Set<TopicIDPartition> {
         var candidates: [TopicIDPartition: [FoundFuture]] = [:]
-        for var found in self.foundFutures {
+        for found in self.foundFutures {
             let (id, place) = (found.id, self.directories[found.directory])
             guard let topic = image.topic(id: id.topicID) else {
                 let cause = place.causeOfUnknownTopic(found.folder.partition, image, isOnlyVoter: isOnlyVoter)
                 self.setAside(found, because: cause, random: &random)
                 continue
             }
-            guard !image.isCloudTopic(topic.name), let state = topic[id.partition], found.adopt(topic.name) else {
+            guard !image.isCloudTopic(topic.name), let state = topic[id.partition], let found = found.named(topic.name)
+            else {
                 continue
             }
             if let cause = place.origin(image).strayCause(state, localID: localID) {

@@ -134,6 +134,16 @@ private final class TwoDisks {
         return (store, partition, future)
     }
 
+    /// Like `moving`, with a mark in both logs. The next start finds a cloud topic, whose appends would need a store.
+    func movingCache() throws -> (store: LogStore, partition: Partition, future: FutureLog) {
+        let (store, partition, future) = try self.moving()
+        try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
+        try self.append(1, to: partition, flushing: true)
+        try self.catchUp(future, in: store)
+        self.storage = .cloud
+        return (store, partition, future)
+    }
+
     /// Swaps a copy that has caught up, and deletes the original.
     func finish(_ future: FutureLog, in store: LogStore) throws {
         let step = future.swap(in: store, time: Self.time)
@@ -288,10 +298,7 @@ struct FutureLogTests {
         ])
     func cloud(crash: Crash, witness: String) throws {
         let disks = try TwoDisks()
-        let (first, partition, future) = try disks.moving()
-        try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
-        try disks.append(1, to: partition, flushing: true)
-        try disks.catchUp(future, in: first)
+        let (first, partition, future) = try disks.movingCache()
         switch crash {
         case .nothing: break
         case .renamesOriginal: _ = try first.retire(partition, random: &disks.random)
@@ -299,8 +306,6 @@ struct FutureLogTests {
             try first.directories[0].directory.setStoreMark(StoreMark(), of: PartitionFolder(disks.name))
         case .emptiesMarkOfCopy: try first.directories[1].directory.setStoreMark(StoreMark(), of: future.folder)
         }
-        // Only now, because an append to a cloud partition needs an object store.
-        disks.storage = .cloud
         let store = try disks.start().store
         let caches = store.closedCaches(of: TwoDisks.id)
         #expect(caches.filter { $0.mark.endOffset > 0 }.map(\.directory.path) == [witness])
@@ -313,12 +318,8 @@ struct FutureLogTests {
     @Test("of a cloud topic keeps both logs if the source is offline at a start, and ranks the longer one last")
     func cloudWithOfflineSource() throws {
         let disks = try TwoDisks()
-        let (first, partition, future) = try disks.moving()
-        try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
-        try disks.append(1, to: partition, flushing: true)
-        try disks.catchUp(future, in: first)
+        let (_, partition, _) = try disks.movingCache()
         try partition.withState { try $0.log.changeStoreMark { $0.endOffset = 7 } }
-        disks.storage = .cloud
         #expect(try disks.start(["/b"], offline: ["/a"], named: 1).lost == [])
         let caches = try disks.start().store.closedCaches(of: TwoDisks.id)
         #expect(caches.map(\.directory.path) == ["/b", "/a"])
