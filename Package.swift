@@ -234,7 +234,7 @@ let targets: [Target] =
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "ClusterMetadata", "LossReports",
                 ]),
-            target("Tiering", ["ApusCore", "StoredObjects", "KafkaPrimitives"]),
+            target("Tiering", ["ApusCore", "Configuration", "Replication", "StoredObjects", "KafkaPrimitives"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
@@ -741,7 +741,7 @@ let targets: [Target] =
             tests("PageCaching", ["ApusCore"]),
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
-            tests("Tiering", ["ApusCore", "KafkaPrimitives", "StoredObjects"]),
+            tests("Tiering", ["ApusCore", "Configuration", "Replication", "KafkaPrimitives", "StoredObjects"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
             tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones", "LossReports"]),
         ])
