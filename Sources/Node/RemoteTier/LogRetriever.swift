@@ -15,18 +15,8 @@ final class LogRetriever: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses it.
     private struct Entry {
         let partition: Partition
-        /// `remote.log.delete.on.disable`: the leader decides what is given up, and waits for a receipt.
-        var isPurged: Bool
+        var retrieval: Retrieval
         var manifest: Manifest?
-        /// The manifest that has a receipt.
-        var answered: ObjectID?
-        /// The object that the last turn has missed.
-        var missing: String?
-        /// Once the log is complete, only a new manifest can need a receipt, so turns become rare.
-        var isComplete = false
-        var polls = SweepSchedule()
-
-        mutating func isDue() -> Bool { !self.isComplete || self.polls.tick() }
     }
 
     private var entries: [TopicIDPartition: Entry] = [:]
@@ -39,7 +29,7 @@ final class LogRetriever: @unchecked Sendable {
 
     /// Watches a replica of a local topic, or starts again after its state has changed.
     func watch(_ partition: Partition, isPurged: Bool, in tier: RemoteTier) {
-        self.entries[partition.id] = Entry(partition: partition, isPurged: isPurged)
+        self.entries[partition.id] = Entry(partition: partition, retrieval: Retrieval(isPurged: isPurged))
         self.wake(partition.id, in: tier)
     }
 
@@ -50,7 +40,9 @@ final class LogRetriever: @unchecked Sendable {
     func abandon() { self.entries = [:] }
 
     func tick(in tier: RemoteTier) {
-        for id in self.entries.keys.sorted() where self.entries[id]?.isDue() == true { self.wake(id, in: tier) }
+        for id in self.entries.keys.sorted() where self.entries[id]?.retrieval.isDue() == true {
+            self.wake(id, in: tier)
+        }
     }
 
     /// Gives a replica a turn soon.
@@ -86,8 +78,7 @@ final class LogRetriever: @unchecked Sendable {
         self.entries[partition.id]?.manifest = manifest
         if let manifest {
             partition.serveRemoteRecords(from: manifest)
-            // The leader has yet to decide what is given up.
-            guard manifest.isOfLocalTopic || !entry.isPurged else { return self.next(in: tier) }
+            guard entry.retrieval.mayBegin(with: manifest) else { return self.next(in: tier) }
         }
         let (stored, store) = (manifest ?? Manifest(partition: partition.id), tier.storeID)
         tier.offLoop(for: tier.lifetime) {
@@ -111,9 +102,7 @@ final class LogRetriever: @unchecked Sendable {
     private func download(_ ticket: RetrievalTicket, for partition: Partition, in tier: RemoteTier) {
         tier.objects.get(ticket.key, for: tier.lifetime) { object in
             guard let object else {
-                // Retention may have deleted it since the manifest was read.
-                let isLost = self.entries[partition.id]?.missing == ticket.key
-                self.entries[partition.id]?.missing = ticket.key
+                let isLost = self.entries[partition.id]?.retrieval.missed(ticket.key) == true
                 return self.endTurn(
                     of: partition, problem: isLost ? "the object \(ticket.key) is missing" : nil, in: tier)
             }
@@ -134,19 +123,20 @@ final class LogRetriever: @unchecked Sendable {
     /// The log is complete and durable.
     private func answer(_ manifest: Manifest?, for partition: Partition, in tier: RemoteTier) {
         let id = partition.id
-        guard let entry = self.entries[id], entry.partition === partition else { return self.next(in: tier) }
-        guard entry.isPurged, manifest?.endOffset != 0 else {
-            self.forget(id, in: tier)
-            return self.next(in: tier)
-        }
-        self.entries[id]?.isComplete = true
-        guard let manifest, manifest.id != entry.answered else {
-            return self.endTurn(of: partition, problem: nil, in: tier)
-        }
-        let key = ObjectKeys.receipt(for: manifest.id, of: id, from: partition.localID)
-        tier.objects.put(key, ObjectEnvelope.seal(.receipt, []), for: tier.lifetime) {
-            self.entries[id]?.answered = manifest.id
+        guard self.entries[id]?.partition === partition, let action = self.entries[id]?.retrieval.completed(manifest)
+        else { return self.next(in: tier) }
+        switch action {
+        case .putReceipt(let answered):
+            let key = ObjectKeys.receipt(for: answered, of: id, from: partition.localID)
+            tier.objects.put(key, ObjectEnvelope.seal(.receipt, []), for: tier.lifetime) {
+                self.entries[id]?.retrieval.receiptStored(for: answered)
+                self.endTurn(of: partition, problem: nil, in: tier)
+            }
+        case .wait:
             self.endTurn(of: partition, problem: nil, in: tier)
+        case .end:
+            self.forget(id, in: tier)
+            self.next(in: tier)
         }
     }
 

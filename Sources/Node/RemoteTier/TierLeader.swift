@@ -20,8 +20,6 @@ final class TierLeader: @unchecked Sendable {
     let purpose: TierPurpose
     let scope: CancellationScope
     let tier: RemoteTier
-    /// Whether the log is known to continue the store's.
-    var isVerified = false
     private var writer: ManifestWriter?
     private var isBusy = false
     /// The part of the round that stores segments, until they are stored.
@@ -339,7 +337,7 @@ final class TierLeader: @unchecked Sendable {
     }
 
     /// A partition that is held back does not wait behind uploads.
-    var lane: ObjectLane { self.partition.heldEpoch == nil ? .bulk : .writeAhead }
+    var lane: ObjectLane { self.partition.agreement.hold == nil ? .bulk : .writeAhead }
 
     var name: LogValue { LogValue(self.partition.topicPartition) }
 

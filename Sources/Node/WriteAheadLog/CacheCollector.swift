@@ -47,41 +47,20 @@ struct CacheCollector: Sendable {
         self.tier.offLoop(for: self.tier.lifetime) {
             var random = SeededRandom(seed: seed)
             var problem: String?
-            var isLacking = false
-            // A log whose mark a power loss has emptied comes last. It may have what another log shows as missing.
+            var review = CacheReview(
+                manifest: manifest, allowsUncleanElection: isUnclean, hasSeenOlderStore: hasSeenOlderStore)
             for cache in self.store.closedCaches(of: id).reversed() where self.store.hasDirectory(of: cache) {
-                let disposition: ClosedCache.Disposition
-                switch manifest {
-                case nil:
-                    disposition = .delete
-                case _ where cache.mark.isOfOtherStore(than: identity):
-                    disposition = .keep
-                case let manifest? where manifest.id.epoch > cache.mark.epoch:
-                    let missing = cache.claim.missing(from: manifest.epochs, endOffset: manifest.endOffset)
-                    isLacking = isLacking || missing != nil
-                    if let missing, !isUnclean {
-                        problem = Self.problem(of: cache, missing: missing)
-                        continue
-                    }
-                    // An owner that ran during a rollback writes manifests that list lost segments. The next start
-                    // cannot tell that from any other older store.
-                    let isStored = missing == nil && cache.claim.isFinal
-                    disposition = hasSeenOlderStore ? .keep : isStored ? .delete : isLacking ? .keep : .expire
-                case _?:
-                    continue
+                let isOfOtherStore = cache.mark.isOfOtherStore(than: identity)
+                switch review.judge(cache.claim, path: cache.path, isOfOtherStore: isOfOtherStore) {
+                case .settle(let disposition): self.store.settle(cache, disposition, id: .random(using: &random))
+                case .wait: break
+                case .stop(let disagreement): problem = "partition \(cache.folder.partition): \(disagreement.problem)"
                 }
-                self.store.settle(cache, disposition, id: .random(using: &random))
             }
             return problem
         } then: { problem in
             self.tier.problems.report(problem, of: .cache(id))
             completion()
         }
-    }
-
-    private static func problem(of cache: ClosedCache, missing: Range<Offset>) -> String {
-        "partition \(cache.folder.partition): \(cache.describe(missing: missing)). If the partition has no newer records, "
-            + "move it to this broker, which uploads them. Otherwise save them with 'apus dump-log', and move that "
-            + "directory out of log.dirs"
     }
 }

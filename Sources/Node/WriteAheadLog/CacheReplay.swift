@@ -31,12 +31,6 @@ extension ClosedCache {
         log.warn(
             "cannot read the closed log of a cloud partition", ["path": LogValue(self.path), "error": LogValue(error)])
     }
-
-    /// Says which of its acknowledged records the store lacks.
-    func describe(missing offsets: Range<Offset>) -> String {
-        "the object store lacks the acknowledged records \(offsets.lowerBound) to \(offsets.upperBound - 1), as the log in "
-            + "\(self.path) shows"
-    }
 }
 
 /// Appends to the log of a takeover the records that the store lacks and that the closed caches of this broker have. The

@@ -90,40 +90,20 @@ final class TakeoverGroup: @unchecked Sendable {
             self.finish(takeover, problem: problem)
             return self.endStep()
         }
-        self.tier.readManifest(of: takeover.term.partition, lane: .writeAhead, for: self.scope) { result in
-            switch result {
-            case .failure(let damage) where self.isInterruptedUpload(damage, of: takeover.term.partition):
-                self.proceed(takeover, from: nil)
-            case .failure(let damage):
-                let folder = ObjectKeys.partition(takeover.term.partition)
-                self.finish(takeover, problem: "\(damage). Restore it, or delete \(folder) to give up all its records")
-                self.endStep()
-            case .success(let manifest?) where manifest.id.epoch >= takeover.term.epoch:
-                self.finish(
-                    takeover,
-                    problem: "\(manifest.key) is not older than leader epoch \(takeover.term.epoch). This broker's "
-                        + "metadata is behind, or another cluster uses the store")
-                self.endStep()
-            case .success(let manifest):
-                self.proceed(takeover, from: manifest)
+        let id = takeover.term.partition
+        self.tier.readManifest(of: id, lane: .writeAhead, for: self.scope) { result in
+            let claim = self.inquiry.owners?.claim(of: id, after: nil)
+            let claimedStore = claim.map { StoreMatch(log: $0.store, cluster: self.tier.storeID) }
+            switch TakeoverVerdict(found: result, of: id, in: takeover.term.epoch, claimedStore: claimedStore) {
+            case .rebuild(let manifest):
+                guard self.givesBack(takeover, after: manifest, log: nil) else {
+                    return self.restart(takeover, from: manifest)
+                }
+            case .stop(let disagreement):
+                self.finish(takeover, problem: disagreement.problem)
             }
+            self.endStep()
         }
-    }
-
-    /// Whether the first takeover after a store was given up has ended between its segments and its manifest.
-    private func isInterruptedUpload(_ damage: DamagedObject, of id: TopicIDPartition) -> Bool {
-        guard damage == .missingManifest(of: id), let claim = self.inquiry.owners?.claim(of: id, after: nil) else {
-            return false
-        }
-        switch StoreMatch(log: claim.store, cluster: self.tier.storeID) {
-        case .other, .clusterHasNone: return true
-        case .same, .logHasNone: return false
-        }
-    }
-
-    private func proceed(_ takeover: Takeover, from manifest: Manifest?) {
-        guard self.givesBack(takeover, after: manifest, log: nil) else { return self.restart(takeover, from: manifest) }
-        self.endStep()
     }
 
     /// Ends a takeover if a former owner should do it. It begins again if the controller does not agree.
@@ -229,18 +209,17 @@ final class TakeoverGroup: @unchecked Sendable {
         let isTailWhole = log.endOffset >= tail?.highWatermark ?? 0
         let damage = isTailWhole ? nil : tail?.loss(topic: topic)
         let shown =
-            lacking.first.map { $0.cache.describe(missing: $0.missing) } ?? self.lossShownElsewhere(takeover, log: log)
+            lacking.first.map { CacheClaim.describe(missing: $0.missing, path: $0.cache.path) }
+            ?? self.inquiry.owners?.loss(of: id, after: takeover.manifest, log: log, store: self.tier.storeID)
         guard let loss = damage?.description ?? shown else {
             return self.finish(takeover, problem: nil)
         }
         // If a later leader has freed the chunks, the look cancels this takeover.
         self.tier.look(for: self.scope) { image in
             guard image.partition(id)?.leaderEpoch == takeover.term.epoch else { return }
-            guard self.tier.allowsUncleanElection(of: topic) else {
-                return self.finish(
-                    takeover,
-                    problem: "\(loss). Copy the missing objects back into the store, or set "
-                        + "unclean.leader.election.enable=true on the topic to give up the records from there on")
+            let disagreement = Disagreement.lostRecords(cause: loss)
+            if disagreement.stops(allowsUncleanElection: self.tier.allowsUncleanElection(of: topic)) {
+                return self.finish(takeover, problem: disagreement.problem)
             }
             self.tier.services.log.warn(
                 "going on without acknowledged records, because of unclean.leader.election.enable",
@@ -255,23 +234,6 @@ final class TakeoverGroup: @unchecked Sendable {
                 self.finish(takeover, problem: nil)
             }
         }
-    }
-
-    /// Says which records a former owner has served that the log lacks; nil if there are none.
-    private func lossShownElsewhere(_ takeover: Takeover, log: LocalLog) -> String? {
-        guard let claim = self.inquiry.owners?.claim(of: takeover.term.partition, after: takeover.manifest),
-            claim.broker != self.tier.services.configuration.nodeID,
-            StoreMatch(log: claim.store, cluster: self.tier.storeID) == .same
-        else { return nil }
-        let remedy = "If its disk still has them, start it and move the partition to it"
-        if let missing = claim.log.missing(from: log.epochs, endOffset: log.endOffset) {
-            return
-                "the object store lacks the acknowledged records \(missing.lowerBound) to \(missing.upperBound - 1), "
-                + "which broker \(claim.broker) has served. \(remedy)"
-        }
-        guard !claim.log.isFinal, self.inquiry.owners?.isStoreOlder == true else { return nil }
-        return "the object store is an older copy, and may lack records from offset \(log.endOffset) on, which broker "
-            + "\(claim.broker) has served before a crash. \(remedy)"
     }
 
     private func finish(_ takeover: Takeover, problem: String?) {

@@ -163,6 +163,21 @@ package struct FormerOwners: Sendable {
         return missing != nil || !claim.log.isFinal ? claim.broker : nil
     }
 
+    /// Says which records another broker has served with this store that the log of a takeover lacks; nil if there are none.
+    package func loss(of id: TopicIDPartition, after manifest: Manifest?, log: LocalLog, store: KafkaUUID) -> String? {
+        guard let claim = self.claim(of: id, after: manifest), claim.broker != self.localID, claim.store == store
+        else { return nil }
+        let remedy = "If its disk still has them, start it and move the partition to it"
+        if let missing = claim.log.missing(from: log.epochs, endOffset: log.endOffset) {
+            return
+                "the object store lacks the acknowledged records \(missing.lowerBound) to \(missing.upperBound - 1), "
+                + "which broker \(claim.broker) has served. \(remedy)"
+        }
+        guard !claim.log.isFinal, self.isStoreOlder else { return nil }
+        return "the object store is an older copy, and may lack records from offset \(log.endOffset) on, which broker "
+            + "\(claim.broker) has served before a crash. \(remedy)"
+    }
+
     /// The controller has given a partition to its former owner.
     package mutating func gaveBack(_ id: TopicIDPartition) { self.returnCounts[id, default: 0] += 1 }
 

@@ -79,9 +79,14 @@ package struct LocalLog: Equatable, Sendable {
         return "offset \(end - 1) has leader epoch \(own) in the log, but \(stored) in the store"
     }
 
-    /// Why the store may have the last copy of records of a topic that has become local; nil if it may be emptied.
-    package func loss(from manifest: Manifest, policy: TierPolicy) -> String? {
-        manifest.segments.isEmpty || policy.allowsUncleanElection ? nil : self.contradiction(to: manifest)
+    /// The end of the records that the log has in common with `manifest`; nil if their leader epochs show none.
+    package func sharedEnd(with manifest: Manifest) -> Offset? {
+        let limit = min(self.endOffset, manifest.endOffset)
+        let ends: [Offset] = (self.epochs + manifest.epochs).map { min($0.startOffset, limit) }
+        return (ends + [limit]).sorted().last { offset in
+            guard let epoch = self.epochs.epoch(before: offset) else { return false }
+            return epoch == manifest.epochs.epoch(before: offset)
+        }
     }
 
     /// Where the log of a topic that has become local starts. `remote.log.delete.on.disable` gives up the records that are

@@ -4,6 +4,7 @@ import KafkaPrimitives
 import LogStorage
 import Replication
 import Telemetry
+import Tiering
 
 /// Followers whose logs rely on the object store.
 extension ReplicaFetcher {
@@ -55,10 +56,7 @@ extension ReplicaFetcher {
     func holdIfIncomplete(_ partition: Partition, standing: ReplicaStanding) {
         let mayStartAnew = self.tier != nil && standing != .eligible
         let isHeld = partition.withState { state in
-            if !mayStartAnew || state.policy.log.storage != .local || !state.log.hasRemoteRecords {
-                state.mayHaveFetched = true
-            }
-            return !state.mayHaveFetched
+            state.agreement.holdsFirstFetch(hasRemoteRecords: state.log.hasRemoteRecords, mayStartAnew: mayStartAnew)
         }
         guard isHeld else {
             self.incomplete.remove(partition.id)
@@ -140,7 +138,7 @@ extension ReplicaFetcher {
     private func endCheck(of partition: Partition, leaderEpoch: LeaderEpoch) {
         guard self.isChecking(partition, leaderEpoch: leaderEpoch) else { return }
         self.incomplete.remove(partition.id)
-        partition.withState { $0.mayHaveFetched = true }
+        partition.withState { $0.agreement.firstFetchAllowed() }
         self.continueAtEnd(of: partition, partition.progress, leaderEpoch: leaderEpoch)
     }
 

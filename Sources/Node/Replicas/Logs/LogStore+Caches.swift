@@ -3,7 +3,7 @@ import ClusterMetadata
 package import LogStorage
 import Synchronization
 import Telemetry
-import Tiering
+package import Tiering
 
 /// The log of a cloud partition that this broker has served and closed. It is a stray directory with a `StoreMark`, and stays
 /// until the store is known to have its acknowledged records.
@@ -16,15 +16,6 @@ package struct ClosedCache: Sendable {
     package let mark: StoreMark
 
     package var path: String { self.directory.path(of: self.folder) }
-
-    package enum Disposition: Equatable {
-        /// The store has all of its acknowledged records, or the topic was deleted.
-        case delete
-        /// The store has those that are known. It stays for `apus.log.stray.delete.delay.ms`.
-        case expire
-        /// The operator has given up its records. It stays until an operator deletes it.
-        case keep
-    }
 }
 
 extension StoreMark {
@@ -126,7 +117,7 @@ extension LogStore {
     }
 
     /// Ends the watch over a closed cache. Blocks on the disk. After a crash or an error, the next start finds it again.
-    package func settle(_ cache: ClosedCache, _ disposition: ClosedCache.Disposition, id: KafkaUUID) {
+    package func settle(_ cache: ClosedCache, _ disposition: CacheReview.Disposition, id: KafkaUUID) {
         guard self.forget(cache) else { return }
         do throws(LogError) {
             switch disposition {

@@ -2,6 +2,7 @@ package import ApusCore
 package import LogStorage
 package import Replication
 import StoredObjects
+import Tiering
 
 /// The special timestamps of ListOffsets requests.
 package enum ListOffsetsTimestamp {
@@ -75,7 +76,9 @@ extension Partition {
         case .success(let found): if query.timestamp < 0 { least = max(found.timestamp, 0) }
         case .failure(let error): guard error.code == .offsetNotAvailable else { return false }
         }
-        let (start, localStart, remote) = self.withState { ($0.log.logStartOffset, $0.log.localStartOffset, $0.remote) }
+        let (start, localStart, remote) = self.withState {
+            ($0.log.logStartOffset, $0.log.localStartOffset, $0.agreement.manifest)
+        }
         guard start < localStart else { return false }
         guard let remote, remote.endOffset >= localStart else { return true }
         return remote.segments.contains {
@@ -170,11 +173,11 @@ extension Partition.State {
         case ListOffsetsTimestamp.earliestLocal:
             return self.answer(self.log.localStartOffset)
         case ListOffsetsTimestamp.latestTiered:
-            return self.answer((self.remote?.endOffset ?? 0) - 1)
+            return self.answer((self.agreement.manifest?.endOffset ?? 0) - 1)
         case ListOffsetsTimestamp.earliestPendingUpload:
-            let isKnown = self.remote != nil || self.log.localStartOffset == self.log.logStartOffset
+            let isKnown = self.agreement.manifest != nil || self.log.localStartOffset == self.log.logStartOffset
             guard isKnown, self.policy.log.storage != .local else { return self.answer(.unknown) }
-            return self.answer(max(self.remote?.endOffset ?? 0, self.log.logStartOffset))
+            return self.answer(max(self.agreement.manifest?.endOffset ?? 0, self.log.logStartOffset))
         case ListOffsetsTimestamp.maxTimestamp:
             return .search(self.log.lookupNewest(), limit)
         default:

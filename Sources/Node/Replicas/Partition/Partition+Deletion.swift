@@ -44,9 +44,7 @@ extension Partition {
                 return reply
             }
             do throws(LogError) {
-                if try state.log.advanceLogStart(to: start) {
-                    state.replica.logStartAdvanced(to: start, effects: &effects)
-                }
+                try state.advanceLogStart(to: start, effects: &effects)
                 reply.requiredOffset = start
                 // The log of a follower that has not fetched yet starts at 0 or later. Its first fetch is not a change.
                 reply.lowWatermark = max(state.lowWatermark ?? 0, 0)

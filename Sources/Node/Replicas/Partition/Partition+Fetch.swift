@@ -121,7 +121,7 @@ extension Partition {
             let decision = state.replica.followerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch), now: now, effects: &effects)
             let reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
-            if reply.error == .offsetMovedToTieredStorage { state.skipping.sentToStore(fetch.replicaID) }
+            if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
             return reply
         }.completed()
     }
@@ -243,7 +243,7 @@ extension Partition.State {
 
     /// The manifest, if it has all records below the local start.
     fileprivate var coldManifest: Manifest? {
-        self.remote.flatMap { $0.endOffset >= self.log.localStartOffset ? $0 : nil }
+        self.agreement.manifest.flatMap { $0.endOffset >= self.log.localStartOffset ? $0 : nil }
     }
 
     fileprivate func coldRead(from offset: Offset, to endOffset: Offset, listsAborted: Bool) -> ColdRead {

@@ -2,7 +2,6 @@ package import ApusCore
 import KafkaPrimitives
 import LogStorage
 package import Replication
-import Synchronization
 
 /// The state of a follower after an append or a truncation.
 package struct FollowerProgress: Sendable {
@@ -121,11 +120,7 @@ extension Partition {
         endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?,
         _ decide: @Sendable (State) -> FollowerTruncation
     ) -> FollowerProgress {
-        var effects = ReplicaEffects()
-        defer {
-            if !effects.isEmpty { self.execute(&effects) }
-        }
-        return self.truncating.withLock { _ -> FollowerProgress in
+        self.withTruncationLock { effects -> FollowerProgress in
             let (work, before) = self.withState { state in
                 state.prepareTruncation(
                     decide(state), endOffset: endOffset, leaderEpoch: leaderEpoch, election: election)

@@ -1,6 +1,7 @@
 package import ApusCore
 import LogStorage
 package import Replication
+import Tiering
 import Transactions
 
 extension Partition {
@@ -8,24 +9,32 @@ extension Partition {
     ///
     /// When this returns `newEpoch` for a leader, the start offset of the epoch is in the leader-epoch cache.
     /// No records of that epoch are appended before. Waits for a truncation that is in progress. A leader that must
-    /// read the object store first is held back (`heldEpoch`).
+    /// read the object store first is held back (`StoreAgreement`).
     package func apply(
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {
-        self.changeBetweenTruncations { state, effects in
-            state.holdBack(assignment, brokers: brokers, now: now, effects: &effects)
-                ?? state.take(assignment, brokers: brokers, now: now, effects: &effects)
+        self.changeBetweenTruncations { (state, effects) -> AssignmentOutcome in
+            let action = state.agreement.assigned(
+                assignment, brokers: brokers, to: state.replica, logEndOffset: state.log.logEndOffset, now: now)
+            switch action {
+            case .apply:
+                return state.take(assignment, brokers: brokers, now: now, effects: &effects)
+            case .hold(let outcome):
+                var leaderless = assignment
+                leaderless.leader = .none
+                _ = state.take(leaderless, brokers: brokers, now: now, effects: &effects)
+                state.replica.stopped(effects: &effects)
+                return outcome
+            }
         }
     }
 
     /// Whether this replica is the leader, or is held back as the leader.
-    var isLeader: Bool { self.withState { $0.replica.isLeader || $0.hold != nil } }
+    var isLeader: Bool { self.withState { $0.replica.isLeader || $0.agreement.hold != nil } }
 
     func brokerChanged(_ status: BrokerStatus, now: Instant) {
         self.change { state, effects in
-            if let index = state.hold?.brokers.firstIndex(where: { $0.id == status.id }) {
-                state.hold?.brokers[index] = status
-            }
+            state.agreement.brokerChanged(status)
             state.replica.brokerChanged(status, now: now, effects: &effects)
         }
     }
@@ -59,7 +68,7 @@ extension Partition {
 
     package func stop(refusal: ErrorCode) {
         self.change { state, effects in
-            state.hold = nil
+            state.agreement.stopped()
             state.replica.stopped(refusal: refusal, effects: &effects)
         }
     }
@@ -76,7 +85,6 @@ extension Partition.State {
     mutating func take(
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant, effects: inout ReplicaEffects
     ) -> AssignmentOutcome {
-        if assignment.leader != .none { self.hasHadLeader = true }
         let outcome = self.replica.partitionChanged(
             assignment, brokers: brokers, log: self.bounds, now: now, effects: &effects)
         // Only a leader receives all transaction markers in time.

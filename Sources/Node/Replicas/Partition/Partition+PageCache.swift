@@ -3,6 +3,7 @@ import LogStorage
 import PageCaching
 import Replication
 import StoredObjects
+import Tiering
 
 /// What a `CachedLog` has decided, to be done without the partition's lock.
 struct CacheTrim: Sendable {
@@ -55,6 +56,6 @@ extension Partition.State {
         return CachedLog.Extent(
             blocks: self.log.blocks,
             writtenEnd: self.log.firstUnwrittenBlock(writingOut: self.writeOut.byteCountUnderWay),
-            upload: uploads ? self.remote.map { self.log.estimatedBlock(of: $0.endOffset) } : nil)
+            upload: uploads ? self.agreement.manifest.map { self.log.estimatedBlock(of: $0.endOffset) } : nil)
     }
 }

@@ -4,19 +4,7 @@ package import KafkaPrimitives
 package import LogStorage
 import Replication
 package import StoredObjects
-import Synchronization
 package import Tiering
-import Transactions
-
-/// A leadership that waits for the object store. The replica is offline meanwhile.
-struct LeaderHold: Sendable {
-    var assignment: PartitionAssignment
-    var brokers: [BrokerStatus]
-    /// Whether the log is most likely complete, so that it need not wait for a store that is down.
-    var isPrecaution: Bool
-    /// When the replica learned of its leader epoch.
-    var beganAt: Instant
-}
 
 /// The sizes of a replica in both tiers.
 package struct TierFigures: Equatable, Sendable {
@@ -30,18 +18,15 @@ package struct TierFigures: Equatable, Sendable {
     package let pendingRecords: Int64
 }
 
-/// Replicas of tiered and cloud topics.
+/// Drives the `StoreAgreement` of a replica.
 extension Partition {
     package var storage: LogConfiguration.Storage { self.withState { $0.policy.log.storage } }
 
-    /// The epoch in which this replica is the leader, but does not serve until `release`.
-    package var heldEpoch: LeaderEpoch? { self.withState { $0.hold?.assignment.leaderEpoch } }
-
-    /// Whether the replica is held although its log is most likely complete.
-    package var isHeldAsPrecaution: Bool { self.withState { $0.hold?.isPrecaution == true } }
+    /// A copy of the current state.
+    package var agreement: StoreAgreement { self.withState { $0.agreement } }
 
     /// The latest manifest that this replica has confirmed or trusts.
-    package var remoteManifest: Manifest? { self.withState { $0.remote } }
+    package var remoteManifest: Manifest? { self.withState { $0.agreement.manifest } }
 
     /// The end of the committed records.
     package var highWatermark: Offset { self.withState { $0.replica.highWatermark } }
@@ -59,12 +44,12 @@ extension Partition {
 
     /// Whether the local retention needs a newer manifest to delete segments.
     package func awaitsManifest(time: Timestamp) -> Bool {
-        self.withState { $0.log.awaitsManifest(after: $0.remote, now: time) }
+        self.withState { $0.log.awaitsManifest(after: $0.agreement.manifest, now: time) }
     }
 
     package var tierFigures: TierFigures {
         let (storage, log, size, remote) = self.withState {
-            ($0.policy.log.storage, $0.localLog, $0.log.size, $0.remote)
+            ($0.policy.log.storage, $0.localLog, $0.log.size, $0.agreement.manifest)
         }
         let end = max(remote?.endOffset ?? 0, log.logStartOffset)
         return TierFigures(
@@ -130,14 +115,18 @@ extension Partition {
         try self.flush()
     }
 
-    /// Refuses appends in an epoch in which the log contradicts the store; nil ends that.
-    package func forbidWrites(in epoch: LeaderEpoch?) {
-        self.withState { state in
-            guard state.policy.log.storage == .tiered else { return }
-            state.disputedEpoch = epoch
-            if epoch != nil { state.remote = nil }
+    /// Compares the log of a leader with the current manifest. The other parameters and nil are as for `tierView`.
+    package func compare(
+        with manifest: Manifest, in epoch: LeaderEpoch, store: KafkaUUID, isLocal: Bool, isOnlyReplica: Bool
+    ) -> StartVerdict? {
+        self.withState { state -> StartVerdict? in
+            guard let (log, policy) = state.tierView(in: epoch, store: store, isLocal: isLocal) else { return nil }
+            return state.agreement.compare(log, with: manifest, in: epoch, isOnlyReplica: isOnlyReplica, policy: policy)
         }
     }
+
+    /// Ends the dispute of a leader whose log `restart` has replaced.
+    package func logReplaced(in epoch: LeaderEpoch) { self.withState { $0.agreement.logReplaced(in: epoch) } }
 
     /// Lets a follower continue at the end of the manifest that it knows, if that is beyond its log. Blocks on the disk.
     ///
@@ -156,13 +145,8 @@ extension Partition {
     ///
     /// - Parameter store: the identity of the store.
     package func adopt(_ manifest: Manifest, store: KafkaUUID) {
-        // The segments of a topic that was local may be deleted at any time.
-        guard !manifest.isOfLocalTopic else { return }
         self.change { state, effects in
-            guard state.policy.log.storage != .local, state.remote.map({ $0.id < manifest.id }) ?? true else { return }
-            state.remote = manifest
-            state.storeID = store
-            guard state.leads(in: manifest.id.epoch) else { return }
+            guard state.agreement.adopt(manifest, store: store), state.leads(in: manifest.id.epoch) else { return }
             do throws(LogError) {
                 try state.log.adoptEpochs(of: manifest)
                 try state.advanceLogStart(to: manifest.logStartOffset, effects: &effects)
@@ -181,24 +165,12 @@ extension Partition {
         } catch {
             throw LogError(.corruptBatch, error.description)
         }
-        var effects = ReplicaEffects()
-        defer {
-            if !effects.isEmpty { self.execute(&effects) }
-        }
-        return try self.truncating.withLock { (_) throws(LogError) -> Bool in
+        return try self.withTruncationLock { (effects) throws(LogError) -> Bool in
             let work = self.withState { state -> LogTruncation? in
                 guard isAllowed(state) else { return nil }
-                // Two logs with the same leader epoch at an offset have the same records up to it.
-                let end = state.log.logEndOffset
-                let own = state.localLog.epochs
-                let limit = min(end, manifest.endOffset)
-                let ends: [Offset] = (own + manifest.epochs).map { min($0.startOffset, limit) }
-                let sharedEnd = (ends + [limit]).sorted().last { offset in
-                    guard let epoch = own.epoch(before: offset) else { return false }
-                    return epoch == manifest.epochs.epoch(before: offset)
-                }
-                let isPrefix = sharedEnd == end
-                let tail = state.hold == nil && !isPrefix ? state.tailMarkAfterLeap(divergence: sharedEnd) : nil
+                let sharedEnd = state.localLog.sharedEnd(with: manifest)
+                let mayKeepTail = state.agreement.hold == nil && sharedEnd != state.log.logEndOffset
+                let tail = mayKeepTail ? state.tailMarkAfterLeap(divergence: sharedEnd) : nil
                 return state.log.prepareTruncation(.beginning(beginning), keeping: tail)
             }
             guard let outcome = work?.perform() else { return false }
@@ -227,7 +199,8 @@ extension Partition.State {
         return log
     }
 
-    var tierPolicy: TierPolicy {
+    func tierView(in epoch: LeaderEpoch, store: KafkaUUID, isLocal: Bool) -> (log: LocalLog, policy: TierPolicy)? {
+        guard self.leads(in: epoch), (self.policy.log.storage == .local) == isLocal else { return nil }
         let log = self.policy.log
         var policy = TierPolicy()
         policy.isUploadDisabled = log.isUploadDisabled
@@ -239,10 +212,12 @@ extension Partition.State {
             policy.localRetention = .init(bytes: log.localRetentionBytes, milliseconds: log.localRetentionMilliseconds)
         }
         policy.allowsUncleanElection = log.uncleanLeaderElection
-        return policy
+        return (self.localLog(in: store), policy)
     }
 
-    func isHeld(in epoch: LeaderEpoch) -> Bool { self.hold?.assignment.leaderEpoch == epoch && !self.log.isFailed }
+    func isHeld(in epoch: LeaderEpoch) -> Bool {
+        self.agreement.hold?.assignment.leaderEpoch == epoch && !self.log.isFailed
+    }
 
     /// Whether the log is that of the leader in this epoch, held or not.
     func leads(in epoch: LeaderEpoch) -> Bool {
@@ -250,57 +225,20 @@ extension Partition.State {
             && !self.log.isBeingTruncated
     }
 
-    /// Holds a new leadership back if the store may have more than the log: always for a cloud partition, and for a tiered
-    /// one after an unclean election or a restart. Returns nil if the assignment is to be applied.
-    mutating func holdBack(
-        _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant, effects: inout ReplicaEffects
-    ) -> AssignmentOutcome? {
-        guard assignment.partitionEpoch >= self.replica.partitionEpoch,
-            assignment.leaderEpoch >= self.replica.leaderEpoch
-        else { return nil }
-        let previous = self.hold.take()
-        guard assignment.leader == self.replica.localID else { return nil }
-        let isNewEpoch = assignment.leaderEpoch > self.replica.leaderEpoch
-        let beganAt = isNewEpoch ? now : previous?.beganAt ?? now
-        var hold = LeaderHold(assignment: assignment, brokers: brokers, isPrecaution: false, beganAt: beganAt)
-        switch self.policy.log.storage {
-        case .local:
-            return nil
-        case .cloud:
-            guard isNewEpoch || !self.replica.isLeader else { return nil }
-        case .tiered:
-            let isUnclean = assignment.recoveryState == .recovering && !self.replica.isLeader
-            guard previous != nil || isUnclean || !self.hasHadLeader && assignment.leaderEpoch > 0 else { return nil }
-            // The only replica is elected uncleanly after every crash, but it has flushed all that it has uploaded.
-            let isLikelyWhole = self.log.logEndOffset > 0 && (!isUnclean || assignment.replicas.count == 1)
-            hold.isPrecaution = previous?.isPrecaution ?? isLikelyWhole
-        }
-        var leaderless = assignment
-        leaderless.leader = .none
-        _ = self.replica.becomeFollower(leaderless, log: self.bounds, effects: &effects)
-        self.replica.stopped(effects: &effects)
-        self.guards.removeAll()
-        self.hold = hold
-        return isNewEpoch || previous == nil ? .newEpoch : .sameEpoch
-    }
-
     mutating func release(now: Instant, effects: inout ReplicaEffects) {
-        guard let hold = self.hold.take() else { return }
+        guard let hold = self.agreement.release() else { return }
         _ = self.take(hold.assignment, brokers: hold.brokers, now: now, effects: &effects)
     }
 
     /// Tiering was switched on or off. The records that the local retention has removed are given up with it, and the
     /// `LogRetriever` brings the others back.
     mutating func storageChanged(now: Instant, effects: inout ReplicaEffects) {
-        self.disputedEpoch = nil
-        guard self.policy.log.storage == .local else {
-            self.remote = nil
-            return
-        }
+        self.agreement.storageChanged(to: self.policy.storage)
+        guard self.policy.log.storage == .local else { return }
         do throws(LogError) {
             try self.log.noteLocalPolicy()
             try self.advanceLogStart(to: self.log.startAsLocal, effects: &effects)
-            if !self.log.hasRemoteRecords { self.remote = nil }
+            if !self.log.hasRemoteRecords { self.agreement.leftStore() }
             self.release(now: now, effects: &effects)
         } catch {
             _ = self.fail(error, effects: &effects)
@@ -314,20 +252,18 @@ extension Partition.State {
     /// Deletes the segments that the replica no longer needs.
     mutating func dropSegments(time: Timestamp, result: inout RetentionResult) throws(LogError) {
         let (log, highWatermark) = (self.log, self.replica.highWatermark)
-        // The mark of a cache says that it was served.
-        if let remote = self.remote, log.configuration.storage == .tiered || self.leads(in: remote.id.epoch),
-            log.configuration.storage != .local
-        {
-            try log.noteStored(remote, in: self.storeID)
+        let manifest = self.agreement.manifest
+        if let manifest, self.agreement.marksManifest(isItsWriter: self.leads(in: manifest.id.epoch)) {
+            try log.noteStored(manifest, in: self.agreement.storeID)
         }
         try log.expireWithoutUpload(now: time, highWatermark: highWatermark)
         let leader = self.replica.leaderRole
         let outOfSync = leader?.replicas.map(\.id).filter { leader?.isr.contains($0) == false } ?? []
-        guard !self.skipping.needSegments(outOfSync: outOfSync, at: time) else { return }
+        guard !self.agreement.skipping.needSegments(outOfSync: outOfSync, at: time) else { return }
         let count =
             log.configuration.storage == .local
             ? log.expiredSegmentCount(now: time, highWatermark: highWatermark)
-            : log.droppableSegmentCount(manifest: self.remote, now: time, highWatermark: highWatermark)
+            : log.droppableSegmentCount(manifest: manifest, now: time, highWatermark: highWatermark)
         result.deletedSegments = try log.dropSegments(count, now: time)
         if result.deletedSegments < count { result.needsFlush = true }
     }
@@ -335,7 +271,7 @@ extension Partition.State {
     /// The lowest log start offset that no failure can undo: that of the live replicas, or of a cloud partition's manifest.
     var lowWatermark: Offset? {
         guard self.policy.log.storage == .cloud else { return self.replica.lowWatermark }
-        return self.replica.lowWatermark.map { min($0, self.remote?.logStartOffset ?? 0) }
+        return self.replica.lowWatermark.map { min($0, self.agreement.manifest?.logStartOffset ?? 0) }
     }
 
     fileprivate mutating func restarted(_ outcome: LogTruncation.Outcome, effects: inout ReplicaEffects)
@@ -355,7 +291,12 @@ extension Partition.State {
     }
 }
 
-extension Manifest {
-    /// Whether it was written while tiering was switched off.
-    package var isOfLocalTopic: Bool { TopicStorage(overrides: self.configs) == .local }
+extension TopicPolicy {
+    var storage: TopicStorage {
+        switch self.log.storage {
+        case .local: .local
+        case .tiered: .tiered
+        case .cloud: .cloud
+        }
+    }
 }

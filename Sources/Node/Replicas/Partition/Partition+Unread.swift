@@ -4,6 +4,7 @@ package import Lag
 import LogStorage
 import Replication
 import StoredObjects
+import Tiering
 
 extension Partition {
     /// A scan reads this many bytes at a time.
@@ -83,7 +84,7 @@ extension Partition {
 extension Partition.State {
     /// Of the segments on the disk and in the object store.
     fileprivate func newestTime(throughSegmentOf offset: Offset) -> Timestamp? {
-        let stored = self.remote?.segments.lazy.prefix { $0.baseOffset <= offset }.map(\.newestTime).max()
+        let stored = self.agreement.manifest?.segments.lazy.prefix { $0.baseOffset <= offset }.map(\.newestTime).max()
         let newest = max(stored ?? Timestamp.none, self.log.newestTime(throughSegmentOf: offset) ?? Timestamp.none)
         return newest >= 0 ? newest : nil
     }
@@ -91,7 +92,9 @@ extension Partition.State {
     /// Retention deletes by the segments of the object store if that has `offset`. A local segment that is stored in part
     /// counts whole, so the result is never too small.
     fileprivate func bytes(afterSegmentOf offset: Offset) -> Int64 {
-        guard let remote = self.remote, offset < remote.endOffset else { return self.log.bytes(afterSegmentOf: offset) }
+        guard let remote = self.agreement.manifest, offset < remote.endOffset else {
+            return self.log.bytes(afterSegmentOf: offset)
+        }
         let later = remote.segments[remote.segmentIndex(endingAfter: offset)...].dropFirst()
         return later.reduce(self.log.bytes(fromSegmentOf: remote.endOffset)) { $0 + Int64($1.batchBytes) }
     }
@@ -99,7 +102,7 @@ extension Partition.State {
     /// The bytes from `offset` on that are only in the object store. The offsets of a segment count as equally large.
     fileprivate func remoteBytes(from offset: Offset) -> Int64 {
         let localStart = self.log.firstSegmentOffset
-        guard let remote = self.remote, offset < localStart else { return 0 }
+        guard let remote = self.agreement.manifest, offset < localStart else { return 0 }
         return remote.segments[remote.segmentIndex(endingAfter: offset)...].reduce(0) { sum, segment in
             let count = min(segment.endOffset, localStart) - max(segment.baseOffset, offset)
             guard count > 0 else { return sum }
@@ -110,7 +113,8 @@ extension Partition.State {
 
     /// Adds what the manifest tells about an offset that is only in the object store. The age is never too great.
     fileprivate func estimate(_ log: UnreadLog, from offset: Offset) -> UnreadLog {
-        guard let remote = self.remote, let segment = remote.segments[remote.segmentIndex(endingAfter: offset)...].first
+        guard let remote = self.agreement.manifest,
+            let segment = remote.segments[remote.segmentIndex(endingAfter: offset)...].first
         else { return log }
         var log = log
         log.bytes = self.remoteBytes(from: offset) + self.log.size

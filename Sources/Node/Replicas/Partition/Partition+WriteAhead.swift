@@ -1,9 +1,10 @@
 package import ApusCore
 import KafkaPrimitives
 package import LogStorage
-import Replication
+package import Replication
 package import StoredObjects
 package import Synchronization
+import Tiering
 package import WriteAhead
 
 /// Tells the writer of the broker's write-ahead log which cloud partitions have new records, and tells them when it is
@@ -62,6 +63,23 @@ struct WriteAheadTerm: Sendable {
 extension Partition {
     /// How often batches are read before they count as damaged, because a read can be wrong although the file is not.
     private static let readAttempts = 3
+
+    /// Until when requests may wait for the takeover; nil if there is none, or if it has taken too long. An error would
+    /// send their clients into a backoff that is longer than most takeovers.
+    package func takeoverDeadline(now: Instant) -> Instant? {
+        self.withState { $0.log.isFailed ? nil : $0.agreement.takeoverDeadline(now: now) }
+    }
+
+    /// Wakes `waiter` like a fetch when the takeover has ended in any way, and possibly earlier.
+    ///
+    /// - Returns: nil if there is no `takeoverDeadline`, or if too many requests wait.
+    package func awaitTakeover(_ waiter: FetchWaiterID, now: Instant) -> FetchWaitToken? {
+        self.withState { state in
+            guard !state.log.isFailed, state.agreement.takeoverDeadline(now: now) != nil else { return nil }
+            // No append reaches this offset, and every change of the role wakes the fetches below the highest one.
+            return state.replica.awaitFetch(waiter, isolation: .highWatermark, offset: Offset(.max - 1))
+        }
+    }
 
     /// Makes the appends of `epoch` wait for the write-ahead log. Must be called before the replica becomes leader.
     package func beginWriteAhead(in epoch: LeaderEpoch, inbox: WriteAheadInbox) {
@@ -129,7 +147,7 @@ extension Partition {
             if let failure {
                 _ = state.fail(LogError(.storage, failure.message), effects: &effects)
             } else {
-                state.hold = nil
+                state.agreement.stopped()
                 state.replica.stopped(refusal: .notLeaderOrFollower, effects: &effects)
             }
             return true

@@ -4,7 +4,6 @@ package import LogStorage
 import PageCaching
 import Quotas
 package import Replication
-import StoredObjects
 import Synchronization
 import Tiering
 import Transactions
@@ -44,7 +43,7 @@ package final class Partition: Sendable {
 
     /// Locked while a truncation waits for the disk, and by what must not happen meanwhile: a change of the leader, the start
     /// and the end of a flush, retention and closing. Acquired after `flushing` and before the state, never on a data loop.
-    let truncating = Mutex(())
+    private let truncating = Mutex(())
 
     /// The state that the lock protects.
     struct State {
@@ -58,18 +57,7 @@ package final class Partition: Sendable {
         var isFlushInProgress = false
         var writeOut = WriteOut()
         var cache: CachedLog
-        /// The latest manifest that this replica has confirmed or trusts.
-        var remote: Manifest?
-        /// The identity of its store.
-        var storeID = KafkaUUID.zero
-        var skipping = SkippingFollowers()
-        var hold: LeaderHold?
-        /// The leader epoch in which the log contradicts the store, so that new records could be dropped later.
-        var disputedEpoch: LeaderEpoch?
-        /// Whether this replica has led or followed since its log was opened.
-        var hasHadLeader = false
-        /// Whether a fetcher may have requested records for it since then, so that it may be joining the ISR.
-        var mayHaveFetched = false
+        var agreement: StoreAgreement
         /// Nil unless this broker has led the replica as a cloud partition.
         var writeAhead: WriteAheadTerm?
         /// Whether the files of the log are being deleted.
@@ -98,7 +86,8 @@ package final class Partition: Sendable {
             log: LogBounds(startOffset: log.logStartOffset, endOffset: log.logEndOffset),
             highWatermark: highWatermark)
         let cache = CachedLog(blocks: log.blocks)
-        self.state = Mutex(State(replica: replica, log: log, policy: policy, cache: cache))
+        let agreement = StoreAgreement(storage: policy.storage)
+        self.state = Mutex(State(replica: replica, log: log, policy: policy, cache: cache, agreement: agreement))
     }
 
     /// Calls `body` with the lock held. `body` must not call callbacks, write log lines, or acquire other locks.
@@ -126,13 +115,20 @@ package final class Partition: Sendable {
     func changeBetweenTruncations<Result: Sendable, Failure: Error>(
         _ body: (inout sending State, inout ReplicaEffects) throws(Failure) -> Result
     ) throws(Failure) -> Result {
+        try self.withTruncationLock { (effects) throws(Failure) -> Result in
+            try self.withState { (state) throws(Failure) in try body(&state, &effects) }
+        }
+    }
+
+    /// Calls `body`, which may wait for the disk, with `truncating` held. Then executes the effects without any lock.
+    func withTruncationLock<Result: Sendable, Failure: Error>(
+        _ body: (inout ReplicaEffects) throws(Failure) -> Result
+    ) throws(Failure) -> Result {
         var effects = ReplicaEffects()
         defer {
             if !effects.isEmpty { self.execute(&effects) }
         }
-        return try self.truncating.withLock { (_) throws(Failure) -> Result in
-            try self.withState { (state) throws(Failure) in try body(&state, &effects) }
-        }
+        return try self.truncating.withLock { (_) throws(Failure) -> Result in try body(&effects) }
     }
 
     func execute(_ effects: inout ReplicaEffects) {

@@ -1,10 +1,9 @@
 package import ApusCore
 package import StoredObjects
 
-/// What a new leader of a tiered partition does about the manifest that it has found.
+/// What a new leader does about the manifest of a partition that is or was tiered.
 ///
-/// Where the log and the store disagree, it keeps both. Only a log without records of its own is replaced, unless the topic
-/// allows unclean elections.
+/// Only a log without records of its own is replaced, unless the topic allows unclean elections.
 package enum StartVerdict: Equatable, Sendable {
     /// The log continues the manifest. The store has had the records below `requiredEnd`, and gets them again first.
     case resume(requiredEnd: Offset)
@@ -12,39 +11,31 @@ package enum StartVerdict: Equatable, Sendable {
     case uploadAgain
     /// The store has all that the log has, or may lose. A leader that does not serve yet continues at the manifest's end.
     case replaceLog(cause: String)
-    /// The log may have acknowledged records at offsets at which the store has others.
-    case diverged(cause: String)
-    /// The log has left these offsets to the store, which lacks them.
-    case storeLacks(Range<Offset>)
-    /// Another leader has followed this one, or the metadata is older than the store.
-    case laterLeader
+    /// Tiering is switched off, and the leader may begin to empty the store.
+    case purge
+    /// Read the manifest again later.
+    case wait
+    /// Report the disagreement, and read again later, because an operator may mend the store.
+    case stop(Disagreement)
 
-    /// The circumstances of an election.
-    package struct Leadership: Equatable, Sendable {
-        package var epoch: LeaderEpoch
-        package var isOnlyReplica: Bool
-        package var allowsUncleanElection: Bool
-
-        package init(epoch: LeaderEpoch, isOnlyReplica: Bool, allowsUncleanElection: Bool) {
-            self.epoch = epoch
-            self.isOnlyReplica = isOnlyReplica
-            self.allowsUncleanElection = allowsUncleanElection
+    /// For a manifest that cannot be read. After tiering was switched off, a log that needs the store reports the damage
+    /// in its retrieval.
+    package init(damage: DamagedObject, isLocal: Bool, hasRemoteRecords: Bool) {
+        if isLocal {
+            self = hasRemoteRecords ? .wait : .purge
+        } else {
+            self = .stop(.damagedManifest(damage))
         }
     }
 
-    /// - Parameter wasLocal: whether the manifest was written while tiering was switched off.
-    package init(log: LocalLog, manifest: Manifest, wasLocal: Bool, leadership: Leadership) {
-        guard manifest.id.epoch <= leadership.epoch else {
-            self = .laterLeader
-            return
-        }
-        if let cause = log.divergence(from: manifest, isOnlyReplica: leadership.isOnlyReplica) {
-            self = leadership.allowsUncleanElection ? .replaceLog(cause: cause) : .diverged(cause: cause)
+    init(continuing manifest: Manifest, log: LocalLog, isOnlyReplica: Bool, policy: TierPolicy) {
+        if let cause = log.divergence(from: manifest, isOnlyReplica: isOnlyReplica) {
+            self = Self.replaceLog(cause: cause).unless(.diverged(cause: cause), policy: policy)
         } else if let cause = log.contradiction(to: manifest) {
             self = .replaceLog(cause: cause)
         } else if let gap = log.gap(after: manifest) {
-            self = .storeLacks(gap)
-        } else if wasLocal, log.outdates(manifest) {
+            self = .stop(.storeLacks(gap, storedEnd: manifest.endOffset))
+        } else if manifest.isOfLocalTopic, log.outdates(manifest) {
             self = .uploadAgain
         } else {
             // Segments before the first manifest would pass for a store that has lost its manifests.
@@ -52,12 +43,18 @@ package enum StartVerdict: Equatable, Sendable {
         }
     }
 
-    /// Whether records that the leader takes could be dropped later.
-    package var forbidsWrites: Bool {
-        switch self {
-        case .replaceLog, .diverged, .laterLeader: true
-        case .resume, .uploadAgain, .storeLacks: false
+    init(purging manifest: Manifest, log: LocalLog, policy: TierPolicy) {
+        if let gap = log.gap(after: manifest) {
+            self = .stop(.storeLacks(gap, storedEnd: manifest.endOffset))
+        } else if !manifest.segments.isEmpty, let cause = log.contradiction(to: manifest) {
+            self = Self.purge.unless(.onlyInStore(cause: cause), policy: policy)
+        } else {
+            self = .purge
         }
+    }
+
+    private func unless(_ disagreement: Disagreement, policy: TierPolicy) -> StartVerdict {
+        disagreement.stops(allowsUncleanElection: policy.allowsUncleanElection) ? .stop(disagreement) : self
     }
 }
 

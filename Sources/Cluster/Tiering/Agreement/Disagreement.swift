@@ -1,0 +1,74 @@
+package import ApusCore
+package import StoredObjects
+
+/// A way in which a log and the object store disagree.
+///
+/// Either copy may be the right one, so the rule is always the same: stop, keep both, and tell the operator how to choose.
+package enum Disagreement: Equatable, Sendable {
+    /// The manifest of a tiered partition cannot be read.
+    case damagedManifest(DamagedObject)
+    /// Another leader has followed the leader in `epoch`, or the metadata is older than the store.
+    case laterLeader(key: String, epoch: LeaderEpoch)
+    /// The log may have acknowledged records at offsets at which the store has others.
+    case diverged(cause: String)
+    /// The log would be replaced, but its leader already serves it.
+    case servesOlderLog(cause: String)
+    /// The log has left these offsets to the store, which lacks them. A new manifest would make garbage of their segments.
+    case storeLacks(Range<Offset>, storedEnd: Offset)
+    /// Tiering is switched off, and the store may have the last copy of records.
+    case onlyInStore(cause: String)
+    /// Like `damagedManifest` and `laterLeader`, for the takeover of a cloud partition.
+    case damagedCloudManifest(DamagedObject, of: TopicIDPartition)
+    case laterOwner(key: String, epoch: LeaderEpoch)
+    /// A takeover cannot find acknowledged records.
+    case lostRecords(cause: String)
+    /// A later owner has gone on without acknowledged records that a closed log has.
+    case onlyInCache(cause: String)
+
+    /// False if the operator has already chosen, with `unclean.leader.election.enable`.
+    package func stops(allowsUncleanElection: Bool) -> Bool {
+        switch self {
+        case .diverged, .onlyInStore, .lostRecords, .onlyInCache: !allowsUncleanElection
+        case .damagedManifest, .laterLeader, .servesOlderLog, .storeLacks, .damagedCloudManifest, .laterOwner: true
+        }
+    }
+
+    /// What is wrong and how to choose, for the log and the health check.
+    package var problem: String {
+        switch self {
+        case .damagedManifest(let damage):
+            "\(damage); restore it, or switch tiering off to give up the records in the store"
+        case .laterLeader(let key, let epoch):
+            "\(key) is of a later leader than this one in epoch \(epoch), so it takes no records. This "
+                + "broker's metadata is behind. If the controllers were started from an older copy of their disks, "
+                + "start them from the newest, or use 'apus cloud restore'"
+        case .diverged(let cause):
+            "\(cause), so it takes no records. Switch tiering off to go on with the log, or set "
+                + "unclean.leader.election.enable=true on the topic and restart this broker to give up those in the log"
+        case .servesOlderLog(let cause):
+            "\(cause), so it takes no records. Restart this broker to continue at the end of the store, or "
+                + "switch tiering off to go on with the log"
+        case .storeLacks(let gap, let storedEnd):
+            "the log begins at offset \(gap.upperBound), but the store ends at \(storedEnd), so nothing is "
+                + "uploaded or deleted; elect a replica that has the records, copy the newer objects back into the "
+                + "store, or delete the records before "
+                + "\(gap.upperBound), for which a compacted topic needs cleanup.policy=compact,delete"
+        case .onlyInStore(let cause):
+            "tiering is switched off, and the store keeps its records: \(cause). Switch tiering on and restart "
+                + "this broker to continue with them, or save them with 'apus cloud export'. To give them up, set "
+                + "unclean.leader.election.enable=true on the topic"
+        case .damagedCloudManifest(let damage, let id):
+            "\(damage). Restore it, or delete \(ObjectKeys.partition(id)) to give up all its records"
+        case .laterOwner(let key, let epoch):
+            "\(key) is not older than leader epoch \(epoch). This broker's "
+                + "metadata is behind, or another cluster uses the store"
+        case .lostRecords(let cause):
+            "\(cause). Copy the missing objects back into the store, or set "
+                + "unclean.leader.election.enable=true on the topic to give up the records from there on"
+        case .onlyInCache(let cause):
+            "\(cause). If the partition has no newer records, "
+                + "move it to this broker, which uploads them. Otherwise save them with 'apus dump-log', and move that "
+                + "directory out of log.dirs"
+        }
+    }
+}

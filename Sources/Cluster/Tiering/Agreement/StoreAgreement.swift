@@ -1,0 +1,201 @@
+package import ApusCore
+package import Configuration
+package import Replication
+package import StoredObjects
+
+/// How far the log of a replica is known to agree with the object store, and what the replica may do because of that.
+///
+/// A leader whose log may lack records of the store is *held*: it stays offline until its first manifest is confirmed.
+/// Every tiered leader, held or not, compares its log with the manifest that it finds:
+///
+/// | From | To | Cause |
+/// |---|---|---|
+/// | any | `agrees` | the log continues the manifest, or was replaced by it |
+/// | any | `disputed` | the log contradicts the manifest, or the manifest is of a later leader |
+/// | any | `open` | the store lacks records before the log, or tiering is switched on or off |
+package struct StoreAgreement: Sendable {
+    private var storage: TopicStorage
+    package private(set) var hold: Hold?
+    package private(set) var comparison = Comparison.open {
+        didSet { precondition(self.comparison == .open || self.storage == .tiered, "only a tiered log is judged") }
+    }
+    /// The latest manifest that this replica has confirmed or trusts, and the identity of its store.
+    package private(set) var manifest: Manifest?
+    package private(set) var storeID = KafkaUUID.zero
+    package var skipping = SkippingFollowers()
+    /// Whether this replica has led or followed since its log was opened.
+    private var hasHadLeader = false
+    /// Whether a fetcher may have requested records since then, so that the replica may be joining the ISR.
+    private var mayHaveFetched = false
+
+    /// A leadership that waits for the store.
+    package struct Hold: Sendable {
+        package let assignment: PartitionAssignment
+        package fileprivate(set) var brokers: [BrokerStatus]
+        /// Whether the log is most likely complete, so that it need not wait for a store that is down.
+        package let isPrecaution: Bool
+        /// When the replica learned of its leader epoch.
+        let beganAt: Instant
+    }
+
+    /// What the leader of an epoch has found in the store.
+    package enum Comparison: Equatable, Sendable {
+        case open
+        case agrees(LeaderEpoch)
+        /// The leader takes no records, because they could be dropped later.
+        case disputed(LeaderEpoch)
+    }
+
+    package enum OnAssignment: Equatable, Sendable {
+        case apply
+        /// Take the replica offline in the epoch of the assignment.
+        case hold(AssignmentOutcome)
+    }
+
+    /// A waiting request delays the later requests of its connection. The time counts from the election, so that a stuck
+    /// takeover delays them only once.
+    private static let takeoverWaitMax = Interval.seconds(2)
+
+    package init(storage: TopicStorage) { self.storage = storage }
+
+    // MARK: - Holding a leader back
+
+    /// Takes the state of the partition in the metadata, before `replica` does.
+    package mutating func assigned(
+        _ assignment: PartitionAssignment, brokers: [BrokerStatus], to replica: PartitionReplica,
+        logEndOffset: Offset, now: Instant
+    ) -> OnAssignment {
+        precondition(self.hold == nil || !replica.isLeader, "a held replica does not serve")
+        let isCurrent =
+            assignment.partitionEpoch >= replica.partitionEpoch && assignment.leaderEpoch >= replica.leaderEpoch
+        let isNewEpoch = assignment.leaderEpoch > replica.leaderEpoch
+        let isUnclean = assignment.recoveryState == .recovering && !replica.isLeader
+        let isRestarted = !self.hasHadLeader && assignment.leaderEpoch > 0
+        let previous = self.hold
+        let mayLackRecords: Bool =
+            switch self.storage {
+            case .local: false
+            case .tiered: previous != nil || isUnclean || isRestarted
+            case .cloud: isNewEpoch || !replica.isLeader
+            }
+        guard isCurrent, assignment.leader == replica.localID, mayLackRecords else {
+            if isCurrent { self.hold = nil }
+            if assignment.leader != .none { self.hasHadLeader = true }
+            return .apply
+        }
+        // The only replica is elected uncleanly after every crash, but it has flushed all that it has uploaded.
+        let isLikelyWhole = logEndOffset > 0 && (!isUnclean || assignment.replicas.count == 1)
+        let isPrecaution = self.storage == .tiered && (previous?.isPrecaution ?? isLikelyWhole)
+        let beganAt = isNewEpoch ? now : previous?.beganAt ?? now
+        self.hold = Hold(assignment: assignment, brokers: brokers, isPrecaution: isPrecaution, beganAt: beganAt)
+        return .hold(isNewEpoch || previous == nil ? .newEpoch : .sameEpoch)
+    }
+
+    /// Keeps the brokers of a held leadership current.
+    package mutating func brokerChanged(_ status: BrokerStatus) {
+        guard let index = self.hold?.brokers.firstIndex(where: { $0.id == status.id }) else { return }
+        self.hold?.brokers[index] = status
+    }
+
+    /// Ends the hold, and returns the leadership to apply; nil if the replica is not held.
+    package mutating func release() -> Hold? {
+        if self.hold != nil { self.hasHadLeader = true }
+        return self.hold.take()
+    }
+
+    /// The replica was stopped, so a held leadership never begins.
+    package mutating func stopped() { self.hold = nil }
+
+    /// Until when requests may wait for the takeover of a cloud partition; nil if there is none, or it has taken too long.
+    package func takeoverDeadline(now: Instant) -> Instant? {
+        guard self.storage == .cloud, let beganAt = self.hold?.beganAt else { return nil }
+        let deadline = beganAt + Self.takeoverWaitMax
+        return now < deadline ? deadline : nil
+    }
+
+    // MARK: - Comparing
+
+    /// The leader in `epoch` has read the current manifest.
+    package mutating func compare(
+        _ log: LocalLog, with manifest: Manifest, in epoch: LeaderEpoch, isOnlyReplica: Bool, policy: TierPolicy
+    ) -> StartVerdict {
+        let verdict: StartVerdict
+        if manifest.id.epoch > epoch {
+            verdict = .stop(.laterLeader(key: manifest.key, epoch: epoch))
+        } else if self.storage == .local {
+            verdict = StartVerdict(purging: manifest, log: log, policy: policy)
+        } else {
+            verdict = StartVerdict(continuing: manifest, log: log, isOnlyReplica: isOnlyReplica, policy: policy)
+        }
+        guard self.storage == .tiered else { return verdict }
+        switch verdict {
+        case .resume, .uploadAgain:
+            self.comparison = .agrees(epoch)
+        case .stop(.storeLacks):
+            // New records contradict nothing in a store that ends before the log.
+            self.comparison = .open
+        case .replaceLog, .stop:
+            self.comparison = .disputed(epoch)
+            self.manifest = nil
+        case .purge, .wait:
+            preconditionFailure("the store of a tiered topic is not emptied")
+        }
+        return verdict
+    }
+
+    /// The leader in `epoch` has carried out `StartVerdict.replaceLog`.
+    package mutating func logReplaced(in epoch: LeaderEpoch) {
+        if self.storage == .tiered { self.comparison = .agrees(epoch) }
+    }
+
+    // MARK: - Relying on the store
+
+    /// Takes a confirmed or trusted manifest of the store with this identity. Returns false if the manifest is ignored.
+    package mutating func adopt(_ manifest: Manifest, store: KafkaUUID) -> Bool {
+        // The segments of a topic that was local may be deleted at any time.
+        guard self.storage != .local, !manifest.isOfLocalTopic else { return false }
+        if let known = self.manifest?.id, known >= manifest.id { return false }
+        self.manifest = manifest
+        self.storeID = store
+        return true
+    }
+
+    /// Whether the log notes `manifest` in its mark. The mark of a cloud log says that this broker has served the log.
+    package func marksManifest(isItsWriter: Bool) -> Bool {
+        self.storage == .tiered || self.storage == .cloud && isItsWriter
+    }
+
+    // MARK: - Switching tiering
+
+    /// Tiering was switched on or off. A local log keeps its manifest until `leftStore`.
+    package mutating func storageChanged(to storage: TopicStorage) {
+        self.storage = storage
+        self.comparison = .open
+        if storage != .local { self.manifest = nil }
+    }
+
+    /// Lets the consumers of a local topic read the records that are not retrieved yet. Nothing is deleted because of this
+    /// manifest, so it need not be trusted.
+    package mutating func retrieving(from manifest: Manifest) {
+        if self.storage == .local { self.manifest = manifest }
+    }
+
+    /// The log of a local topic has all of its records on the disk.
+    package mutating func leftStore() { self.manifest = nil }
+
+    /// Whether a follower must check that the store still has its first records before it fetches.
+    ///
+    /// - Parameter mayStartAnew: whether the log may be dropped, because no election counts on it.
+    package mutating func holdsFirstFetch(hasRemoteRecords: Bool, mayStartAnew: Bool) -> Bool {
+        if !mayStartAnew || self.storage != .local || !hasRemoteRecords { self.mayHaveFetched = true }
+        return !self.mayHaveFetched
+    }
+
+    /// The check that `holdsFirstFetch` has asked for is over.
+    package mutating func firstFetchAllowed() { self.mayHaveFetched = true }
+}
+
+extension Manifest {
+    /// Whether it was written while tiering was switched off.
+    package var isOfLocalTopic: Bool { TopicStorage(overrides: self.configs) == .local }
+}

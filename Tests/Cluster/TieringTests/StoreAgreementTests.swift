@@ -1,0 +1,226 @@
+import ApusCore
+import Configuration
+import KafkaPrimitives
+import Replication
+import StoredObjects
+import Testing
+import Tiering
+
+private func epochs(_ starts: [Int32: Int64]) -> [Manifest.EpochStart] {
+    starts.sorted { $0.key < $1.key }.map { .init(epoch: LeaderEpoch($0.key), startOffset: Offset($0.value)) }
+}
+
+private func log(_ offsets: Range<Offset>, _ starts: [Int32: Int64]) -> LocalLog {
+    LocalLog(
+        segments: [.init(offsets: offsets, byteCount: 100)], logStartOffset: 0, committedEnd: offsets.upperBound,
+        epochs: epochs(starts))
+}
+
+/// The store has the offsets below 100, those from 10 on of epoch 2, in a manifest of epoch 3.
+private func stored(wasLocal: Bool = false) -> Manifest {
+    var manifest = Manifest(partition: TopicIDPartition(topicID: .zero, partition: 0))
+    manifest.id = ObjectID(epoch: 3, number: 1)
+    manifest.endOffset = 100
+    manifest.epochs = epochs([0: 0, 2: 10])
+    manifest.segments = [RemoteSegment(id: ObjectID(epoch: 2, number: 0), baseOffset: 0, endOffset: 100)]
+    manifest.configs = ["remote.storage.enable": "\(!wasLocal)"]
+    return manifest
+}
+
+struct StoreAgreementTests {
+    private func verdict(
+        _ log: LocalLog, storage: TopicStorage = .tiered, epoch: LeaderEpoch = 5, isOnlyReplica: Bool = false,
+        isUnclean: Bool = false, wasLocal: Bool = false
+    ) -> String {
+        var policy = TierPolicy()
+        policy.allowsUncleanElection = isUnclean
+        var agreement = StoreAgreement(storage: storage)
+        let verdict = agreement.compare(
+            log, with: stored(wasLocal: wasLocal), in: epoch, isOnlyReplica: isOnlyReplica, policy: policy)
+        return switch verdict {
+        case .resume(let end): "resume \(end)"
+        case .uploadAgain: "upload again"
+        case .replaceLog: "replace"
+        case .stop(.diverged): "diverged"
+        case .stop(.storeLacks(let offsets, _)): "lacks \(offsets.lowerBound) to \(offsets.upperBound)"
+        case .stop(.laterLeader): "later leader"
+        case .stop(.onlyInStore(let cause)): cause
+        case .stop(let other): other.problem
+        case .purge: "purge"
+        case .wait: "wait"
+        }
+    }
+
+    /// Elects the leaders in turn, and says how broker 1 is held after the last election.
+    private func hold(_ storage: TopicStorage, leaders: [NodeID], isUnclean: Bool = false, end: Offset = 9) -> String {
+        var agreement = StoreAgreement(storage: storage)
+        let replica = PartitionReplica(
+            localID: 1, policy: ReplicaPolicy(minInSyncReplicas: 1), log: LogBounds(startOffset: 0, endOffset: end),
+            highWatermark: end)
+        for (index, leader) in leaders.enumerated() {
+            let assignment = PartitionAssignment(
+                leader: leader, leaderEpoch: LeaderEpoch(Int32(index + 1)), partitionEpoch: 1, replicas: [1, 2],
+                isr: [leader], recoveryState: isUnclean ? .recovering : .recovered)
+            _ = agreement.assigned(
+                assignment, brokers: [], to: replica, logEndOffset: end, now: Instant(nanoseconds: 0))
+        }
+        return agreement.hold.map { $0.isPrecaution ? "precaution" : "held" } ?? "free"
+    }
+
+    @Test("A leader is held if the store may have more than its log")
+    func holds() {
+        #expect(self.hold(.local, leaders: [1], isUnclean: true) == "free")
+        #expect(self.hold(.cloud, leaders: [2, 1]) == "held")
+        #expect(self.hold(.tiered, leaders: [1]) == "precaution")
+        #expect(self.hold(.tiered, leaders: [1], end: 0) == "held")
+        #expect(self.hold(.tiered, leaders: [1, 2, 1]) == "free")
+        #expect(self.hold(.tiered, leaders: [2, 1], isUnclean: true) == "held")
+    }
+
+    @Test("A contradiction stops writes and deletions until the log is replaced or tiering is switched; a gap does not")
+    func disputes() {
+        var agreement = StoreAgreement(storage: .tiered)
+        let adopted = [true, false, false].map { agreement.adopt(stored(wasLocal: $0), store: .zero) }
+        #expect(adopted == [false, true, false])
+        var found: [StoreAgreement.Comparison] = []
+        for own in [log(0..<120, [2: 0]), log(110..<120, [2: 10]), log(0..<140, [4: 0]), log(0..<50, [2: 0])] {
+            _ = agreement.compare(own, with: stored(), in: 5, isOnlyReplica: false, policy: TierPolicy())
+            found.append(agreement.comparison)
+        }
+        #expect(agreement.manifest == nil)
+        agreement.logReplaced(in: 5)
+        found.append(agreement.comparison)
+        agreement.storageChanged(to: .local)
+        found.append(agreement.comparison)
+        let expected: [StoreAgreement.Comparison] = [.agrees(5), .open, .disputed(5), .disputed(5), .agrees(5), .open]
+        #expect(found == expected)
+    }
+
+    @Test("A complete log answers each manifest once, until the store is empty")
+    func receipts() {
+        let manifest = stored(wasLocal: true)
+        var retrieval = Retrieval(isPurged: true)
+        #expect(retrieval.mayBegin(with: manifest) && !retrieval.mayBegin(with: stored()))
+        var found = [retrieval.completed(manifest)]
+        retrieval.receiptStored(for: manifest.id)
+        found.append(retrieval.completed(manifest))
+        found.append(retrieval.completed(Manifest(partition: manifest.partition)))
+        #expect(found == [.putReceipt(manifest.id), .wait, .end])
+    }
+
+    @Test("A log is replaced only if it is a prefix of the store's, or has a tail that a later leader has truncated")
+    func contradictions() {
+        let logs = [
+            log(0..<120, [0: 0, 2: 10]), log(0..<50, [0: 0, 2: 10]), log(0..<150, [0: 0]), log(0..<40, [0: 0, 4: 10]),
+            log(0..<140, [0: 0, 4: 10]), log(0..<10, [0: 0, 4: 10]), log(110..<120, [2: 10]),
+        ]
+        #expect(
+            logs.map { self.verdict($0) } == [
+                "resume 0", "replace", "replace", "diverged", "diverged", "replace", "lacks 100 to 110",
+            ])
+        #expect(self.verdict(logs[3], isUnclean: true) == "replace")
+        #expect(self.verdict(logs[0], epoch: 2) == "later leader")
+    }
+
+    @Test("The store is emptied only for a log that continues it; an unclean election excuses a loss, but no gap")
+    func purges() {
+        let rows: [(log: LocalLog, clean: String, unclean: String)] = [
+            (log(0..<120, [0: 0, 2: 10]), "purge", "purge"),
+            (log(0..<50, [0: 0, 2: 10]), "the log ends at offset 50, but the store at 100", "purge"),
+            (log(0..<40, [0: 0, 4: 10]), "the log ends at offset 40, but the store at 100", "purge"),
+            (log(0..<0, [:]), "the log ends at offset 0, but the store at 100", "purge"),
+            (log(0..<120, [4: 0]), "offset 99 has leader epoch 4 in the log, but 2 in the store", "purge"),
+            (log(110..<120, [2: 10]), "lacks 100 to 110", "lacks 100 to 110"),
+        ]
+        for row in rows {
+            #expect(self.verdict(row.log, storage: .local) == row.clean)
+            #expect(self.verdict(row.log, storage: .local, isUnclean: true) == row.unclean)
+        }
+    }
+
+    @Test("Records that were taken without a look at the store diverge, also if their leader epoch is used twice")
+    func unverifiedRecords() {
+        var logs = [
+            log(0..<40, [0: 0, 2: 10]), log(0..<140, [0: 0, 2: 10]), log(0..<40, [0: 0, 1: 10]), log(0..<10, [0: 0]),
+        ]
+        for index in logs.indices { logs[index].unverifiedOffset = 10 }
+        #expect(logs.map { self.verdict($0, isOnlyReplica: true) } == ["diverged", "diverged", "diverged", "replace"])
+        // Another replica may have uploaded them.
+        #expect(logs.map { self.verdict($0) } == ["replace", "resume 0", "diverged", "replace"])
+    }
+
+    @Test("What the store has had, or has in an outdated version, is uploaded before the first manifest")
+    func uploadsFirst() {
+        var whole = log(0..<200, [0: 0, 2: 10])
+        whole.storedEnd = 150
+        #expect(self.verdict(whole) == "resume 150")
+        whole.compactedEnd = 120
+        #expect([self.verdict(whole), self.verdict(whole, wasLocal: true)] == ["resume 150", "upload again"])
+    }
+
+    @Test("An epoch that may have begun anywhere in a copied gap does not contradict the store")
+    func copiedGaps() {
+        var copy = log(0..<200, [0: 0, 2: 10, 4: 40])
+        copy.copiedGapsEnd = 99
+        #expect(self.verdict(copy, wasLocal: true) == "diverged")
+        copy.copiedGapsEnd = 120
+        #expect(self.verdict(copy, wasLocal: true) == "upload again")
+        #expect(self.verdict(copy, storage: .local) == "purge")
+    }
+}
+
+struct CacheClaimTests {
+    private let claim = CacheClaim(epoch: 2, endOffset: 100, isFinal: true)
+
+    @Test("A store lacks the claimed records if it ends before them, or has given their offsets to a later leader")
+    func missing() {
+        let found = [
+            self.claim.missing(from: epochs([2: 0]), endOffset: 100),
+            self.claim.missing(from: epochs([2: 0, 3: 100]), endOffset: 200),
+            self.claim.missing(from: epochs([2: 0]), endOffset: 10),
+            self.claim.missing(from: epochs([2: 0, 3: 10]), endOffset: 200), self.claim.missing(from: [], endOffset: 0),
+        ]
+        #expect(found == [nil, nil, 10..<100, 10..<100, 0..<100])
+        #expect(CacheClaim(epoch: .unknown, endOffset: 100, isFinal: true).missing(from: [], endOffset: 0) == nil)
+    }
+
+    @Test("A closed log is deleted only if the store provably has it, and expires if its mark has no epoch")
+    func review() {
+        func verdicts(_ claims: CacheClaim..., isUnclean: Bool = false, isOlder: Bool = false) -> [CacheReview.Verdict]
+        {
+            var review = CacheReview(manifest: stored(), allowsUncleanElection: isUnclean, hasSeenOlderStore: isOlder)
+            return claims.map { review.judge($0, path: "/a", isOfOtherStore: false) }
+        }
+        let emptied = CacheClaim(epoch: .unknown, endOffset: 100, isFinal: true)
+        let longer = CacheClaim(epoch: 2, endOffset: 120, isFinal: true)
+        let cause = "the object store lacks the acknowledged records 100 to 119, as the log in /a shows"
+        #expect(verdicts(self.claim, emptied) == [.settle(.delete), .settle(.expire)])
+        #expect(verdicts(longer, emptied) == [.stop(.onlyInCache(cause: cause)), .settle(.keep)])
+        #expect(verdicts(longer, isUnclean: true) == [.settle(.keep)])
+        #expect(verdicts(self.claim, isOlder: true) == [.settle(.keep)])
+        #expect(verdicts(CacheClaim(epoch: 3, endOffset: 100, isFinal: true)) == [.wait])
+    }
+
+    @Test("A takeover stops at a lost manifest, unless the store of the last closed log was given up")
+    func lostManifest() {
+        let id = stored().partition
+        let damage = DamagedObject.missingManifest(of: id)
+        let found = [StoreMatch.same, .other].map {
+            TakeoverVerdict(found: .failure(damage), of: id, in: 4, claimedStore: $0)
+        }
+        #expect(found == [.stop(.damagedCloudManifest(damage, of: id)), .rebuild(from: nil)])
+    }
+
+    @Test("A takeover appends the claimed records, and all others only after a crash of the last owner")
+    func replay() {
+        let crashed = CacheClaim(epoch: 2, endOffset: 100, isFinal: false)
+        let found = [
+            self.claim.replayEnd(after: log(0..<10, [2: 0]), latestEpoch: 3),
+            self.claim.replayEnd(after: log(0..<100, [2: 0]), latestEpoch: 2),
+            self.claim.replayEnd(after: log(0..<20, [2: 0, 3: 10]), latestEpoch: 3),
+            crashed.replayEnd(after: log(0..<100, [2: 0]), latestEpoch: 2),
+            crashed.replayEnd(after: log(0..<100, [2: 0]), latestEpoch: 3),
+        ]
+        #expect(found == [100, nil, nil, Offset(.max), nil])
+    }
+}
