@@ -3,6 +3,7 @@ import KafkaRecords
 package import LogStorage
 import MirrorMetadata
 package import Replication
+import Tiering
 import Transactions
 
 /// The result of appending a batch on the leader.
@@ -180,7 +181,8 @@ extension Partition.State {
     func admission(requiredAcks: Int16, isMarker: Bool) -> ErrorCode {
         var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
         if error == .noError, self.policy.log.storage == .cloud { error = self.writeAheadAdmission(isMarker: isMarker) }
-        return error == .noError && self.disputedEpoch == self.replica.leaderEpoch ? .notEnoughReplicas : error
+        let isDisputed = self.agreement.comparison == .disputed(self.replica.leaderEpoch)
+        return error == .noError && isDisputed ? .notEnoughReplicas : error
     }
 
     /// The answer of a mirror, in which any other batch than the source's would shift the offsets.
