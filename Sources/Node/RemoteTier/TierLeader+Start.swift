@@ -7,16 +7,16 @@ import StoredObjects
 import Telemetry
 import Tiering
 
-/// A new leader of a tiered partition announces, reads the manifest, and follows the `StartVerdict`. While the log and the
+/// A new leader of a tiered partition announces, reads the manifest, and follows the `StoreAgreement`. While the log and the
 /// store disagree, it reads again from time to time, because an operator may mend the store.
 extension TierLeader {
     /// How long a restarted leader waits for the store before it serves its own log.
     private static let precautionMax = Interval.seconds(5)
 
     func announce() {
-        if self.partition.agreement.hold?.isPrecaution == true {
+        if self.partition.withAgreement({ $0.hold?.isPrecaution == true }) {
             self.tier.objects.after(Self.precautionMax, for: self.scope) {
-                let isVerified = self.partition.agreement.comparison == .agrees(self.epoch)
+                let isVerified = self.partition.withAgreement { $0.comparison == .agrees(self.epoch) }
                 let isReleased = self.partition.release(self.epoch, isVerified: isVerified, now: self.tier.loop.now)
                 guard isReleased, !isVerified else { return }
                 self.tier.services.log.warn(
@@ -29,48 +29,27 @@ extension TierLeader {
 
     private func read(isRepeated: Bool = false) {
         let blank = Manifest(partition: self.partition.id)
-        let isLocal = self.purpose == .purge
         self.tier.readManifest(of: self.partition.id, lane: self.lane, for: self.scope) { result in
-            switch result {
-            case .success(nil) where isLocal:
-                // The store has nothing to purge.
-                break
-            case .success(let manifest):
-                self.compare(with: manifest ?? blank, isRepeated: isRepeated)
-            case .failure(let damage):
-                let verdict = StartVerdict(
-                    damage: damage, isLocal: isLocal, hasRemoteRecords: self.partition.hasRemoteRecords)
-                self.follow(verdict, after: blank, isRepeated: isRepeated)
+            let found: Result<Manifest, DamagedObject> = result.map { $0 ?? blank }
+            let manifest = (try? found.get()) ?? blank
+            let action = self.partition.compare(
+                with: found, in: self.epoch, store: self.tier.storeID, isPurging: self.purpose == .purge,
+                isOnlyReplica: self.tier.image.partition(self.partition.id)?.replicas.count == 1, isRepeated: isRepeated
+            )
+            switch action {
+            case .resume(let requiredEnd): self.resume(after: manifest, requiredEnd: requiredEnd)
+            case .uploadAgain: self.resume(after: manifest, requiredEnd: manifest.endOffset, anew: true)
+            case .replaceLog(let cause): self.replaceLog(by: manifest, cause: cause)
+            case .purge: self.begin(after: manifest, writeAheadLog: nil)
+            case .wait: self.readLater()
+            case .stop(let disagreement): self.stop(for: disagreement)
+            case .end: break
             }
         }
     }
 
     private func readLater() {
         self.tier.objects.after(Self.retryDelay, for: self.scope) { self.read(isRepeated: true) }
-    }
-
-    private func compare(with manifest: Manifest, isRepeated: Bool) {
-        let verdict = self.partition.compare(
-            with: manifest, in: self.epoch, store: self.tier.storeID, isLocal: self.purpose == .purge,
-            isOnlyReplica: self.tier.image.partition(self.partition.id)?.replicas.count == 1)
-        if let verdict {
-            self.follow(verdict, after: manifest, isRepeated: isRepeated)
-        } else if self.purpose == .purge, manifest.id.epoch <= self.epoch {
-            self.readLater()
-        }
-    }
-
-    private func follow(_ verdict: StartVerdict, after manifest: Manifest, isRepeated: Bool) {
-        switch verdict {
-        case .resume(let requiredEnd): self.resume(after: manifest, requiredEnd: requiredEnd)
-        case .uploadAgain: self.resume(after: manifest, requiredEnd: manifest.endOffset, anew: true)
-        case .replaceLog(let cause): self.replaceLog(by: manifest, cause: cause)
-        case .purge: self.begin(after: manifest, writeAheadLog: nil)
-        case .wait: self.readLater()
-        // Usually the metadata is about to end this leadership.
-        case .stop(.laterLeader) where !isRepeated: self.readLater()
-        case .stop(let disagreement): self.stop(for: disagreement)
-        }
     }
 
     private func stop(for disagreement: Disagreement) {
@@ -89,7 +68,7 @@ extension TierLeader {
                 self.tier.services.log.warn(
                     "replaced the log of a new leader by the records in the object store",
                     ["partition": self.name, "cause": LogValue(cause), "old_end": LogValue(oldEnd)])
-                self.partition.logReplaced(in: self.epoch)
+                self.partition.withAgreement { $0.logReplaced(in: self.epoch) }
                 self.resume(after: manifest)
             case .success(false):
                 if self.view != nil { self.stop(for: .servesOlderLog(cause: cause)) }

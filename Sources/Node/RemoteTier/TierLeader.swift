@@ -337,7 +337,7 @@ final class TierLeader: @unchecked Sendable {
     }
 
     /// A partition that is held back does not wait behind uploads.
-    var lane: ObjectLane { self.partition.agreement.hold == nil ? .bulk : .writeAhead }
+    var lane: ObjectLane { self.partition.withAgreement { $0.hold == nil } ? .bulk : .writeAhead }
 
     var name: LogValue { LogValue(self.partition.topicPartition) }
 

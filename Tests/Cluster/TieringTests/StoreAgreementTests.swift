@@ -30,13 +30,14 @@ private func stored(wasLocal: Bool = false) -> Manifest {
 struct StoreAgreementTests {
     private func verdict(
         _ log: LocalLog, storage: TopicStorage = .tiered, epoch: LeaderEpoch = 5, isOnlyReplica: Bool = false,
-        isUnclean: Bool = false, wasLocal: Bool = false
+        isUnclean: Bool = false, wasLocal: Bool = false, leads: Bool = true, isRepeated: Bool = true
     ) -> String {
         var policy = TierPolicy()
         policy.allowsUncleanElection = isUnclean
         var agreement = StoreAgreement(storage: storage)
         let verdict = agreement.compare(
-            log, with: stored(wasLocal: wasLocal), in: epoch, isOnlyReplica: isOnlyReplica, policy: policy)
+            log, with: .success(stored(wasLocal: wasLocal)), in: epoch, policy: leads ? policy : nil,
+            isPurging: storage == .local, isOnlyReplica: isOnlyReplica, isRepeated: isRepeated)
         return switch verdict {
         case .resume(let end): "resume \(end)"
         case .uploadAgain: "upload again"
@@ -48,6 +49,7 @@ struct StoreAgreementTests {
         case .stop(let other): other.problem
         case .purge: "purge"
         case .wait: "wait"
+        case .end: "end"
         }
     }
 
@@ -84,7 +86,9 @@ struct StoreAgreementTests {
         #expect(adopted == [false, true, false])
         var found: [StoreAgreement.Comparison] = []
         for own in [log(0..<120, [2: 0]), log(110..<120, [2: 10]), log(0..<140, [4: 0]), log(0..<50, [2: 0])] {
-            _ = agreement.compare(own, with: stored(), in: 5, isOnlyReplica: false, policy: TierPolicy())
+            _ = agreement.compare(
+                own, with: .success(stored()), in: 5, policy: TierPolicy(), isPurging: false, isOnlyReplica: false,
+                isRepeated: false)
             found.append(agreement.comparison)
         }
         #expect(agreement.manifest == nil)
@@ -120,6 +124,9 @@ struct StoreAgreementTests {
             ])
         #expect(self.verdict(logs[3], isUnclean: true) == "replace")
         #expect(self.verdict(logs[0], epoch: 2) == "later leader")
+        #expect(self.verdict(logs[0], epoch: 2, isRepeated: false) == "wait")
+        #expect(self.verdict(logs[0], leads: false) == "end")
+        #expect(self.verdict(logs[0], storage: .local, leads: false) == "wait")
     }
 
     @Test("The store is emptied only for a log that continues it; an unclean election excuses a loss, but no gap")

@@ -14,13 +14,13 @@ package import StoredObjects
 /// | any | `disputed` | the log contradicts the manifest, or the manifest is of a later leader |
 /// | any | `open` | the store lacks records before the log, or tiering is switched on or off |
 package struct StoreAgreement: Sendable {
-    private var storage: TopicStorage
+    private(set) var storage: TopicStorage
     package private(set) var hold: Hold?
-    package private(set) var comparison = Comparison.open {
+    package internal(set) var comparison = Comparison.open {
         didSet { precondition(self.comparison == .open || self.storage == .tiered, "only a tiered log is judged") }
     }
     /// The latest manifest that this replica has confirmed or trusts, and the identity of its store.
-    package private(set) var manifest: Manifest?
+    package internal(set) var manifest: Manifest?
     package private(set) var storeID = KafkaUUID.zero
     package var skipping = SkippingFollowers()
     /// Whether this replica has led or followed since its log was opened.
@@ -46,12 +46,6 @@ package struct StoreAgreement: Sendable {
         case disputed(LeaderEpoch)
     }
 
-    package enum OnAssignment: Equatable, Sendable {
-        case apply
-        /// Take the replica offline in the epoch of the assignment.
-        case hold(AssignmentOutcome)
-    }
-
     /// A waiting request delays the later requests of its connection. The time counts from the election, so that a stuck
     /// takeover delays them only once.
     private static let takeoverWaitMax = Interval.seconds(2)
@@ -61,10 +55,12 @@ package struct StoreAgreement: Sendable {
     // MARK: - Holding a leader back
 
     /// Takes the state of the partition in the metadata, before `replica` does.
+    ///
+    /// - Returns: nil unless the replica is held, and so goes offline in the epoch of the assignment.
     package mutating func assigned(
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], to replica: PartitionReplica,
         logEndOffset: Offset, now: Instant
-    ) -> OnAssignment {
+    ) -> AssignmentOutcome? {
         precondition(self.hold == nil || !replica.isLeader, "a held replica does not serve")
         let isCurrent =
             assignment.partitionEpoch >= replica.partitionEpoch && assignment.leaderEpoch >= replica.leaderEpoch
@@ -81,14 +77,14 @@ package struct StoreAgreement: Sendable {
         guard isCurrent, assignment.leader == replica.localID, mayLackRecords else {
             if isCurrent { self.hold = nil }
             if assignment.leader != .none { self.hasHadLeader = true }
-            return .apply
+            return nil
         }
         // The only replica is elected uncleanly after every crash, but it has flushed all that it has uploaded.
         let isLikelyWhole = logEndOffset > 0 && (!isUnclean || assignment.replicas.count == 1)
         let isPrecaution = self.storage == .tiered && (previous?.isPrecaution ?? isLikelyWhole)
         let beganAt = isNewEpoch ? now : previous?.beganAt ?? now
         self.hold = Hold(assignment: assignment, brokers: brokers, isPrecaution: isPrecaution, beganAt: beganAt)
-        return .hold(isNewEpoch || previous == nil ? .newEpoch : .sameEpoch)
+        return isNewEpoch || previous == nil ? .newEpoch : .sameEpoch
     }
 
     /// Keeps the brokers of a held leadership current.
@@ -111,41 +107,6 @@ package struct StoreAgreement: Sendable {
         guard self.storage == .cloud, let beganAt = self.hold?.beganAt else { return nil }
         let deadline = beganAt + Self.takeoverWaitMax
         return now < deadline ? deadline : nil
-    }
-
-    // MARK: - Comparing
-
-    /// The leader in `epoch` has read the current manifest.
-    package mutating func compare(
-        _ log: LocalLog, with manifest: Manifest, in epoch: LeaderEpoch, isOnlyReplica: Bool, policy: TierPolicy
-    ) -> StartVerdict {
-        let verdict: StartVerdict
-        if manifest.id.epoch > epoch {
-            verdict = .stop(.laterLeader(key: manifest.key, epoch: epoch))
-        } else if self.storage == .local {
-            verdict = StartVerdict(purging: manifest, log: log, policy: policy)
-        } else {
-            verdict = StartVerdict(continuing: manifest, log: log, isOnlyReplica: isOnlyReplica, policy: policy)
-        }
-        guard self.storage == .tiered else { return verdict }
-        switch verdict {
-        case .resume, .uploadAgain:
-            self.comparison = .agrees(epoch)
-        case .stop(.storeLacks):
-            // New records contradict nothing in a store that ends before the log.
-            self.comparison = .open
-        case .replaceLog, .stop:
-            self.comparison = .disputed(epoch)
-            self.manifest = nil
-        case .purge, .wait:
-            preconditionFailure("the store of a tiered topic is not emptied")
-        }
-        return verdict
-    }
-
-    /// The leader in `epoch` has carried out `StartVerdict.replaceLog`.
-    package mutating func logReplaced(in epoch: LeaderEpoch) {
-        if self.storage == .tiered { self.comparison = .agrees(epoch) }
     }
 
     // MARK: - Relying on the store

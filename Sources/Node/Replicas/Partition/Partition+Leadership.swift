@@ -14,18 +14,14 @@ extension Partition {
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {
         self.changeBetweenTruncations { (state, effects) -> AssignmentOutcome in
-            let action = state.agreement.assigned(
+            let held = state.agreement.assigned(
                 assignment, brokers: brokers, to: state.replica, logEndOffset: state.log.logEndOffset, now: now)
-            switch action {
-            case .apply:
-                return state.take(assignment, brokers: brokers, now: now, effects: &effects)
-            case .hold(let outcome):
-                var leaderless = assignment
-                leaderless.leader = .none
-                _ = state.take(leaderless, brokers: brokers, now: now, effects: &effects)
-                state.replica.stopped(effects: &effects)
-                return outcome
-            }
+            guard let held else { return state.take(assignment, brokers: brokers, now: now, effects: &effects) }
+            var leaderless = assignment
+            leaderless.leader = .none
+            _ = state.take(leaderless, brokers: brokers, now: now, effects: &effects)
+            state.replica.stopped(effects: &effects)
+            return held
         }
     }
 

@@ -22,8 +22,10 @@ package struct TierFigures: Equatable, Sendable {
 extension Partition {
     package var storage: LogConfiguration.Storage { self.withState { $0.policy.log.storage } }
 
-    /// A copy of the current state.
-    package var agreement: StoreAgreement { self.withState { $0.agreement } }
+    /// Calls `body` with the lock held, for the events and questions that need nothing of the log.
+    package func withAgreement<Value: Sendable>(_ body: @Sendable (inout StoreAgreement) -> Value) -> Value {
+        self.withState { body(&$0.agreement) }
+    }
 
     /// The latest manifest that this replica has confirmed or trusts.
     package var remoteManifest: Manifest? { self.withState { $0.agreement.manifest } }
@@ -115,18 +117,19 @@ extension Partition {
         try self.flush()
     }
 
-    /// Compares the log of a leader with the current manifest. The other parameters and nil are as for `tierView`.
+    /// Calls `StoreAgreement.compare` with what was found in the store with the identity `store`.
     package func compare(
-        with manifest: Manifest, in epoch: LeaderEpoch, store: KafkaUUID, isLocal: Bool, isOnlyReplica: Bool
-    ) -> StartVerdict? {
-        self.withState { state -> StartVerdict? in
-            guard let (log, policy) = state.tierView(in: epoch, store: store, isLocal: isLocal) else { return nil }
-            return state.agreement.compare(log, with: manifest, in: epoch, isOnlyReplica: isOnlyReplica, policy: policy)
+        with found: Result<Manifest, DamagedObject>, in epoch: LeaderEpoch, store: KafkaUUID, isPurging: Bool,
+        isOnlyReplica: Bool, isRepeated: Bool
+    ) -> StoreAgreement.OnManifest {
+        self.withState { state -> StoreAgreement.OnManifest in
+            let view = state.tierView(in: epoch, store: store, isLocal: isPurging)
+            let log = view?.log ?? state.localLog
+            return state.agreement.compare(
+                log, with: found, in: epoch, policy: view?.policy, isPurging: isPurging, isOnlyReplica: isOnlyReplica,
+                isRepeated: isRepeated)
         }
     }
-
-    /// Ends the dispute of a leader whose log `restart` has replaced.
-    package func logReplaced(in epoch: LeaderEpoch) { self.withState { $0.agreement.logReplaced(in: epoch) } }
 
     /// Lets a follower continue at the end of the manifest that it knows, if that is beyond its log. Blocks on the disk.
     ///
