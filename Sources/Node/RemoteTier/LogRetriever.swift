@@ -15,7 +15,6 @@ final class LogRetriever: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses it.
     private struct Entry {
         let partition: Partition
-        var retrieval: Retrieval
         var manifest: Manifest?
     }
 
@@ -29,7 +28,8 @@ final class LogRetriever: @unchecked Sendable {
 
     /// Watches a replica of a local topic, or starts again after its state has changed.
     func watch(_ partition: Partition, isPurged: Bool, in tier: RemoteTier) {
-        self.entries[partition.id] = Entry(partition: partition, retrieval: Retrieval(isPurged: isPurged))
+        self.entries[partition.id] = Entry(partition: partition)
+        partition.withAgreement { $0.beginRetrieval(isPurged: isPurged) }
         self.wake(partition.id, in: tier)
     }
 
@@ -40,8 +40,8 @@ final class LogRetriever: @unchecked Sendable {
     func abandon() { self.entries = [:] }
 
     func tick(in tier: RemoteTier) {
-        for id in self.entries.keys.sorted() where self.entries[id]?.retrieval.isDue() == true {
-            self.wake(id, in: tier)
+        for (id, entry) in self.entries.sorted(by: { $0.key < $1.key }) {
+            if entry.partition.withAgreement({ $0.isRetrievalDue() }) { self.wake(id, in: tier) }
         }
     }
 
@@ -74,12 +74,9 @@ final class LogRetriever: @unchecked Sendable {
     }
 
     private func take(_ manifest: Manifest?, for partition: Partition, in tier: RemoteTier) {
-        guard let entry = self.entries[partition.id], entry.partition === partition else { return self.next(in: tier) }
+        guard self.entries[partition.id]?.partition === partition else { return self.next(in: tier) }
         self.entries[partition.id]?.manifest = manifest
-        if let manifest {
-            partition.serveRemoteRecords(from: manifest)
-            guard entry.retrieval.mayBegin(with: manifest) else { return self.next(in: tier) }
-        }
+        if let manifest, !partition.retrieving(from: manifest) { return self.next(in: tier) }
         let (stored, store) = (manifest ?? Manifest(partition: partition.id), tier.storeID)
         tier.offLoop(for: tier.lifetime) {
             tier.changeLog(of: partition) { () throws(LogError) in
@@ -89,11 +86,7 @@ final class LogRetriever: @unchecked Sendable {
             switch step ?? .none {
             case .download(let ticket): self.download(ticket, for: partition, in: tier)
             case .complete: self.answer(manifest, for: partition, in: tier)
-            case .storeLacks(let offsets):
-                let problem = "the store lacks the offsets \(offsets.lowerBound) to \(offsets.upperBound - 1)"
-                self.endTurn(of: partition, problem: problem, in: tier)
-            case .noRoom(let bytes):
-                self.endTurn(of: partition, problem: "the disk lacks room for their \(bytes) bytes", in: tier)
+            case .stop(let cause): self.endTurn(of: partition, problem: cause, in: tier)
             case .none: self.next(in: tier)
             }
         }
@@ -102,9 +95,7 @@ final class LogRetriever: @unchecked Sendable {
     private func download(_ ticket: RetrievalTicket, for partition: Partition, in tier: RemoteTier) {
         tier.objects.get(ticket.key, for: tier.lifetime) { object in
             guard let object else {
-                let isLost = self.entries[partition.id]?.retrieval.missed(ticket.key) == true
-                return self.endTurn(
-                    of: partition, problem: isLost ? "the object \(ticket.key) is missing" : nil, in: tier)
+                return self.endTurn(of: partition, problem: partition.withAgreement { $0.missed(ticket.key) }, in: tier)
             }
             tier.offLoop(for: tier.lifetime) {
                 tier.changeLog(of: partition) { () throws(LogError) in try partition.retrieve(object, for: ticket) }
@@ -123,13 +114,12 @@ final class LogRetriever: @unchecked Sendable {
     /// The log is complete and durable.
     private func answer(_ manifest: Manifest?, for partition: Partition, in tier: RemoteTier) {
         let id = partition.id
-        guard self.entries[id]?.partition === partition, let action = self.entries[id]?.retrieval.completed(manifest)
-        else { return self.next(in: tier) }
-        switch action {
+        guard self.entries[id]?.partition === partition else { return self.next(in: tier) }
+        switch partition.withAgreement({ $0.retrieved(manifest) }) {
         case .putReceipt(let answered):
             let key = ObjectKeys.receipt(for: answered, of: id, from: partition.localID)
             tier.objects.put(key, ObjectEnvelope.seal(.receipt, []), for: tier.lifetime) {
-                self.entries[id]?.retrieval.receiptStored(for: answered)
+                partition.withAgreement { $0.receiptStored(for: answered) }
                 self.endTurn(of: partition, problem: nil, in: tier)
             }
         case .wait:
@@ -144,12 +134,8 @@ final class LogRetriever: @unchecked Sendable {
         precondition(self.isRunning, "only a running turn ends")
         if self.entries[partition.id]?.partition === partition {
             let localStart = partition.tierFigures.localStartOffset
-            let text = problem.map { cause in
-                "partition \(partition.topicPartition): tiering is switched off, but its records before offset "
-                    + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, restart this broker "
-                    + "while a replica that has them leads, or delete the records before \(localStart), for which a "
-                    + "compacted topic needs cleanup.policy=compact,delete"
-            }
+            let found = problem.map { Disagreement.notRetrieved(before: localStart, cause: $0) }
+            let text = found.map { "partition \(partition.topicPartition): \($0.problem)" }
             tier.problems.report(text, of: .retrieval(partition.id))
         }
         self.next(in: tier)

@@ -100,15 +100,31 @@ struct StoreAgreementTests {
         #expect(found == expected)
     }
 
-    @Test("A complete log answers each manifest once, until the store is empty")
+    @Test("A follower drops its log only for records that its leader's manifest or disk has")
+    func followers() {
+        var agreement = StoreAgreement(storage: .tiered)
+        _ = agreement.adopt(stored(), store: .zero)
+        #expect(agreement.skipTarget(leaderEpoch: 3) != nil && agreement.skipTarget(leaderEpoch: 4) == nil)
+        #expect(agreement.skips(from: 99, to: stored()) && !agreement.skips(from: 100, to: stored()))
+        #expect(StoreAgreement.startsAnew(localStart: 9, leader: (start: 0, localStart: 0), storedEnd: 8))
+        #expect(!StoreAgreement.startsAnew(localStart: 9, leader: (start: 0, localStart: 0), storedEnd: 9))
+        #expect(!StoreAgreement.startsAnew(localStart: 9, leader: (start: 0, localStart: 1), storedEnd: 8))
+    }
+
+    @Test("A log retrieves its records, then answers each manifest once, until the store is empty")
     func receipts() {
         let manifest = stored(wasLocal: true)
-        var retrieval = Retrieval(isPurged: true)
-        #expect(retrieval.mayBegin(with: manifest) && !retrieval.mayBegin(with: stored()))
-        var found = [retrieval.completed(manifest)]
-        retrieval.receiptStored(for: manifest.id)
-        found.append(retrieval.completed(manifest))
-        found.append(retrieval.completed(Manifest(partition: manifest.partition)))
+        var agreement = StoreAgreement(storage: .local)
+        agreement.beginRetrieval(isPurged: true)
+        let mayBegin = [stored(), manifest].map { agreement.retrieving(from: $0, hasRemoteRecords: true) }
+        #expect(mayBegin == [false, true])
+        let logs = [log(100..<120, [2: 10]), log(110..<120, [2: 10]), log(0..<120, [2: 10])]
+        let steps = logs.compactMap { agreement.nextRetrieval(for: $0, from: manifest) }
+        #expect(steps == [.download(logStart: 0), .stop(cause: "the store lacks the offsets 100 to 109"), .complete])
+        var found = [agreement.retrieved(manifest)]
+        agreement.receiptStored(for: manifest.id)
+        found.append(agreement.retrieved(manifest))
+        found.append(agreement.retrieved(Manifest(partition: manifest.partition)))
         #expect(found == [.putReceipt(manifest.id), .wait, .end])
     }
 

@@ -17,6 +17,8 @@ package enum Disagreement: Equatable, Sendable {
     case storeLacks(Range<Offset>, storedEnd: Offset)
     /// Tiering is switched off, and the store may have the last copy of records.
     case onlyInStore(cause: String)
+    /// Tiering is switched off, and a replica cannot get its first records back.
+    case notRetrieved(before: Offset, cause: String)
     /// Like `damagedManifest` and `laterLeader`, for the takeover of a cloud partition.
     case damagedCloudManifest(DamagedObject, of: TopicIDPartition)
     case laterOwner(key: String, epoch: LeaderEpoch)
@@ -29,7 +31,9 @@ package enum Disagreement: Equatable, Sendable {
     package func stops(allowsUncleanElection: Bool) -> Bool {
         switch self {
         case .diverged, .onlyInStore, .lostRecords, .onlyInCache: !allowsUncleanElection
-        case .damagedManifest, .laterLeader, .servesOlderLog, .storeLacks, .damagedCloudManifest, .laterOwner: true
+        case .damagedManifest, .laterLeader, .servesOlderLog, .storeLacks, .notRetrieved, .damagedCloudManifest,
+            .laterOwner:
+            true
         }
     }
 
@@ -57,6 +61,11 @@ package enum Disagreement: Equatable, Sendable {
             "tiering is switched off, and the store keeps its records: \(cause). Switch tiering on and restart "
                 + "this broker to continue with them, or save them with 'apus cloud export'. To give them up, set "
                 + "unclean.leader.election.enable=true on the topic"
+        case .notRetrieved(let localStart, let cause):
+            "tiering is switched off, but its records before offset "
+                + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, restart this broker "
+                + "while a replica that has them leads, or delete the records before \(localStart), for which a "
+                + "compacted topic needs cleanup.policy=compact,delete"
         case .damagedCloudManifest(let damage, let id):
             "\(damage). Restore it, or delete \(ObjectKeys.partition(id)) to give up all its records"
         case .laterOwner(let key, let epoch):

@@ -14,7 +14,7 @@ package import StoredObjects
 /// | any | `disputed` | the log contradicts the manifest, or the manifest is of a later leader |
 /// | any | `open` | the store lacks records before the log, or tiering is switched on or off |
 package struct StoreAgreement: Sendable {
-    private(set) var storage: TopicStorage
+    var storage: TopicStorage
     package private(set) var hold: Hold?
     package internal(set) var comparison = Comparison.open {
         didSet { precondition(self.comparison == .open || self.storage == .tiered, "only a tiered log is judged") }
@@ -22,6 +22,7 @@ package struct StoreAgreement: Sendable {
     /// The latest manifest that this replica has confirmed or trusts, and the identity of its store.
     package internal(set) var manifest: Manifest?
     package private(set) var storeID = KafkaUUID.zero
+    var retrieval = Retrieval()
     package var skipping = SkippingFollowers()
     /// Whether this replica has led or followed since its log was opened.
     private var hasHadLeader = false
@@ -126,23 +127,17 @@ package struct StoreAgreement: Sendable {
         self.storage == .tiered || self.storage == .cloud && isItsWriter
     }
 
-    // MARK: - Switching tiering
+    // MARK: - Following
 
-    /// Tiering was switched on or off. A local log keeps its manifest until `leftStore`.
-    package mutating func storageChanged(to storage: TopicStorage) {
-        self.storage = storage
-        self.comparison = .open
-        if storage != .local { self.manifest = nil }
+    /// The manifest to whose end a follower may skip. Only its leader's own manifest is known to match the leader's log.
+    package func skipTarget(leaderEpoch: LeaderEpoch) -> Manifest? {
+        self.manifest?.id.epoch == leaderEpoch ? self.manifest : nil
     }
 
-    /// Lets the consumers of a local topic read the records that are not retrieved yet. Nothing is deleted because of this
-    /// manifest, so it need not be trusted.
-    package mutating func retrieving(from manifest: Manifest) {
-        if self.storage == .local { self.manifest = manifest }
+    /// Whether a follower whose log ends at `end` skips to a `skipTarget`.
+    package func skips(from end: Offset, to target: Manifest) -> Bool {
+        self.storage == .tiered && end < target.endOffset
     }
-
-    /// The log of a local topic has all of its records on the disk.
-    package mutating func leftStore() { self.manifest = nil }
 
     /// Whether a follower must check that the store still has its first records before it fetches.
     ///
@@ -150,6 +145,13 @@ package struct StoreAgreement: Sendable {
     package mutating func holdsFirstFetch(hasRemoteRecords: Bool, mayStartAnew: Bool) -> Bool {
         if !mayStartAnew || self.storage != .local || !hasRemoteRecords { self.mayHaveFetched = true }
         return !self.mayHaveFetched
+    }
+
+    /// Whether such a follower drops its log: its leader's disk has the records before `localStart`, and the store has not.
+    package static func startsAnew(localStart: Offset, leader: (start: Offset, localStart: Offset), storedEnd: Offset)
+        -> Bool
+    {
+        leader.localStart == leader.start && leader.start < localStart && storedEnd < localStart
     }
 
     /// The check that `holdsFirstFetch` has asked for is over.

@@ -87,12 +87,17 @@ extension ReplicaFetcher {
         let ownStart = partition.tierFigures.localStartOffset
         let timestamps = (ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal)
         self.queryOffsets(timestamps, of: partition, leaderEpoch: leaderEpoch) { start, localStart in
-            guard localStart == start, start < ownStart, let tier = self.tier else {
+            let leader = (start: start, localStart: localStart)
+            // The store is read only if an empty store would make a difference.
+            guard StoreAgreement.startsAnew(localStart: ownStart, leader: leader, storedEnd: 0), let tier = self.tier
+            else {
                 return self.endCheck(of: partition, leaderEpoch: leaderEpoch)
             }
             tier.findEnd(of: partition.id) { storedEnd in
                 self.loop.execute {
-                    guard let storedEnd, storedEnd < ownStart else {
+                    guard let storedEnd,
+                        StoreAgreement.startsAnew(localStart: ownStart, leader: leader, storedEnd: storedEnd)
+                    else {
                         return self.endCheck(of: partition, leaderEpoch: leaderEpoch)
                     }
                     self.startAnew(partition, at: start, lackingEnd: ownStart, leaderEpoch: leaderEpoch)

@@ -135,11 +135,11 @@ extension Partition {
     ///
     /// - Returns: whether the log was replaced.
     func restartFromStore(leaderEpoch: LeaderEpoch, time: Timestamp) throws(LogError) -> Bool {
-        guard let manifest = self.remoteManifest, manifest.id.epoch == leaderEpoch else { return false }
+        guard let manifest = self.withAgreement({ $0.skipTarget(leaderEpoch: leaderEpoch) }) else { return false }
         return try self.restart(from: manifest, time: time) { state in
             let end = state.log.logEndOffset
             return state.replica.replicationAdmission(leaderEpoch: leaderEpoch, at: end) == .noError
-                && end < manifest.endOffset && state.policy.log.storage == .tiered
+                && state.agreement.skips(from: end, to: manifest)
         }
     }
 

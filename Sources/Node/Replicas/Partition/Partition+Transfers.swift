@@ -63,12 +63,9 @@ extension Partition {
 /// What a replica has to do about its records in the store after its topic has become local.
 package enum RetrievalStep: Sendable {
     case download(RetrievalTicket)
-    /// The disk lacks room for this many bytes.
-    case noRoom(Int64)
     /// The log has all of its records, durably, and no longer relies on the store.
     case complete
-    /// The log has left these offsets to the store, which lacks them.
-    case storeLacks(Range<Offset>)
+    case stop(cause: String)
     /// The replica is tiered again, or its log cannot be changed.
     case none
 }
@@ -81,9 +78,9 @@ extension Partition {
     /// Whether the log has left records to the store.
     package var hasRemoteRecords: Bool { self.withState { $0.log.hasRemoteRecords } }
 
-    /// Lets consumers read the records that are not retrieved yet.
-    package func serveRemoteRecords(from manifest: Manifest) {
-        self.withState { if $0.log.hasRemoteRecords { $0.agreement.retrieving(from: manifest) } }
+    /// See `StoreAgreement.retrieving`.
+    package func retrieving(from manifest: Manifest) -> Bool {
+        self.withState { $0.agreement.retrieving(from: manifest, hasRemoteRecords: $0.log.hasRemoteRecords) }
     }
 
     /// Blocks on the disk.
@@ -94,7 +91,9 @@ extension Partition {
             try state.nextRetrieval(from: manifest, store: store, effects: &effects)
         }
         if case .complete = step { try self.flush() }
-        if case .download(let ticket) = step, !ticket.hasRoom { return .noRoom(ticket.remainingBytes) }
+        if case .download(let ticket) = step, !ticket.hasRoom {
+            return .stop(cause: "the disk lacks room for their \(ticket.remainingBytes) bytes")
+        }
         return step
     }
 
@@ -126,13 +125,16 @@ extension Partition.State {
     fileprivate mutating func nextRetrieval(
         from manifest: Manifest, store: KafkaUUID, effects: inout ReplicaEffects
     ) throws(LogError) -> RetrievalStep {
-        guard self.policy.log.storage == .local, !self.log.isFailed else { return .none }
+        guard !self.log.isFailed,
+            let action = self.agreement.nextRetrieval(for: self.localLog(in: store), from: manifest)
+        else { return .none }
         let localStart = self.log.localStartOffset
-        if self.log.hasRemoteRecords, manifest.endOffset >= localStart {
-            try self.advanceLogStart(to: min(manifest.logStartOffset, localStart), effects: &effects)
+        switch action {
+        case .download(let logStart):
+            try self.advanceLogStart(to: logStart, effects: &effects)
             if let ticket = self.log.prepareRetrieval(from: manifest) { return .download(ticket) }
-        } else if let gap = self.localLog(in: store).gap(after: manifest) {
-            return .storeLacks(gap)
+        case .complete: break
+        case .stop(let cause): return .stop(cause: cause)
         }
         // What is left before the first segment has no records: retention or compaction has removed them.
         try self.advanceLogStart(to: localStart, effects: &effects)
