@@ -47,14 +47,14 @@ struct CacheCollector: Sendable {
         self.tier.offLoop(for: self.tier.lifetime) {
             var random = SeededRandom(seed: seed)
             var problem: String?
-            var review = CacheReview(
-                manifest: manifest, allowsUncleanElection: isUnclean, hasSeenOlderStore: hasSeenOlderStore)
-            for cache in self.store.closedCaches(of: id).reversed() where self.store.hasDirectory(of: cache) {
-                let isOfOtherStore = cache.mark.isOfOtherStore(than: identity)
-                switch review.judge(cache.claim, path: cache.path, isOfOtherStore: isOfOtherStore) {
-                case .settle(let disposition): self.store.settle(cache, disposition, id: .random(using: &random))
-                case .wait: break
-                case .stop(let disagreement): problem = "partition \(cache.folder.partition): \(disagreement.problem)"
+            let verdicts = StoreAgreement.review(
+                self.store.closedCaches(of: id).filter { self.store.hasDirectory(of: $0) }, by: manifest,
+                store: identity,
+                allowsUncleanElection: isUnclean, hasSeenOlderStore: hasSeenOlderStore)
+            for (cache, verdict) in verdicts {
+                switch verdict {
+                case .success(let disposition): self.store.settle(cache, disposition, id: .random(using: &random))
+                case .failure(let found): problem = "partition \(cache.folder.partition): \(found.problem)"
                 }
             }
             return problem

@@ -9,10 +9,6 @@ import Telemetry
 import Tiering
 
 extension ClosedCache {
-    var claim: CacheClaim {
-        CacheClaim(epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal)
-    }
-
     /// What a partition begins with in a new store, so that this log continues it; nil for offset 0. Blocks on the disk.
     func beginning(log: Logger) -> Manifest? {
         do throws(LogError) {

@@ -143,10 +143,13 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
                 ["store": LogValue(self.tier.objects.name)])
         }
         let absent = owners.awaited.sorted().map(\.description).joined(separator: ",")
-        let doubt = owners.doubted.min().map { self.problem(of: $0, absent: absent) }
+        let doubt = owners.doubted.min().map { id -> Disagreement in
+            let name = "\(self.tier.image.topic(id: id.topicID)?.name ?? "\(id.topicID)")-\(id.partition)"
+            return .olderStore(store: self.tier.objects.name, partition: name, absent: absent)
+        }
         self.tier.services.isStoreRolledBack = owners.isRolledBack
-        self.tier.problems.report(absent.isEmpty ? self.rollback : self.rollback ?? doubt, of: .olderStore)
-        self.tier.problems.report(absent.isEmpty ? doubt : nil, of: .missingLog)
+        self.tier.problems.report((absent.isEmpty ? self.rollback : self.rollback ?? doubt)?.problem, of: .olderStore)
+        self.tier.problems.report(absent.isEmpty ? doubt?.problem : nil, of: .missingLog)
         guard owners.isInformed, let informed = self.informed.take() else { return }
         if !absent.isEmpty, !owners.hasInformedPeer {
             self.tier.services.log.warn(
@@ -157,26 +160,8 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         informed()
     }
 
-    /// The problem of a store that has become older under this process; nil if it has not.
-    var rollback: String? {
-        guard self.owners?.isRolledBack == true else { return nil }
-        return
-            "the store \(self.tier.objects.name) has lost its newest objects while this broker ran, so a failover could "
-            + "lose records. Stop all brokers, then start them, so that they keep and upload their logs, "
-            + "or copy the newer objects back, stamps/ last"
-    }
-
-    private func problem(of id: TopicIDPartition, absent: String) -> String {
-        let name = "\(self.tier.image.topic(id: id.topicID)?.name ?? "\(id.topicID)")-\(id.partition)"
-        let remedy =
-            absent.isEmpty
-            ? "No broker has a log that shows where \(name) ended. Copy the newer objects back, stamps/ last, or set "
-                + "unclean.leader.election.enable=true on the topic to go on with what the store has"
-            : "Only the logs of all brokers show what it lacks. Start the brokers that have not answered (\(absent)), "
-                + "stop all brokers and then start them if some ran when it was replaced, "
-                + "unregister those that are lost, or copy the newer objects back, stamps/ last"
-        return "the store \(self.tier.objects.name) is an older copy, so no cloud partition is taken over. \(remedy)"
-    }
+    /// Nil unless the store has become older under this process.
+    var rollback: Disagreement? { self.owners?.isRolledBack == true ? .rolledBack(store: self.tier.objects.name) : nil }
 
     private static func report(in answer: Answer) -> FormerOwners.Report? {
         switch answer {

@@ -84,22 +84,23 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func readManifest(of takeover: Takeover) {
         guard !takeover.isCancelled else { return self.endStep() }
-        if let problem = self.inquiry.rollback,
-            !self.tier.allowsUncleanElection(of: takeover.partition.topicPartition.topic)
+        let topic = takeover.partition.topicPartition.topic
+        if let rollback = self.inquiry.rollback,
+            rollback.stops(allowsUncleanElection: self.tier.allowsUncleanElection(of: topic))
         {
-            self.finish(takeover, problem: problem)
+            self.finish(takeover, problem: rollback.problem)
             return self.endStep()
         }
         let id = takeover.term.partition
         self.tier.readManifest(of: id, lane: .writeAhead, for: self.scope) { result in
             let claim = self.inquiry.owners?.claim(of: id, after: nil)
             let claimedStore = claim.map { StoreMatch(log: $0.store, cluster: self.tier.storeID) }
-            switch TakeoverVerdict(found: result, of: id, in: takeover.term.epoch, claimedStore: claimedStore) {
-            case .rebuild(let manifest):
+            switch StoreAgreement.takeOver(id, in: takeover.term.epoch, found: result, claimedStore: claimedStore) {
+            case .success(let manifest):
                 guard self.givesBack(takeover, after: manifest, log: nil) else {
                     return self.restart(takeover, from: manifest)
                 }
-            case .stop(let disagreement):
+            case .failure(let disagreement):
                 self.finish(takeover, problem: disagreement.problem)
             }
             self.endStep()
@@ -131,9 +132,7 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func restart(_ takeover: Takeover, from stored: Manifest?) {
         let time = self.tier.loop.clock.wall
-        let foreignCache = self.caches(of: takeover, after: stored).first {
-            $0.mark.isOfOtherStore(than: self.tier.storeID)
-        }
+        let foreignCache = self.caches(of: takeover, after: stored).first { $0.isOfOtherStore(than: self.tier.storeID) }
         self.tier.offLoop(for: self.scope) {
             let manifest = stored ?? foreignCache?.beginning(log: self.tier.services.log)
             let result = Result { () throws(LogError) in
@@ -173,14 +172,9 @@ final class TakeoverGroup: @unchecked Sendable {
         }
     }
 
-    /// The closed caches that may continue `manifest`, the oldest first. After a store was given up, the last one begins the
-    /// partition in the new store.
     private func caches(of takeover: Takeover, after manifest: Manifest?) -> [ClosedCache] {
-        let (all, identity) = (self.store.closedCaches(of: takeover.term.partition), self.tier.storeID)
-        if let last = all.last, last.mark.isOfOtherStore(than: identity), manifest?.id.epoch ?? .unknown < 0 {
-            return [last]
-        }
-        return all.filter { !$0.mark.isOfOtherStore(than: identity) }
+        let all = self.store.closedCaches(of: takeover.term.partition)
+        return StoreAgreement.replayable(all, after: manifest, store: self.tier.storeID)
     }
 
     /// - Parameter tail: what the write-ahead log had; nil if the manifest names none.
@@ -193,7 +187,7 @@ final class TakeoverGroup: @unchecked Sendable {
             caches: caches, time: self.tier.loop.clock.wall, log: self.tier.services.log)
         self.tier.offLoop(for: self.scope) {
             replay.perform().filter {
-                !$0.cache.mark.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
+                !$0.cache.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
             }
         } then: {
             self.conclude(takeover, after: tail, lacking: $0)
@@ -209,7 +203,7 @@ final class TakeoverGroup: @unchecked Sendable {
         let isTailWhole = log.endOffset >= tail?.highWatermark ?? 0
         let damage = isTailWhole ? nil : tail?.loss(topic: topic)
         let shown =
-            lacking.first.map { CacheClaim.describe(missing: $0.missing, path: $0.cache.path) }
+            lacking.first.map { $0.cache.describe(missing: $0.missing) }
             ?? self.inquiry.owners?.loss(of: id, after: takeover.manifest, log: log, store: self.tier.storeID)
         guard let loss = damage?.description ?? shown else {
             return self.finish(takeover, problem: nil)
@@ -225,11 +219,8 @@ final class TakeoverGroup: @unchecked Sendable {
                 "going on without acknowledged records, because of unclean.leader.election.enable",
                 ["partition": LogValue(takeover.partition.topicPartition), "cause": LogValue(loss)])
             self.tier.offLoop(for: self.scope) {
-                for (cache, _) in lacking { self.store.settle(cache, .keep, id: .zero) }
-                // A log whose mark proves nothing may have the records too. The others keep their marks until the upload.
-                for cache in self.store.closedCaches(of: id) where cache.mark.epoch < 0 {
-                    self.store.settle(cache, .keep, id: .zero)
-                }
+                let kept = StoreAgreement.kept(self.store.closedCaches(of: id), lacking: lacking.map { $0.cache })
+                for cache in kept { self.store.settle(cache, .keep, id: .zero) }
             } then: {
                 self.finish(takeover, problem: nil)
             }

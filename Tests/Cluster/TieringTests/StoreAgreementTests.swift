@@ -192,6 +192,13 @@ struct StoreAgreementTests {
     }
 }
 
+private struct Closed: ClosedLog {
+    let claim: CacheClaim
+    let path = "/a"
+
+    func isOfOtherStore(than identity: KafkaUUID) -> Bool { false }
+}
+
 struct CacheClaimTests {
     private let claim = CacheClaim(epoch: 2, endOffset: 100, isFinal: true)
 
@@ -209,19 +216,21 @@ struct CacheClaimTests {
 
     @Test("A closed log is deleted only if the store provably has it, and expires if its mark has no epoch")
     func review() {
-        func verdicts(_ claims: CacheClaim..., isUnclean: Bool = false, isOlder: Bool = false) -> [CacheReview.Verdict]
-        {
-            var review = CacheReview(manifest: stored(), allowsUncleanElection: isUnclean, hasSeenOlderStore: isOlder)
-            return claims.map { review.judge($0, path: "/a", isOfOtherStore: false) }
+        typealias Verdict = Result<StoreAgreement.Disposition, Disagreement>
+        func verdicts(_ newestFirst: CacheClaim..., isUnclean: Bool = false, isOlder: Bool = false) -> [Verdict] {
+            let logs: [Closed] = newestFirst.reversed().map { Closed(claim: $0) }
+            return StoreAgreement.review(
+                logs, by: stored(), store: .zero, allowsUncleanElection: isUnclean, hasSeenOlderStore: isOlder
+            ).map { $0.verdict }
         }
         let emptied = CacheClaim(epoch: .unknown, endOffset: 100, isFinal: true)
         let longer = CacheClaim(epoch: 2, endOffset: 120, isFinal: true)
         let cause = "the object store lacks the acknowledged records 100 to 119, as the log in /a shows"
-        #expect(verdicts(self.claim, emptied) == [.settle(.delete), .settle(.expire)])
-        #expect(verdicts(longer, emptied) == [.stop(.onlyInCache(cause: cause)), .settle(.keep)])
-        #expect(verdicts(longer, isUnclean: true) == [.settle(.keep)])
-        #expect(verdicts(self.claim, isOlder: true) == [.settle(.keep)])
-        #expect(verdicts(CacheClaim(epoch: 3, endOffset: 100, isFinal: true)) == [.wait])
+        #expect(verdicts(self.claim, emptied) == [.success(.delete), .success(.expire)])
+        #expect(verdicts(longer, emptied) == [.failure(.onlyInCache(cause: cause)), .success(.keep)])
+        #expect(verdicts(longer, isUnclean: true) == [.success(.keep)])
+        #expect(verdicts(self.claim, isOlder: true) == [.success(.keep)])
+        #expect(verdicts(CacheClaim(epoch: 3, endOffset: 100, isFinal: true)).isEmpty)
     }
 
     @Test("A takeover stops at a lost manifest, unless the store of the last closed log was given up")
@@ -229,9 +238,9 @@ struct CacheClaimTests {
         let id = stored().partition
         let damage = DamagedObject.missingManifest(of: id)
         let found = [StoreMatch.same, .other].map {
-            TakeoverVerdict(found: .failure(damage), of: id, in: 4, claimedStore: $0)
+            StoreAgreement.takeOver(id, in: 4, found: .failure(damage), claimedStore: $0)
         }
-        #expect(found == [.stop(.damagedCloudManifest(damage, of: id)), .rebuild(from: nil)])
+        #expect(found == [.failure(.damagedCloudManifest(damage, of: id)), .success(nil)])
     }
 
     @Test("A takeover appends the claimed records, and all others only after a crash of the last owner")

@@ -4,7 +4,7 @@ package import StoredObjects
 /// A way in which a log and the object store disagree.
 ///
 /// Either copy may be the right one, so the rule is always the same: stop, keep both, and tell the operator how to choose.
-package enum Disagreement: Equatable, Sendable {
+package enum Disagreement: Error, Equatable {
     /// The manifest of a tiered partition cannot be read.
     case damagedManifest(DamagedObject)
     /// Another leader has followed the leader in `epoch`, or the metadata is older than the store.
@@ -26,11 +26,15 @@ package enum Disagreement: Equatable, Sendable {
     case lostRecords(cause: String)
     /// A later owner has gone on without acknowledged records that a closed log has.
     case onlyInCache(cause: String)
+    /// The store has become older while this broker ran. Deletions and later manifests wait, whatever a topic allows.
+    case rolledBack(store: String)
+    /// The store was older at the start, and no log shows where `partition` ended, or the `absent` brokers may have more.
+    case olderStore(store: String, partition: String, absent: String)
 
     /// False if the operator has already chosen, with `unclean.leader.election.enable`.
     package func stops(allowsUncleanElection: Bool) -> Bool {
         switch self {
-        case .diverged, .onlyInStore, .lostRecords, .onlyInCache: !allowsUncleanElection
+        case .diverged, .onlyInStore, .lostRecords, .onlyInCache, .rolledBack, .olderStore: !allowsUncleanElection
         case .damagedManifest, .laterLeader, .servesOlderLog, .storeLacks, .notRetrieved, .damagedCloudManifest,
             .laterOwner:
             true
@@ -78,6 +82,19 @@ package enum Disagreement: Equatable, Sendable {
             "\(cause). If the partition has no newer records, "
                 + "move it to this broker, which uploads them. Otherwise save them with 'apus dump-log', and move that "
                 + "directory out of log.dirs"
+        case .rolledBack(let store):
+            "the store \(store) has lost its newest objects while this broker ran, so a failover could "
+                + "lose records. Stop all brokers, then start them, so that they keep and upload their logs, "
+                + "or copy the newer objects back, stamps/ last"
+        case .olderStore(let store, let name, let absent) where absent.isEmpty:
+            "the store \(store) is an older copy, so no cloud partition is taken over. "
+                + "No broker has a log that shows where \(name) ended. Copy the newer objects back, stamps/ last, or set "
+                + "unclean.leader.election.enable=true on the topic to go on with what the store has"
+        case .olderStore(let store, _, let absent):
+            "the store \(store) is an older copy, so no cloud partition is taken over. "
+                + "Only the logs of all brokers show what it lacks. Start the brokers that have not answered (\(absent)), "
+                + "stop all brokers and then start them if some ran when it was replaced, "
+                + "unregister those that are lost, or copy the newer objects back, stamps/ last"
         }
     }
 }

@@ -24,12 +24,6 @@ package struct CacheClaim: Equatable, Sendable {
         return end < self.endOffset ? end..<self.endOffset : nil
     }
 
-    /// Says which of the acknowledged records of the closed log in `path` the store lacks.
-    package static func describe(missing offsets: Range<Offset>, path: String) -> String {
-        "the object store lacks the acknowledged records \(offsets.lowerBound) to \(offsets.upperBound - 1), as the log in "
-            + "\(path) shows"
-    }
-
     /// Up to where a takeover appends the records of the closed log to what it has read from the store; nil if it needs none.
     ///
     /// Records that were never acknowledged may survive this, as they may survive any election.

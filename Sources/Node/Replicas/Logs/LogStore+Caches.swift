@@ -7,7 +7,7 @@ package import Tiering
 
 /// The log of a cloud partition that this broker has served and closed. It is a stray directory with a `StoreMark`, and stays
 /// until the store is known to have its acknowledged records.
-package struct ClosedCache: Sendable {
+package struct ClosedCache: ClosedLog, Sendable {
     package let id: TopicIDPartition
     /// The index of its log directory.
     let index: Int
@@ -16,6 +16,12 @@ package struct ClosedCache: Sendable {
     package let mark: StoreMark
 
     package var path: String { self.directory.path(of: self.folder) }
+
+    package var claim: CacheClaim {
+        CacheClaim(epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal)
+    }
+
+    package func isOfOtherStore(than identity: KafkaUUID) -> Bool { self.mark.isOfOtherStore(than: identity) }
 }
 
 extension StoreMark {
@@ -117,7 +123,7 @@ extension LogStore {
     }
 
     /// Ends the watch over a closed cache. Blocks on the disk. After a crash or an error, the next start finds it again.
-    package func settle(_ cache: ClosedCache, _ disposition: CacheReview.Disposition, id: KafkaUUID) {
+    package func settle(_ cache: ClosedCache, _ disposition: StoreAgreement.Disposition, id: KafkaUUID) {
         guard self.forget(cache) else { return }
         do throws(LogError) {
             switch disposition {
