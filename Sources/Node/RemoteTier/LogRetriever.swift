@@ -15,18 +15,7 @@ final class LogRetriever: @unchecked Sendable {
     // Unchecked: only the loop of the `RemoteTier` accesses it.
     private struct Entry {
         let partition: Partition
-        /// `remote.log.delete.on.disable`: the leader decides what is given up, and waits for a receipt.
-        var isPurged: Bool
         var manifest: Manifest?
-        /// The manifest that has a receipt.
-        var answered: ObjectID?
-        /// The object that the last turn has missed.
-        var missing: String?
-        /// Once the log is complete, only a new manifest can need a receipt, so turns become rare.
-        var isComplete = false
-        var polls = SweepSchedule()
-
-        mutating func isDue() -> Bool { !self.isComplete || self.polls.tick() }
     }
 
     private var entries: [TopicIDPartition: Entry] = [:]
@@ -39,7 +28,8 @@ final class LogRetriever: @unchecked Sendable {
 
     /// Watches a replica of a local topic, or starts again after its state has changed.
     func watch(_ partition: Partition, isPurged: Bool, in tier: RemoteTier) {
-        self.entries[partition.id] = Entry(partition: partition, isPurged: isPurged)
+        self.entries[partition.id] = Entry(partition: partition)
+        partition.withAgreement { $0.beginRetrieval(isPurged: isPurged) }
         self.wake(partition.id, in: tier)
     }
 
@@ -50,7 +40,9 @@ final class LogRetriever: @unchecked Sendable {
     func abandon() { self.entries = [:] }
 
     func tick(in tier: RemoteTier) {
-        for id in self.entries.keys.sorted() where self.entries[id]?.isDue() == true { self.wake(id, in: tier) }
+        for (id, entry) in self.entries.sorted(by: { $0.key < $1.key }) {
+            if entry.partition.withAgreement({ $0.isRetrievalDue() }) { self.wake(id, in: tier) }
+        }
     }
 
     /// Gives a replica a turn soon.
@@ -82,13 +74,9 @@ final class LogRetriever: @unchecked Sendable {
     }
 
     private func take(_ manifest: Manifest?, for partition: Partition, in tier: RemoteTier) {
-        guard let entry = self.entries[partition.id], entry.partition === partition else { return self.next(in: tier) }
+        guard self.entries[partition.id]?.partition === partition else { return self.next(in: tier) }
         self.entries[partition.id]?.manifest = manifest
-        if let manifest {
-            partition.serveRemoteRecords(from: manifest)
-            // The leader has yet to decide what is given up.
-            guard manifest.isOfLocalTopic || !entry.isPurged else { return self.next(in: tier) }
-        }
+        if let manifest, !partition.retrieving(from: manifest) { return self.next(in: tier) }
         let (stored, store) = (manifest ?? Manifest(partition: partition.id), tier.storeID)
         tier.offLoop(for: tier.lifetime) {
             tier.changeLog(of: partition) { () throws(LogError) in
@@ -98,11 +86,7 @@ final class LogRetriever: @unchecked Sendable {
             switch step ?? .none {
             case .download(let ticket): self.download(ticket, for: partition, in: tier)
             case .complete: self.answer(manifest, for: partition, in: tier)
-            case .storeLacks(let offsets):
-                let problem = "the store lacks the offsets \(offsets.lowerBound) to \(offsets.upperBound - 1)"
-                self.endTurn(of: partition, problem: problem, in: tier)
-            case .noRoom(let bytes):
-                self.endTurn(of: partition, problem: "the disk lacks room for their \(bytes) bytes", in: tier)
+            case .stop(let cause): self.endTurn(of: partition, problem: cause, in: tier)
             case .none: self.next(in: tier)
             }
         }
@@ -111,11 +95,7 @@ final class LogRetriever: @unchecked Sendable {
     private func download(_ ticket: RetrievalTicket, for partition: Partition, in tier: RemoteTier) {
         tier.objects.get(ticket.key, for: tier.lifetime) { object in
             guard let object else {
-                // Retention may have deleted it since the manifest was read.
-                let isLost = self.entries[partition.id]?.missing == ticket.key
-                self.entries[partition.id]?.missing = ticket.key
-                return self.endTurn(
-                    of: partition, problem: isLost ? "the object \(ticket.key) is missing" : nil, in: tier)
+                return self.endTurn(of: partition, problem: partition.withAgreement { $0.missed(ticket.key) }, in: tier)
             }
             tier.offLoop(for: tier.lifetime) {
                 tier.changeLog(of: partition) { () throws(LogError) in try partition.retrieve(object, for: ticket) }
@@ -134,19 +114,19 @@ final class LogRetriever: @unchecked Sendable {
     /// The log is complete and durable.
     private func answer(_ manifest: Manifest?, for partition: Partition, in tier: RemoteTier) {
         let id = partition.id
-        guard let entry = self.entries[id], entry.partition === partition else { return self.next(in: tier) }
-        guard entry.isPurged, manifest?.endOffset != 0 else {
-            self.forget(id, in: tier)
-            return self.next(in: tier)
-        }
-        self.entries[id]?.isComplete = true
-        guard let manifest, manifest.id != entry.answered else {
-            return self.endTurn(of: partition, problem: nil, in: tier)
-        }
-        let key = ObjectKeys.receipt(for: manifest.id, of: id, from: partition.localID)
-        tier.objects.put(key, ObjectEnvelope.seal(.receipt, []), for: tier.lifetime) {
-            self.entries[id]?.answered = manifest.id
+        guard self.entries[id]?.partition === partition else { return self.next(in: tier) }
+        switch partition.withAgreement({ $0.retrieved(manifest) }) {
+        case .putReceipt(let answered):
+            let key = ObjectKeys.receipt(for: answered, of: id, from: partition.localID)
+            tier.objects.put(key, ObjectEnvelope.seal(.receipt, []), for: tier.lifetime) {
+                partition.withAgreement { $0.receiptStored(for: answered) }
+                self.endTurn(of: partition, problem: nil, in: tier)
+            }
+        case .wait:
             self.endTurn(of: partition, problem: nil, in: tier)
+        case .end:
+            self.forget(id, in: tier)
+            self.next(in: tier)
         }
     }
 
@@ -154,12 +134,8 @@ final class LogRetriever: @unchecked Sendable {
         precondition(self.isRunning, "only a running turn ends")
         if self.entries[partition.id]?.partition === partition {
             let localStart = partition.tierFigures.localStartOffset
-            let text = problem.map { cause in
-                "partition \(partition.topicPartition): tiering is switched off, but its records before offset "
-                    + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, restart this broker "
-                    + "while a replica that has them leads, or delete the records before \(localStart), for which a "
-                    + "compacted topic needs cleanup.policy=compact,delete"
-            }
+            let found = problem.map { Disagreement.notRetrieved(before: localStart, cause: $0) }
+            let text = found.map { "partition \(partition.topicPartition): \($0.problem)" }
             tier.problems.report(text, of: .retrieval(partition.id))
         }
         self.next(in: tier)

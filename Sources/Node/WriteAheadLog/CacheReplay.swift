@@ -9,12 +9,6 @@ import Telemetry
 import Tiering
 
 extension ClosedCache {
-    var claim: CacheClaim {
-        // Without an epoch, nothing can prove that the store has all of its records.
-        CacheClaim(
-            epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal && self.mark.epoch >= 0)
-    }
-
     /// What a partition begins with in a new store, so that this log continues it; nil for offset 0. Blocks on the disk.
     func beginning(log: Logger) -> Manifest? {
         do throws(LogError) {
@@ -32,12 +26,6 @@ extension ClosedCache {
     fileprivate func warn(of error: LogError, log: Logger) {
         log.warn(
             "cannot read the closed log of a cloud partition", ["path": LogValue(self.path), "error": LogValue(error)])
-    }
-
-    /// Says which of its acknowledged records the store lacks.
-    func describe(missing offsets: Range<Offset>) -> String {
-        "the object store lacks the acknowledged records \(offsets.lowerBound) to \(offsets.upperBound - 1), as the log in "
-            + "\(self.path) shows"
     }
 }
 

@@ -84,46 +84,27 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func readManifest(of takeover: Takeover) {
         guard !takeover.isCancelled else { return self.endStep() }
-        if let problem = self.inquiry.rollback,
-            !self.tier.allowsUncleanElection(of: takeover.partition.topicPartition.topic)
+        let topic = takeover.partition.topicPartition.topic
+        if let rollback = self.inquiry.rollback,
+            rollback.stops(allowsUncleanElection: self.tier.allowsUncleanElection(of: topic))
         {
-            self.finish(takeover, problem: problem)
+            self.finish(takeover, problem: rollback.problem)
             return self.endStep()
         }
-        self.tier.readManifest(of: takeover.term.partition, lane: .writeAhead, for: self.scope) { result in
-            switch result {
-            case .failure(let damage) where self.isInterruptedUpload(damage, of: takeover.term.partition):
-                self.proceed(takeover, from: nil)
-            case .failure(let damage):
-                let folder = ObjectKeys.partition(takeover.term.partition)
-                self.finish(takeover, problem: "\(damage). Restore it, or delete \(folder) to give up all its records")
-                self.endStep()
-            case .success(let manifest?) where manifest.id.epoch >= takeover.term.epoch:
-                self.finish(
-                    takeover,
-                    problem: "\(manifest.key) is not older than leader epoch \(takeover.term.epoch). This broker's "
-                        + "metadata is behind, or another cluster uses the store")
-                self.endStep()
+        let id = takeover.term.partition
+        self.tier.readManifest(of: id, lane: .writeAhead, for: self.scope) { result in
+            let claim = self.inquiry.owners?.claim(of: id, after: nil)
+            let claimedStore = claim.map { StoreMatch(log: $0.store, cluster: self.tier.storeID) }
+            switch StoreAgreement.takeOver(id, in: takeover.term.epoch, found: result, claimedStore: claimedStore) {
             case .success(let manifest):
-                self.proceed(takeover, from: manifest)
+                guard self.givesBack(takeover, after: manifest, log: nil) else {
+                    return self.restart(takeover, from: manifest)
+                }
+            case .failure(let disagreement):
+                self.finish(takeover, problem: disagreement.problem)
             }
+            self.endStep()
         }
-    }
-
-    /// Whether the first takeover after a store was given up has ended between its segments and its manifest.
-    private func isInterruptedUpload(_ damage: DamagedObject, of id: TopicIDPartition) -> Bool {
-        guard damage == .missingManifest(of: id), let claim = self.inquiry.owners?.claim(of: id, after: nil) else {
-            return false
-        }
-        switch StoreMatch(log: claim.store, cluster: self.tier.storeID) {
-        case .other, .clusterHasNone: return true
-        case .same, .logHasNone: return false
-        }
-    }
-
-    private func proceed(_ takeover: Takeover, from manifest: Manifest?) {
-        guard self.givesBack(takeover, after: manifest, log: nil) else { return self.restart(takeover, from: manifest) }
-        self.endStep()
     }
 
     /// Ends a takeover if a former owner should do it. It begins again if the controller does not agree.
@@ -151,9 +132,7 @@ final class TakeoverGroup: @unchecked Sendable {
 
     private func restart(_ takeover: Takeover, from stored: Manifest?) {
         let time = self.tier.loop.clock.wall
-        let foreignCache = self.caches(of: takeover, after: stored).first {
-            $0.mark.isOfOtherStore(than: self.tier.storeID)
-        }
+        let foreignCache = self.caches(of: takeover, after: stored).first { $0.isOfOtherStore(than: self.tier.storeID) }
         self.tier.offLoop(for: self.scope) {
             let manifest = stored ?? foreignCache?.beginning(log: self.tier.services.log)
             let result = Result { () throws(LogError) in
@@ -193,14 +172,9 @@ final class TakeoverGroup: @unchecked Sendable {
         }
     }
 
-    /// The closed caches that may continue `manifest`, the oldest first. After a store was given up, the last one begins the
-    /// partition in the new store.
     private func caches(of takeover: Takeover, after manifest: Manifest?) -> [ClosedCache] {
-        let (all, identity) = (self.store.closedCaches(of: takeover.term.partition), self.tier.storeID)
-        if let last = all.last, last.mark.isOfOtherStore(than: identity), manifest?.id.epoch ?? .unknown < 0 {
-            return [last]
-        }
-        return all.filter { !$0.mark.isOfOtherStore(than: identity) }
+        let all = self.store.closedCaches(of: takeover.term.partition)
+        return StoreAgreement.replayable(all, after: manifest, store: self.tier.storeID)
     }
 
     /// - Parameter tail: what the write-ahead log had; nil if the manifest names none.
@@ -213,7 +187,7 @@ final class TakeoverGroup: @unchecked Sendable {
             caches: caches, time: self.tier.loop.clock.wall, log: self.tier.services.log)
         self.tier.offLoop(for: self.scope) {
             replay.perform().filter {
-                !$0.cache.mark.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
+                !$0.cache.isOfOtherStore(than: identity) && self.store.hasDirectory(of: $0.cache)
             }
         } then: {
             self.conclude(takeover, after: tail, lacking: $0)
@@ -229,49 +203,28 @@ final class TakeoverGroup: @unchecked Sendable {
         let isTailWhole = log.endOffset >= tail?.highWatermark ?? 0
         let damage = isTailWhole ? nil : tail?.loss(topic: topic)
         let shown =
-            lacking.first.map { $0.cache.describe(missing: $0.missing) } ?? self.lossShownElsewhere(takeover, log: log)
+            lacking.first.map { $0.cache.describe(missing: $0.missing) }
+            ?? self.inquiry.owners?.loss(of: id, after: takeover.manifest, log: log, store: self.tier.storeID)
         guard let loss = damage?.description ?? shown else {
             return self.finish(takeover, problem: nil)
         }
         // If a later leader has freed the chunks, the look cancels this takeover.
         self.tier.look(for: self.scope) { image in
             guard image.partition(id)?.leaderEpoch == takeover.term.epoch else { return }
-            guard self.tier.allowsUncleanElection(of: topic) else {
-                return self.finish(
-                    takeover,
-                    problem: "\(loss). Copy the missing objects back into the store, or set "
-                        + "unclean.leader.election.enable=true on the topic to give up the records from there on")
+            let disagreement = Disagreement.lostRecords(cause: loss)
+            if disagreement.stops(allowsUncleanElection: self.tier.allowsUncleanElection(of: topic)) {
+                return self.finish(takeover, problem: disagreement.problem)
             }
             self.tier.services.log.warn(
                 "going on without acknowledged records, because of unclean.leader.election.enable",
                 ["partition": LogValue(takeover.partition.topicPartition), "cause": LogValue(loss)])
             self.tier.offLoop(for: self.scope) {
-                for (cache, _) in lacking { self.store.settle(cache, .keep, id: .zero) }
-                // A log whose mark proves nothing may have the records too. The others keep their marks until the upload.
-                for cache in self.store.closedCaches(of: id) where cache.mark.epoch < 0 {
-                    self.store.settle(cache, .keep, id: .zero)
-                }
+                let kept = StoreAgreement.kept(self.store.closedCaches(of: id), lacking: lacking.map { $0.cache })
+                for cache in kept { self.store.settle(cache, .keep, id: .zero) }
             } then: {
                 self.finish(takeover, problem: nil)
             }
         }
-    }
-
-    /// Says which records a former owner has served that the log lacks; nil if there are none.
-    private func lossShownElsewhere(_ takeover: Takeover, log: LocalLog) -> String? {
-        guard let claim = self.inquiry.owners?.claim(of: takeover.term.partition, after: takeover.manifest),
-            claim.broker != self.tier.services.configuration.nodeID,
-            StoreMatch(log: claim.store, cluster: self.tier.storeID) == .same
-        else { return nil }
-        let remedy = "If its disk still has them, start it and move the partition to it"
-        if let missing = claim.log.missing(from: log.epochs, endOffset: log.endOffset) {
-            return
-                "the object store lacks the acknowledged records \(missing.lowerBound) to \(missing.upperBound - 1), "
-                + "which broker \(claim.broker) has served. \(remedy)"
-        }
-        guard !claim.log.isFinal, self.inquiry.owners?.isStoreOlder == true else { return nil }
-        return "the object store is an older copy, and may lack records from offset \(log.endOffset) on, which broker "
-            + "\(claim.broker) has served before a crash. \(remedy)"
     }
 
     private func finish(_ takeover: Takeover, problem: String?) {

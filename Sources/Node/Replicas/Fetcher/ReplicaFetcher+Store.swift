@@ -4,6 +4,7 @@ import KafkaPrimitives
 import LogStorage
 import Replication
 import Telemetry
+import Tiering
 
 /// Followers whose logs rely on the object store.
 extension ReplicaFetcher {
@@ -55,10 +56,7 @@ extension ReplicaFetcher {
     func holdIfIncomplete(_ partition: Partition, standing: ReplicaStanding) {
         let mayStartAnew = self.tier != nil && standing != .eligible
         let isHeld = partition.withState { state in
-            if !mayStartAnew || state.policy.log.storage != .local || !state.log.hasRemoteRecords {
-                state.mayHaveFetched = true
-            }
-            return !state.mayHaveFetched
+            state.agreement.holdsFirstFetch(hasRemoteRecords: state.log.hasRemoteRecords, mayStartAnew: mayStartAnew)
         }
         guard isHeld else {
             self.incomplete.remove(partition.id)
@@ -89,12 +87,17 @@ extension ReplicaFetcher {
         let ownStart = partition.tierFigures.localStartOffset
         let timestamps = (ListOffsetsTimestamp.earliest, ListOffsetsTimestamp.earliestLocal)
         self.queryOffsets(timestamps, of: partition, leaderEpoch: leaderEpoch) { start, localStart in
-            guard localStart == start, start < ownStart, let tier = self.tier else {
+            let leader = (start: start, localStart: localStart)
+            // The store is read only if an empty store would make a difference.
+            guard StoreAgreement.startsAnew(localStart: ownStart, leader: leader, storedEnd: 0), let tier = self.tier
+            else {
                 return self.endCheck(of: partition, leaderEpoch: leaderEpoch)
             }
             tier.findEnd(of: partition.id) { storedEnd in
                 self.loop.execute {
-                    guard let storedEnd, storedEnd < ownStart else {
+                    guard let storedEnd,
+                        StoreAgreement.startsAnew(localStart: ownStart, leader: leader, storedEnd: storedEnd)
+                    else {
                         return self.endCheck(of: partition, leaderEpoch: leaderEpoch)
                     }
                     self.startAnew(partition, at: start, lackingEnd: ownStart, leaderEpoch: leaderEpoch)
@@ -140,7 +143,7 @@ extension ReplicaFetcher {
     private func endCheck(of partition: Partition, leaderEpoch: LeaderEpoch) {
         guard self.isChecking(partition, leaderEpoch: leaderEpoch) else { return }
         self.incomplete.remove(partition.id)
-        partition.withState { $0.mayHaveFetched = true }
+        partition.withState { $0.agreement.firstFetchAllowed() }
         self.continueAtEnd(of: partition, partition.progress, leaderEpoch: leaderEpoch)
     }
 

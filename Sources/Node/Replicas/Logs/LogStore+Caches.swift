@@ -3,10 +3,11 @@ import ClusterMetadata
 package import LogStorage
 import Synchronization
 import Telemetry
+package import Tiering
 
 /// The log of a cloud partition that this broker has served and closed. It is a stray directory with a `StoreMark`, and stays
 /// until the store is known to have its acknowledged records.
-package struct ClosedCache: Sendable {
+package struct ClosedCache: ClosedLog, Sendable {
     package let id: TopicIDPartition
     /// The index of its log directory.
     let index: Int
@@ -16,23 +17,21 @@ package struct ClosedCache: Sendable {
 
     package var path: String { self.directory.path(of: self.folder) }
 
-    package enum Disposition: Equatable {
-        /// The store has all of its acknowledged records, or the topic was deleted.
-        case delete
-        /// The store has those that are known. It stays for `apus.log.stray.delete.delay.ms`.
-        case expire
-        /// The operator has given up its records. It stays until an operator deletes it.
-        case keep
+    package var claim: CacheClaim {
+        CacheClaim(epoch: self.mark.epoch, endOffset: self.mark.endOffset, isFinal: self.mark.isFinal)
     }
+
+    package func isOfOtherStore(than identity: KafkaUUID) -> Bool { self.mark.isOfOtherStore(than: identity) }
 }
 
 extension StoreMark {
-    /// Makes this the mark of a closed cache. Without its leader epoch, a high watermark proves nothing.
+    /// Makes this the mark of a closed cache.
     mutating func close(at highWatermark: Offset?, isFinal: Bool) {
         self.isClosed = true
-        guard self.epoch >= 0, let highWatermark else { return }
-        self.endOffset = max(self.endOffset, highWatermark)
-        self.isFinal = isFinal
+        guard let highWatermark else { return }
+        let claim = CacheClaim(epoch: self.epoch, endOffset: highWatermark, isFinal: isFinal)
+        self.endOffset = max(self.endOffset, claim.endOffset)
+        self.isFinal = claim.isFinal
     }
 }
 
@@ -124,7 +123,7 @@ extension LogStore {
     }
 
     /// Ends the watch over a closed cache. Blocks on the disk. After a crash or an error, the next start finds it again.
-    package func settle(_ cache: ClosedCache, _ disposition: ClosedCache.Disposition, id: KafkaUUID) {
+    package func settle(_ cache: ClosedCache, _ disposition: StoreAgreement.Disposition, id: KafkaUUID) {
         guard self.forget(cache) else { return }
         do throws(LogError) {
             switch disposition {
