@@ -251,7 +251,7 @@ let targets: [Target] =
                 [
                     "SchemaFormats", "SchemaRegistry",
                     "ApusCore", "BrokerReports", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
-                    "KafkaRecords", "MirrorMetadata", "Replication", "Authorization",
+                    "KafkaProtocol", "KafkaRecords", "MirrorMetadata", "Replication", "Authorization",
                 ]),
             target("Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"]),
         ])
@@ -284,7 +284,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
                     "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
-                    "LossReports",
+                    "LossReports", "Replication",
                 ]),
             target(
                 "WriteAheadLog",
@@ -712,7 +712,7 @@ let targets: [Target] =
                 "Mirroring",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "MirrorMetadata",
-                    "SchemaLanguage", "SchemaRegistry",
+                    "KafkaProtocol", "Replication", "SchemaLanguage", "SchemaRegistry",
                 ]),
             tests("Replication", ["ApusCore"]),
             tests(
