@@ -4,6 +4,7 @@ import EventLoop
 import KafkaPrimitives
 import ObjectStore
 import Replicas
+import Replication
 import StoredObjects
 import Synchronization
 import Telemetry

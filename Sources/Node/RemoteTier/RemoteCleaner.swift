@@ -4,6 +4,7 @@ import EventLoop
 import KafkaPrimitives
 import LogStorage
 import Replicas
+import Replication
 import StoredObjects
 import Synchronization
 import Telemetry

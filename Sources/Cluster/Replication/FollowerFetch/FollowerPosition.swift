@@ -48,8 +48,7 @@ package struct FollowerFetchPolicy: Equatable, Sendable {
 
     /// The delay after a number of consecutive errors, not counting the current one.
     func backoff(after failures: Int) -> Interval {
-        let factor = Int64(1) << Int64(min(failures, 20))
-        return min(self.backoff, Interval(nanoseconds: self.firstBackoff.nanoseconds * factor))
+        Backoff(first: self.firstBackoff, maximum: self.backoff, failures: failures).pause
     }
 }
 

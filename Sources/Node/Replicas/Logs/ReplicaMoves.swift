@@ -1,4 +1,5 @@
 package import ApusCore
+import Replication
 
 /// Decides the order and the pace of moves between log directories, and when a copy may replace its original.
 ///

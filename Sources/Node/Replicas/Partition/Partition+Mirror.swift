@@ -5,16 +5,6 @@ import MirrorMetadata
 package import Replication
 import StoredObjects
 
-/// The log of a mirror partition on its leader.
-package struct MirroredLog: Equatable, Sendable {
-    package var bounds: LogBounds
-    package var highWatermark: Offset
-    /// The first offset of the oldest transaction without a marker.
-    package var openTransaction: Offset?
-    /// Why nothing can be appended now, or `noError`.
-    package var refusal: ErrorCode
-}
-
 /// The leader of a mirror partition. Its records come from the source with their offsets; its followers copy as always.
 extension Partition {
     /// Nil unless this replica leads the mirror in `epoch`.
