@@ -50,21 +50,11 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     ) throws(Failure) {
         guard let files = mirrors.files else { return nil }
         let clients = try copying()
-        let log = replication.log
         self.mirrors = mirrors
         self.replicas = replication.replicas
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: "apus-mirror"),
-            files: files, mirrors: mirrors, storageWork: replication.storageWork, log: log
-        ) { verdicts, link, completion in
-            Task {
-                do {
-                    completion(.success(try await mirrors.fail(verdicts, of: link)))
-                } catch {
-                    completion(.failure(MirrorProblem("a failure cannot be confirmed: \(error)")))
-                }
-            }
-        }
+            files: files, mirrors: mirrors, storageWork: replication.storageWork, log: replication.log)
         mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in
             guard let self, self.loop.execute({ reply(self.answer(payload)) }) else {
                 return reply(.failure(.stopping))

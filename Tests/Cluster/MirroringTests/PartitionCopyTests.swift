@@ -48,7 +48,7 @@ private struct Copier {
 }
 
 /// A batch with one record for each letter.
-private func batch(_ offset: Offset, _ letters: String, producer: ProducerID = .none, codec: CompressionCodec = .none)
+func batch(_ offset: Offset, _ letters: String, producer: ProducerID = .none, codec: CompressionCodec = .none)
     throws -> [UInt8]
 {
     var options = RecordBatchBuilder.Options()

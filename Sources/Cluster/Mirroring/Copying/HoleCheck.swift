@@ -35,11 +35,16 @@ struct HoleCheck: Sendable {
     mutating func reset() { (self.step, self.marks) = (.unused, []) }
 
     mutating func begin(after copiedEnd: Offset) {
-        (self.step, self.cursor, self.copiedEnd, self.seenCount) = (.ahead, copiedEnd, copiedEnd, self.copiedCount)
+        precondition(self.step == .unused, "the check has begun already")
+        self.step = .ahead
+        self.cursor = copiedEnd
+        self.copiedEnd = copiedEnd
+        self.seenCount = self.copiedCount
     }
 
     /// Takes the batches after `cursor`.
     mutating func read(_ batches: MirroredBatches) {
+        precondition(self.isReading, "the check has not asked for batches")
         for batch in RecordBatchSequence(batches.bytes) {
             let next = batch.header.nextOffset
             if self.step == .ahead || next <= self.copiedEnd { self.seenCount += Int64(batch.header.recordCount) }

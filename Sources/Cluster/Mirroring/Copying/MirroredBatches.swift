@@ -85,6 +85,7 @@ package struct MirroredBatches: Equatable, Sendable {
     /// Empty batches that move the log end to `upperBound`.
     init(gap: Range<Offset>, _ rules: CopyRules) throws(RecordError) {
         self.endOffset = rules.fillsGaps ? gap.lowerBound : gap.upperBound - 1
+        precondition(gap.contains(self.endOffset), "a filler begins outside of its gap")
         self.hasHoles = true
         try self.fill(upTo: gap.upperBound, rules)
         self.join()

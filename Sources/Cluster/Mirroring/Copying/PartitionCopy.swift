@@ -159,6 +159,9 @@ package struct PartitionCopy: Sendable {
     package mutating func fail(_ reason: String) { self.phase = .failed(reason: reason) }
 
     package mutating func appended(_ batches: MirroredBatches, time: Timestamp) {
+        precondition(self.phase == .copying && self.isVerified, "records were appended before the logs were compared")
+        precondition(self.check?.isReading != true, "records were appended during a check of holes")
+        precondition(batches.endOffset >= self.endOffset, "an append has moved the log end back")
         if self.endOffset == 0 {
             self.currency.began(at: time)
             self.check = HoleCheck(start: self.position, end: self.sourceEnd ?? 0)
@@ -294,6 +297,7 @@ package struct PartitionCopy: Sendable {
 
     /// A copy follows the source's start, which must not delete the records of our own clients.
     private mutating func endVerification() {
+        precondition(self.phase != .preparing, "the logs were compared before our tail was read")
         if let offset = self.doubtedOffset {
             return self.fail(
                 "the source lacks our record at offset \(offset), which may have been written here after a failover that the "

@@ -57,6 +57,7 @@ package struct SchemaWatch: Sendable {
             self.collect(Field(topic: topic, isKey: true), of: records, connection: connection, into: &keys)
             self.collect(Field(topic: topic, isKey: false), of: records, connection: connection, into: &values)
         }
+        precondition(max(keys.count, values.count) <= Self.namesMax, "a field asks for too many schemas")
         return keys + values
     }
 

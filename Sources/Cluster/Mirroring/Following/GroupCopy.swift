@@ -32,7 +32,10 @@ package struct GroupCopy: Equatable, Sendable {
             if current > position.offset { self.rewinds[partition] = position }
             if wanted.offset > current { self.advances = true }
             if wanted.offset > current || position.offset == current && ours[partition] != position {
-                self.commits[partition] = position.offset == current ? position : wanted
+                let commit = position.offset == current ? position : wanted
+                precondition(commit.offset >= current, "a commit moves a group back")
+                precondition(commit.offset <= max(end, current), "a commit moves a group beyond our log")
+                self.commits[partition] = commit
             }
         }
     }

@@ -1,26 +1,25 @@
-package import ApusCore
+import ApusCore
 
 /// How fast one broker copies, over the last seconds.
-package struct CopyRates: Sendable {
+struct CopyRates: Sendable {
     private var samples: [(time: Instant, bytes: Int64, lag: Int64)] = []
 
     private static let window = Interval.seconds(15)
 
-    package init() {}
-
     /// - Parameter bytes: all that were copied so far.
-    package mutating func sample(bytes: Int64, lag: Int64, now: Instant) {
+    mutating func sample(bytes: Int64, lag: Int64, now: Instant) {
+        precondition(bytes >= self.samples.last?.bytes ?? 0, "the count of copied bytes has decreased")
         self.samples.removeAll { now - $0.time > Self.window }
         self.samples.append((now, bytes, lag))
     }
 
-    package var bytesPerSecond: Int64 {
+    var bytesPerSecond: Int64 {
         guard let first = self.samples.first, let last = self.samples.last else { return 0 }
         return Self.rate(last.bytes - first.bytes, last.time - first.time)
     }
 
     /// Counts from the highest lag, because a partition adds its lag only with its first answer.
-    package var gainPerSecond: Int64 {
+    var gainPerSecond: Int64 {
         guard let peak = self.samples.max(by: { $0.lag < $1.lag }), let last = self.samples.last else { return 0 }
         return Self.rate(peak.lag - last.lag, last.time - peak.time)
     }

@@ -1,13 +1,16 @@
 import ApusCore
-import ClusterMetadata
 import EventLoop
 import KafkaClient
+import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import LogStorage
 import MirrorMetadata
 import Mirroring
 import Replicas
+import Replication
+import RequestChannels
+import SchemaFormats
 import Telemetry
 
 /// What the copiers of a broker share.
@@ -20,348 +23,293 @@ struct CopyServices: Sendable {
     let mirrors: Mirrors
     let storageWork: StorageWork
     let log: Logger
-    /// See `Mirrors.fail`. The copier repeats the verdicts until the metadata shows them.
-    let fail:
-        @Sendable ([CopyVerdict], MirrorLink, @escaping @Sendable (Result<[CopyVerdict], MirrorProblem>) -> Void) ->
-            Void
 }
 
-/// Copies the partitions of one link that this broker leads. This file finds their leaders at the source, and
-/// `LinkCopier+Fetching.swift` fetches from them.
-final class LinkCopier: ClusterObserver, @unchecked Sendable {
+/// Drives the `LinkCopy` of one link: it performs the effects, and hands their results back.
+final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
     // Unchecked: all state is accessed on the mirror's loop only.
 
-    let services: CopyServices
     let scratch = CompressionScratch()
-    let schemas: SchemaFetcher
-    private(set) var link: MirrorLink
-    private(set) var copies: [TopicPartition: CopiedPartition] = [:]
-    private(set) var lines: [NodeID: SourceLine] = [:]
-    /// The client of the source; nil unless there is something to copy.
-    private(set) var source: ClusterClient?
-    /// The partitions with a route that wait for their `retryAt`.
-    var waiting: Set<TopicPartition> = []
-    var tailReadCount = 0
-    /// The partitions that wait for one of those reads to end.
-    var tailQueue: [TopicPartition] = []
-    var throttle = ByteRateLimit()
-    var throttledUntil = Instant(nanoseconds: 0)
-    var copied = (bytes: Int64(0), records: Int64(0))
-    var wakeUp: (timer: TimerID, at: Instant)?
+    private let services: CopyServices
+    private var machine: LinkCopy
+    private var partitions: [TopicPartition: Partition] = [:]
+    private var source: (client: ClusterClient, file: SourceFile)?
+    /// What was read of the source's registry; nil while a task uses it.
+    private var schemas: SchemaCopy?
+    private var wakeUp: (timer: TimerID, at: Instant)?
 
-    private var unrouted: Set<TopicPartition> = []
-    private var file: SourceFile?
-    /// Why the leaders of the source cannot be found.
-    private var problem: MirrorProblem?
-    /// Why the failures of partitions cannot be recorded.
-    private var verdictProblem: MirrorProblem?
-    private var rates = CopyRates()
-    private var routing = (isUnderWay: false, nextAt: Instant(nanoseconds: 0), pause: LinkCopier.routePauseMin)
-    private var isFailing = false
-    private var isStoringGaps = false
-    private var fileReadAt: Instant?
-
-    private static let routePauseMin = Interval.milliseconds(20)
-    private static let routePauseMax = Interval.seconds(1)
-    private static let fileInterval = Interval.seconds(5)
-    /// After this time without a connection, a leader of the source is reported.
-    private static let connectPatience = Interval.seconds(5)
-
-    var loop: EventLoop { self.services.runtime.loop }
+    private static let lookupTimeout = Interval.seconds(5)
+    private static let answerTimeout = Interval.seconds(30)
 
     init(_ link: MirrorLink, services: CopyServices) {
-        (self.link, self.services) = (link, services)
-        self.schemas = SchemaFetcher(services.mirrors, loop: services.runtime.loop, log: services.log)
+        self.machine = LinkCopy(link)
+        self.services = services
     }
 
-    // MARK: - The metadata
+    var link: MirrorLink { self.machine.link }
+    var copied: (bytes: Int64, records: Int64) { self.machine.copied }
+    private var loop: EventLoop { self.services.runtime.loop }
 
-    func follow(_ link: MirrorLink) {
-        guard link != self.link else { return }
-        if link.throttle != self.link.throttle {
-            (self.throttle, self.throttledUntil) = (ByteRateLimit(), self.loop.now)
-        }
-        if link.state != self.link.state || link.file != self.link.file { self.disconnect() }
-        self.link = link
-        for copy in self.copies.values { copy.rules.link = link }
+    // MARK: - The machine's view
+
+    var now: Instant { self.loop.now }
+    var time: Timestamp { self.loop.clock.wall }
+
+    func log(of id: CopyID) -> MirroredLog? { self.partitions[id.name]?.mirroredLog(in: id.leaderEpoch) }
+
+    func address(of node: NodeID) -> String? {
+        self.source?.client.metadata.brokers[node].map { "\($0.host.excerpt):\($0.port)" }
     }
 
-    /// This broker leads a partition of the link, or its topic has changed.
+    // MARK: - Inputs
+
+    func follow(_ link: MirrorLink) { self.input { $0.follow(link, self) } }
+
     func lead(_ partition: Partition, in epoch: LeaderEpoch, mirror: MirrorTopic) {
-        let (name, log) = (partition.topicPartition, partition.logConfiguration)
+        let name = partition.topicPartition
+        if self.partitions[name] !== partition { self.remove(name) }
+        self.partitions[name] = partition
+        let log = partition.logConfiguration
         let rules = CopyRules(
             link: self.link, leaderEpoch: epoch, fillsGaps: log.storage == .cloud,
             tombstoneMilliseconds: log.cleanupPolicy.contains(.compact) ? log.deleteRetentionMilliseconds : nil)
-        if let copy = self.copies[name], copy.partition === partition, copy.rules.leaderEpoch == epoch,
-            copy.mirror.state != .failed || mirror.state == .failed,
-            copy.failure == nil || mirror.state == .failed || copy.mirror.changedAt == mirror.changedAt
-        {
-            copy.machine.keepsTombstones(
-                for: rules.tombstoneMilliseconds, insteadOf: copy.rules.tombstoneMilliseconds,
-                time: self.loop.clock.wall)
-            (copy.mirror, copy.rules) = (mirror, rules)
-            if !copy.isWanted { self.unroute(copy) }
-            return
-        }
-        self.remove(name)
-        self.copies[name] = CopiedPartition(partition, mirror: mirror, rules: rules, time: self.loop.clock.wall)
-        self.unrouted.insert(name)
-        self.routing.nextAt = self.loop.now
+        self.input { $0.lead(name, id: partition.id, mirror: mirror, rules: rules, self) }
     }
 
     func remove(_ name: TopicPartition) {
-        guard let copy = self.copies.removeValue(forKey: name) else { return }
-        self.unroute(copy)
-        self.unrouted.remove(name)
-        self.schemas.forget(name)
+        self.input { $0.remove(name, self) }
+        self.partitions[name] = nil
     }
 
-    /// Closes the connections, and forgets the leaders of the source.
-    func disconnect() {
-        for node in self.lines.keys.sorted() { self.lose(node) }
-        self.source.take()?.close()
-        (self.file, self.fileReadAt, self.problem) = (nil, nil, nil)
-        self.routing = (false, self.loop.now, Self.routePauseMin)
-    }
+    func disconnect() { self.input { $0.disconnect(self) } }
 
-    // MARK: - Time
-
-    /// Called every second, and after changes of the metadata.
     func tick() {
-        let now = self.loop.now
-        guard self.link.state == .active, self.copies.values.contains(where: \.mirror.isFollowing) else {
-            return self.disconnect()
-        }
-        self.schemas.tick()
-        if self.fileReadAt.map({ now - $0 >= Self.fileInterval }) ?? true { self.readFile() }
-        for node in self.lines.keys.sorted() {
-            guard let since = self.lines[node]?.closedSince, now - since >= Self.routePauseMax,
-                self.source?.channel(to: node) == nil
-            else { continue }
-            self.noteUnreachable(node, isLasting: now - since >= Self.connectPatience)
-        }
-        self.drive()
+        self.input { $0.tick(self) }
+        self.advance()
     }
 
-    /// Called every second.
     func report() -> MirrorReport {
-        var report = MirrorReport()
-        let time = self.loop.clock.wall
-        for copy in self.copies.values {
-            guard let log = self.settle(copy) else { continue }
-            report.partitions.append(copy.progress(log, time: time))
-        }
-        report.partitions.sort { $0.id < $1.id }
-        report.problem = self.problem ?? self.verdictProblem
-        if let first = self.problem, let second = self.verdictProblem {
-            report.problem = MirrorProblem("\(first); \(second)", isRefusal: first.isRefusal)
-        }
-        (report.bytesPerSecond, report.gainPerSecond) = (self.rates.bytesPerSecond, self.rates.gainPerSecond)
-        return report
+        self.input { $0.settle(self) }
+        return self.machine.report(self)
     }
 
-    /// Samples the rates, and has gaps and failures recorded. Called every second.
-    func account(_ report: MirrorReport) {
-        self.rates.sample(
-            bytes: self.copied.bytes, lag: MirrorLag(report.partitions).lastKnownRecords, now: self.loop.now)
-        self.storeGaps()
-        let verdicts = self.copies.values.compactMap(CopyVerdict.init).sorted { $0.id < $1.id }
-        if verdicts.isEmpty { self.verdictProblem = nil }
-        guard !verdicts.isEmpty, !self.isFailing else { return }
-        self.isFailing = true
-        self.services.fail(verdicts, self.link) { result in
-            self.loop.execute {
-                self.isFailing = false
-                switch result {
-                case .success(let refuted): self.beginAgain(refuted)
-                case .failure(let problem):
-                    if problem != self.verdictProblem { self.warn(of: problem) }
-                    self.verdictProblem = problem
-                }
-            }
+    func account(_ report: MirrorReport) { self.input { $0.account(report, now: self.now) } }
+
+    func clusterChanged() { self.advance() }
+
+    private func advance() {
+        for node in self.machine.leaders {
+            let connection = self.source?.client.channel(to: node).map { SourceConnection($0) }
+            self.input { $0.observe(connection, to: node, self) }
+        }
+        self.input { $0.advance(self) }
+    }
+
+    /// Gives the machine an input, and performs its effects.
+    @discardableResult
+    private func input<Value>(_ body: (inout LinkCopy) -> Value) -> Value {
+        let value = body(&self.machine)
+        for effect in self.machine.takeEffects() { self.perform(effect) }
+        return value
+    }
+
+    /// The same in a later turn of the loop, from any thread.
+    private func post(_ body: @escaping @Sendable (inout LinkCopy) -> Void) {
+        self.loop.execute { self.input(body) }
+    }
+
+    private func perform(_ effect: CopyEffect) {
+        switch effect {
+        case .readFile(let name): self.readFile(name)
+        case .disconnect: self.source.take()?.client.close()
+        case .findLeaders(let topics): self.findLeaders(of: topics)
+        case .send(let request, let line): self.send(request, on: line)
+        case .readTail(let id, let endOffset): self.readTail(of: id, endOffset: endOffset)
+        case .append(let batches, let id, let endOffset): self.append(batches, to: id, after: endOffset)
+        case .followStart(let start, let id): self.partitions[id.name]?.followSourceStart(start, in: id.leaderEpoch)
+        case .copySchemas(let names, let rereads): self.copySchemas(names, rereads: rereads)
+        case .storeGaps(let changes): self.storeGaps(changes)
+        case .confirm(let verdicts): self.confirm(verdicts)
+        case .wake(let instant): self.wake(at: instant)
+        case .log(let notice): notice.write(to: self.services.log, link: self.link.name)
         }
     }
 
-    /// Sends the gaps that the metadata does not show yet.
-    private func storeGaps() {
-        guard !self.isStoringGaps else { return }
-        var unstored: [TopicID: CopyGaps] = [:]
-        let affected = self.copies.filter { $0.value.machine.skippedCount > 0 || self.schemas.unknown[$0.key] != nil }
-        for (name, copy) in affected.sorted(by: { $0.key < $1.key }) {
-            var gaps = CopyGaps()
-            gaps.unknownSchema = self.schemas.unknown[name]
-            if copy.machine.skippedCount > 0 {
-                gaps.skips = [
-                    CopyGaps.Skip(
-                        partition: name.partition, count: copy.machine.skippedCount, endOffset: copy.machine.skippedEnd)
-                ]
-            }
-            guard copy.mirror.gaps.merging(gaps) != copy.mirror.gaps else { continue }
-            let id = copy.partition.id.topicID
-            unstored[id] = (unstored[id] ?? CopyGaps()).merging(gaps)
+    private func wake(at instant: Instant) {
+        guard instant < self.wakeUp?.at ?? .distantFuture else { return }
+        if let timer = self.wakeUp?.timer { self.loop.cancel(timer) }
+        let timer = self.loop.schedule(at: instant) { [weak self] in
+            self?.wakeUp = nil
+            self?.advance()
         }
-        guard !unstored.isEmpty else { return }
-        let changes = unstored.sorted { $0.key < $1.key }.map { MirrorChange.note($0.value, topic: $0.key) }
-        self.isStoringGaps = true
+        self.wakeUp = (timer, instant)
+    }
+
+    // MARK: - The source
+
+    private func readFile(_ name: String) {
+        self.services.files.read(name, known: self.source?.file) { result in
+            self.loop.execute { self.fileRead(name, result) }
+        }
+    }
+
+    private func fileRead(_ name: String, _ result: Result<SourceFile, MirrorProblem>) {
+        switch result {
+        case .failure(let cause):
+            let problem = MirrorProblem("broker \(self.services.localID): \(cause)", isRefusal: cause.isRefusal)
+            self.input { $0.fileFailed(name, problem) }
+        case .success(let file):
+            let isNew = file.values != self.source?.file.values
+            guard self.input({ $0.fileRead(name, isNew: isNew, self) }) else { return }
+            let client = ClusterClient(file.configuration, runtime: self.services.runtime)
+            client.observe(self)
+            self.source = (client, file)
+            self.advance()
+        }
+    }
+
+    private func findLeaders(of topics: [String]) {
+        guard let client = self.source?.client else { preconditionFailure("a lookup needs a client") }
+        client.ask(MetadataRequest(describing: topics), of: .anyBroker, deadline: self.now + Self.lookupTimeout) {
+            [weak self, weak client] result in
+            guard let self, let client, client === self.source?.client else { return }
+            switch result.mapError({ MirrorProblem(source: $0) }).flatMap({ self.link.metadata(in: $0) }) {
+            case .success(let metadata):
+                client.learn(Array(metadata.brokers.values))
+                self.input { $0.leadersFound(self, route: metadata.route(of:)) }
+            case .failure(let problem):
+                self.input { $0.lookupFailed(problem, now: self.now) }
+            }
+            self.advance()
+        }
+    }
+
+    private func send(_ request: SourceRequest, on line: LineID) {
+        switch request {
+        case .fetch(let fetch, let version):
+            self.ask(fetch, newest: version, on: line) { .fetch($0) }
+        case .starts(let epochs):
+            let partitions = epochs.sorted { $0.key < $1.key }.map { (name: $0.key, leaderEpoch: $0.value) }
+            self.ask(ListOffsetsRequest(.start, of: partitions), on: line) { .starts($0.offsets) }
+        case .retentions(let topics):
+            self.ask(DescribeConfigsRequest(tombstonesOf: topics), on: line) { .retentions($0.tombstoneMilliseconds) }
+        }
+    }
+
+    private func ask<Message: KafkaRequest>(
+        _ message: Message, newest: Int16 = Message.validVersions.upperBound, on line: LineID,
+        read: @escaping (Message.Response) -> SourceResponse
+    ) {
+        guard let channel = self.source?.client.channel(to: line.node) else { return self.receive(.failure, on: line) }
+        channel.send(message, newest: newest, timeout: Self.answerTimeout) { [weak self] result in
+            guard let self else { return }
+            guard case .success(let response) = result else { return self.receive(.failure, on: line) }
+            self.receive(read(response), on: line)
+        }
+    }
+
+    private func receive(_ response: SourceResponse, on line: LineID) {
+        self.input { $0.receive(response, on: line, self) }
+        self.advance()
+    }
+
+    // MARK: - Our logs
+
+    /// Reads like a consumer, because the last batch may be in the object store.
+    private func readTail(of id: CopyID, endOffset: Offset) {
+        var request = FetchRequest(id.name, id: id.partition.topicID, from: endOffset - 1, bytesMax: 1)
+        request.maxWaitMs = Int32(LinkCopy.waitMax.milliseconds)
+        request.minBytes = 1
+        let deadline = self.now + Self.answerTimeout
+        self.services.ownClient.ask(request, of: .broker(self.services.localID), deadline: deadline) {
+            [weak self] result in
+            guard let self else { return }
+            let tail = Result<ByteSlice, any Error> { try result.get().onlyRecords() }
+            // A request can fail at once, and no input may come between the appends of a response.
+            self.post { $0.tailRead(tail, of: id, endOffset: endOffset, self) }
+        }
+    }
+
+    /// The batches survive kill -9 and a power loss as a producer's do. A new copy fetches whatever was lost again.
+    private func append(_ batches: MirroredBatches, to id: CopyID, after endOffset: Offset) {
+        guard let partition = self.partitions[id.name] else { preconditionFailure("the partition is not copied") }
+        let reply = partition.append(
+            mirrored: batches.bytes, after: endOffset, in: id.leaderEpoch, now: self.now, time: self.time)
+        self.services.storageWork.follow(reply, of: partition)
+        guard reply.error == .noError else { return self.input { $0.appendFailed(reply.error, to: id, self) } }
+        partition.traffic.produced(bytes: batches.bytes.count, records: batches.recordCount)
+        let isDiskBehind = self.services.storageWork.isDiskBehind(reply.cachedByteCount)
+        self.input { $0.appended(batches, to: id, isDiskBehind: isDiskBehind, self) }
+        if isDiskBehind { partition.afterWriteOut { self.post { $0.diskCaughtUp(with: id) } } }
+    }
+
+    // MARK: - Work outside of the loop
+
+    private func copySchemas(_ names: [SchemaFrame.Name], rereads: Bool) {
+        if rereads { self.schemas = nil }
+        let before = self.schemas.take() ?? SchemaCopy()
+        let link = self.link
         Task {
-            defer { self.loop.execute { self.isStoringGaps = false } }
+            var schemas = before
+            let outcomes = await self.services.mirrors.importSchemas(names, of: link, &schemas)
+            let ours = await self.services.mirrors.registry()
+            self.post { [schemas] machine in
+                self.schemas = schemas
+                machine.schemasCopied(outcomes, ours: ours, now: self.now)
+            }
+        }
+    }
+
+    private func storeGaps(_ changes: [MirrorChange]) {
+        Task {
+            defer { self.post { $0.gapsSent() } }
             for change in changes { _ = try await self.services.mirrors.send(change) }
         }
     }
 
-    private func beginAgain(_ refuted: [CopyVerdict]) {
-        self.verdictProblem = nil
-        for verdict in refuted {
-            guard let copy = self.copies[verdict.name], CopyVerdict(copy) == verdict else { continue }
-            self.remove(copy.name)
-            self.lead(copy.partition, in: copy.rules.leaderEpoch, mirror: copy.mirror)
-        }
-        // The broker that has named their leaders may be the one that is behind.
-        if !refuted.isEmpty { self.disconnect() }
-    }
-
-    @discardableResult
-    func settle(_ copy: CopiedPartition) -> MirroredLog? {
-        copy.settle(confirmedAt: copy.route.flatMap { self.lines[$0.leader]?.answeredAt })
-    }
-
-    /// Reads the file again and again, so that a new password or address needs no command.
-    private func readFile() {
-        self.fileReadAt = self.loop.now
-        let name = self.link.file
-        self.services.files.read(name, known: self.file) { result in
-            self.loop.execute {
-                guard name == self.link.file, let readAt = self.fileReadAt else { return }
-                switch result {
-                case .failure(let problem):
-                    // Open connections go on.
-                    guard self.source == nil else { return }
-                    self.note(
-                        MirrorProblem("broker \(self.services.localID): \(problem)", isRefusal: problem.isRefusal))
-                case .success(let file):
-                    guard file.values != self.file?.values else { return }
-                    self.disconnect()
-                    (self.file, self.fileReadAt) = (file, readAt)
-                    self.source = ClusterClient(file.configuration, runtime: self.services.runtime)
-                    self.source?.observe(self)
-                    self.drive()
-                }
-            }
+    private func confirm(_ verdicts: [CopyVerdict]) {
+        let link = self.link
+        Task {
+            let refuted = await self.services.mirrors.confirm(verdicts, of: link)
+            self.post { $0.verdictsChecked(refuted, self) }
         }
     }
+}
 
-    private func note(_ problem: MirrorProblem?) {
-        if let problem, problem != self.problem { self.warn(of: problem) }
-        self.problem = problem
+// MARK: - The client's values as the machine takes them
+
+extension SourceConnection {
+    fileprivate init(_ channel: RequestChannel) {
+        let configs = channel.version(of: .describeConfigs, newest: DescribeConfigsRequest.validVersions.upperBound)
+        self.init(
+            fetchVersion: channel.version(of: .fetch, newest: FetchRequest.validVersions.upperBound),
+            fetchVersionByName: channel.version(of: .fetch, newest: FetchRequest.newestByName),
+            tellsConfigs: configs != nil)
     }
+}
 
-    private func warn(of problem: MirrorProblem) {
-        self.services.log.warn(
-            "a mirror cannot copy", ["mirror": LogValue(self.link.name), "reason": LogValue(problem.text)])
-    }
-
-    // MARK: - Routes
-
-    func clusterChanged() {
-        for (node, line) in self.lines.sorted(by: { $0.key < $1.key })
-        where line.closedSince == nil && self.source?.channel(to: node) == nil {
-            self.lose(node)
-        }
-        self.drive()
-    }
-
-    /// The connection to a leader is lost. It may come back with another log.
-    func lose(_ node: NodeID) {
-        for copy in (self.lines[node]?.copies ?? [:]).values { self.unroute(copy) }
-    }
-
-    func unroute(_ copy: CopiedPartition) {
-        self.settle(copy)
-        if let route = copy.route.take(), let line = self.lines[route.leader] {
-            line.remove(copy.name)
-            if line.copies.isEmpty { self.lines[route.leader] = nil }
-        }
-        copy.machine.restart()
-        self.waiting.remove(copy.name)
-        self.unrouted.insert(copy.name)
-        self.routing.nextAt = min(self.routing.nextAt, self.loop.now + self.routing.pause)
-    }
-
-    /// The leaders of a line without a connection may have changed, so they are looked up again.
-    private func noteUnreachable(_ node: NodeID, isLasting: Bool) {
-        let address = self.source?.metadata.brokers[node].map { " at \($0.host.excerpt):\($0.port)" } ?? ""
-        let problem = MirrorProblem(
-            "broker \(node) of the source cannot be reached\(address); check that it runs, and its advertised.listeners"
-        )
-        for copy in (self.lines[node]?.copies ?? [:]).values {
-            if isLasting { copy.problem = problem }
-            self.unrouted.insert(copy.name)
-        }
-    }
-
-    /// Asks the source for the leaders of the partitions without one. Returns when to call it again.
-    func findLeaders() -> Instant? {
-        guard let source = self.source, !self.unrouted.isEmpty, !self.routing.isUnderWay else { return nil }
-        let now = self.loop.now
-        guard now >= self.routing.nextAt else { return self.routing.nextAt }
-        let wanted = self.unrouted.compactMap { self.copies[$0] }.filter(\.isWanted)
-        let topics = Set(wanted.lazy.filter { $0.lookup.at <= now }.map(\.name.topic))
-        guard !topics.isEmpty else {
-            let soonest = wanted.map(\.lookup.at).min()
-            self.routing.nextAt = soonest ?? now + Self.routePauseMax
-            return soonest
-        }
-        self.routing.isUnderWay = true
-        source.ask(MetadataRequest(describing: topics.sorted()), of: .anyBroker, deadline: now + Self.connectPatience) {
-            [weak self, weak source] result in
-            guard let self, let source, source === self.source else { return }
-            let isRecent = self.loop.now - now < Self.routePauseMax
-            self.routing = (
-                false, self.loop.now + self.routing.pause,
-                min(self.routing.pause + self.routing.pause, Self.routePauseMax)
-            )
-            switch result {
-            case .success(let response): self.route(topics, by: response, source)
-            case .failure(let error): self.note(MirrorProblem(source: error))
-            }
-            if !isRecent { self.routing.pause = Self.routePauseMax }
-            self.drive()
-        }
-        return nil
-    }
-
-    /// A partition was answered, so the next lookup need not wait long.
-    func routeWorks() { self.routing.pause = Self.routePauseMin }
-
-    private func route(_ topics: Set<String>, by response: MetadataResponse, _ source: ClusterClient) {
+extension MirrorLink {
+    fileprivate func metadata(in response: MetadataResponse) -> Result<ClientMetadata, MirrorProblem> {
         var metadata = ClientMetadata()
         metadata.apply(response)
-        self.note(MirrorProblem(otherClusterIn: metadata, self.link))
-        guard self.problem == nil else { return }
-        source.learn(Array(metadata.brokers.values))
-        for name in self.unrouted.sorted() where topics.contains(name.topic) {
-            guard let copy = self.copies[name], copy.isWanted, copy.lookup.at <= self.loop.now else { continue }
-            copy.delayLookup(now: self.loop.now)
-            let id = metadata.topics[name.topic]?.id ?? .zero
-            guard copy.mirror.mayBeCopy(of: id) else {
-                // The keeper fails the topic.
-                copy.problem = MirrorProblem(TopicPlan.createdAgain)
-                self.unroute(copy)
-                continue
-            }
-            guard let state = metadata.partition(name.topic, name.partition), state.leader >= 0 else {
-                copy.problem = MirrorProblem(metadata.failures[name.topic] ?? .leaderNotAvailable)
-                continue
-            }
-            if copy.route?.leader != state.leader || copy.route?.leaderEpoch != state.leaderEpoch {
-                self.unroute(copy)
-                copy.route = CopiedPartition.Route(leader: state.leader, leaderEpoch: state.leaderEpoch, topicID: id)
-                let line = self.lines[state.leader] ?? SourceLine(state.leader, now: self.loop.now)
-                self.lines[state.leader] = line
-                line.add(copy, topicID: id)
-                self.waiting.insert(name)
-            }
-            self.unrouted.remove(name)
-        }
+        if let problem = MirrorProblem(otherClusterIn: metadata, self) { return .failure(problem) }
+        return .success(metadata)
+    }
+}
+
+extension ClientMetadata {
+    func route(of name: TopicPartition) -> SourceRoute {
+        let state = self.partition(name.topic, name.partition)
+        return SourceRoute(
+            topicID: self.topics[name.topic]?.id ?? .zero, leader: state?.leader ?? NodeID.none,
+            leaderEpoch: state?.leaderEpoch ?? .unknown, error: self.failures[name.topic])
+    }
+}
+
+extension FetchResponse {
+    fileprivate func onlyRecords() throws -> ByteSlice {
+        guard let data = self.responses.first?.partitions.first else { return .empty }
+        guard data.errorCode == .noError else { throw MirrorProblem("\(data.errorCode)") }
+        return data.bytes
     }
 }

@@ -52,7 +52,7 @@ package final class Promotion: Sendable {
     }
 
     private static let lookPause = Interval.milliseconds(500)
-    private static let renewal = Interval.milliseconds(LinkKeeper.promotionMillisecondsMax / 3)
+    private static let renewal = Interval.milliseconds(LinkKeeping.promotionMillisecondsMax / 3)
     /// It gives up after this time without a request.
     private static let attentionSpan = Interval.seconds(10)
     /// How long one request waits for the end.

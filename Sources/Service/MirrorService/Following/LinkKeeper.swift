@@ -20,67 +20,66 @@ final class LinkKeeper: Sendable {
     private let state = Mutex(State())
 
     private static let interval = Interval.seconds(5)
-    /// A promotion renews its topics more often than this. Otherwise its broker is gone.
-    static let promotionMillisecondsMax: Int64 = 60_000
 
     init(of link: MirrorLink, mirrors: Mirrors, log: Logger) {
-        (self.id, self.mirrors, self.log) = (link.id, mirrors, log)
+        self.id = link.id
+        self.mirrors = mirrors
+        self.log = log
         Task { await self.run() }
     }
 
-    /// Nil before the first round. Without the source or during a pause, it has the omissions of the last whole round.
+    /// Nil before the first round; see `LinkKeeping.report`.
     var report: RoundReport? { self.state.withLock { $0.report } }
 
     func stop() {
-        self.state.withLock { state in
-            state.isStopped = true
-            return state.clients.take()
-        }?.close()
+        self.state.withLock { $0.isStopped = true }
+        self.closeClients()
     }
+
+    private var isStopped: Bool { self.state.withLock { $0.isStopped } }
+
+    private var link: MirrorLink? { MirrorLink.with(id: self.id, in: self.mirrors.image) }
 
     private func run() async {
         var memory = LinkRound.Memory()
-        var lastKnown: [Omission] = []
-        await self.mirrors.wait { MirrorLink.with(id: self.id, in: self.mirrors.image) != nil }
+        var keeping = LinkKeeping()
+        // The keeper may start before the image with its link is published.
+        await self.mirrors.wait { self.link != nil }
         repeat {
-            guard let link = MirrorLink.with(id: self.id, in: self.mirrors.image) else { continue }
+            guard let link = self.link else { continue }
             await self.endAbandonedPromotions(of: link)
-            var report = await self.round(of: link, &memory)
-            if let report, report.problem == nil {
-                // They are no findings, because they may be outdated.
-                lastKnown = report.omissions.map { Omission($0.kind, $0.name, $0.reason) }
-            } else if link.state != .ended, report?.omissions.isEmpty != false, !lastKnown.isEmpty {
-                report = report ?? RoundReport()
-                report?.omissions = lastKnown
-            }
-            for topic in report?.createdTopics ?? [] {
+            let round = await self.round(of: link, &memory)
+            for topic in round?.createdTopics ?? [] {
                 self.log.info("created a mirror topic", ["mirror": LogValue(link.name), "topic": LogValue(topic)])
             }
+            let report = keeping.report(after: round, of: link)
             self.state.withLock { $0.report = report }
-        } while await self.mirrors.pause(for: Self.interval) && !self.state.withLock({ $0.isStopped })
+        } while await self.mirrors.pause(for: Self.interval) && !self.isStopped
     }
 
+    /// Nil if the link needs no round, and after `stop`.
     private func round(of link: MirrorLink, _ memory: inout LinkRound.Memory) async -> RoundReport? {
-        let isWatching = MirrorTopic.all(of: link.name, in: self.mirrors.image).contains {
-            $0.mirror.promotedEnds != nil
-        }
-        guard link.state == .active || link.state == .ended && isWatching else {
-            self.state.withLock { $0.clients.take() }?.close()
+        guard LinkKeeping.needsRound(link, in: self.mirrors.image) else {
+            self.closeClients()
             return nil
         }
-        var report = RoundReport()
         do {
             guard let clients = try await self.clients(of: link) else { return nil }
             var round = LinkRound(.periodic, of: link, self.mirrors, clients)
             round.memory = memory
             await round.run()
-            (memory, report) = (round.memory, round.report)
+            memory = round.memory
+            return round.report
         } catch {
+            var report = RoundReport()
             report.problem = error
+            return report
         }
-        // The source of an ended link may be switched off.
-        if link.state == .ended { report.problem = nil }
-        return report
+    }
+
+    private func closeClients() {
+        let clients = self.state.withLock { $0.clients.take() }
+        clients?.close()
     }
 
     /// Keeps the connections as long as the file stays the same. Nil after `stop`.
@@ -96,11 +95,9 @@ final class LinkKeeper: Sendable {
     }
 
     private func endAbandonedPromotions(of link: MirrorLink) async {
-        let abandoned = MirrorTopic.all(of: link.name, in: self.mirrors.image).filter {
-            $0.mirror.state == .promoting && self.mirrors.time - $0.mirror.changedAt > Self.promotionMillisecondsMax
-        }
+        let moves = LinkKeeping.abandonedPromotions(of: link, in: self.mirrors.image, time: self.mirrors.time)
         do {
-            _ = try await self.mirrors.move(abandoned.map { MovedTopic($0.topic.id, .endPromotion) }, of: link)
+            _ = try await self.mirrors.move(moves, of: link)
         } catch {
             // The next round tries again.
         }

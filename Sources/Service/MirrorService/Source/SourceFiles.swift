@@ -103,24 +103,11 @@ extension MirrorProblem {
         }
     }
 
-    /// The source's error for a topic.
-    init(_ code: ErrorCode) {
-        self.init(
-            code.isDenial ? "the source's user lacks Read on the topic" : "the source answers with \(code)",
-            isRefusal: code.isDenial)
-    }
-
     /// Nil if the metadata is that of the link's source.
     init?(otherClusterIn metadata: ClientMetadata, _ link: MirrorLink) {
         guard let expected = link.sourceClusterID, metadata.clusterID != expected else { return nil }
         self.init(
             "\(link.file) leads to cluster \(metadata.clusterID?.excerpt ?? "without an id"), and not to \(expected); correct its bootstrap.servers",
             isRefusal: true)
-    }
-}
-
-extension ErrorCode {
-    var isDenial: Bool {
-        [.topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed].contains(self)
     }
 }

@@ -10,10 +10,6 @@ import Mirroring
 import RegistryClient
 import SchemaLanguage
 
-extension FetchResponse.PartitionData {
-    var bytes: ByteSlice { if case .bytes(let bytes) = self.records { bytes } else { .empty } }
-}
-
 extension ListOffsetsRequest {
     enum Bound: Timestamp.RawValue {
         case start = -2

@@ -1,0 +1,250 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
+import MirrorMetadata
+import Replication
+
+/// A mirror partition that this broker leads in one epoch: its `PartitionCopy`, its route, and what it waits for.
+struct CopiedPartition {
+    let id: CopyID
+    private(set) var mirror: MirrorTopic
+    var rules: CopyRules
+    private(set) var copy: PartitionCopy
+    var problem: MirrorProblem?
+
+    /// Nil until the source's leader is known.
+    var route: SourceRoute?
+    /// Whether the partition is in the session, so that each response of its leader confirms what is known of it.
+    var isAnswered = false
+    /// The route of the source's last answer.
+    private var answeringRoute: SourceRoute?
+    /// When the source has last answered or confirmed the partition, or the start of the copy.
+    private var answeredAt: Timestamp
+    /// A partition that the source keeps refusing must not flood the source with lookups.
+    var lookupBackoff = Backoff(first: .milliseconds(10), maximum: .seconds(2))
+    private(set) var lookupAt = Instant(nanoseconds: 0)
+
+    var isReadingTail = false
+    private(set) var isAppending = false
+    var isDiskBehind = false
+    private var window = ReplicationWindow()
+    /// The pauses while the followers, the disk or a schema are behind.
+    private var logBackoff = Backoff(first: .milliseconds(10), maximum: LinkCopy.refusalPause)
+
+    enum Step {
+        case fetch(SourceSession.Position)
+        /// Ask for the source's first offset.
+        case locate
+        case readTail(CopyID, endOffset: Offset)
+        case wait(Interval)
+        case idle
+    }
+
+    /// A source without topic ids may replace a log unseen while its partition is not fetched for this long.
+    private static let unwatchedMillisecondsMax: Int64 = 5000
+
+    init(_ id: CopyID, mirror: MirrorTopic, rules: CopyRules, time: Timestamp) {
+        self.id = id
+        self.mirror = mirror
+        self.rules = rules
+        self.copy = PartitionCopy(safeSince: mirror.safeSince, time: time)
+        self.answeredAt = time
+        self.recallSkips()
+    }
+
+    var isWanted: Bool { self.rules.link.state == .active && self.mirror.isFollowing && self.failure == nil }
+
+    private var failure: String? { if case .failed(let reason) = self.copy.phase { reason } else { nil } }
+
+    // MARK: - The metadata of both sides
+
+    /// False in a new epoch, and when a failed topic is resumed. This broker may have missed the failure in between.
+    func continues(as mirror: MirrorTopic, in epoch: LeaderEpoch) -> Bool {
+        guard epoch == self.id.leaderEpoch else { return false }
+        if mirror.state == .failed { return true }
+        return self.mirror.state != .failed && (self.failure == nil || self.mirror.changedAt == mirror.changedAt)
+    }
+
+    mutating func follow(_ mirror: MirrorTopic, _ rules: CopyRules, time: Timestamp) {
+        self.copy.keepsTombstones(
+            for: rules.tombstoneMilliseconds, insteadOf: self.rules.tombstoneMilliseconds, time: time)
+        self.mirror = mirror
+        self.rules = rules
+        self.recallSkips()
+    }
+
+    private mutating func recallSkips() {
+        for skip in self.mirror.gaps.skips where skip.partition == self.id.name.partition { self.copy.recall(skip) }
+    }
+
+    mutating func delayLookup(now: Instant) { self.lookupAt = now + self.lookupBackoff.next() }
+
+    mutating func loseRoute() {
+        precondition(!self.isAppending, "an input came between an append and its result")
+        self.route = nil
+        self.isAnswered = false
+        self.copy.restart()
+    }
+
+    // MARK: - The next step
+
+    mutating func nextStep(on route: SourceRoute, _ log: MirroredLog?, lacksSchemas: Bool, _ view: some CopyView)
+        -> Step
+    {
+        guard let log, log.refusal == .noError else {
+            self.problem = log.map { Self.problem(of: $0.refusal) }
+            return .wait(LinkCopy.refusalPause)
+        }
+        if !self.isAnswered, route.topicID == .zero, self.copy.phase == .copying,
+            view.time - self.answeredAt > Self.unwatchedMillisecondsMax
+        {
+            self.copy.restart()
+        }
+        switch self.copy.phase {
+        case .preparing: return self.prepare(log)
+        case .locating: return .locate
+        case .failed: return .idle
+        case .verifying, .probing, .copying:
+            self.window.slide(endOffset: log.bounds.endOffset, highWatermark: log.highWatermark, now: view.now)
+            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas else {
+                return .wait(self.logBackoff.next())
+            }
+            self.logBackoff.reset()
+            return .fetch(
+                SourceSession.Position(
+                    offset: self.copy.position, leaderEpoch: route.leaderEpoch, fragmentSize: self.copy.fragmentSize))
+        }
+    }
+
+    /// A consumer's fetch reads the tail, so the tail must be committed.
+    private mutating func prepare(_ log: MirroredLog) -> Step {
+        let end = log.bounds.endOffset
+        guard end > log.bounds.startOffset else {
+            self.copy.prepared(endOffset: end, tail: [])
+            return .wait(.zero)
+        }
+        if self.isReadingTail { return .idle }
+        return log.highWatermark == end ? .readTail(self.id, endOffset: end) : .wait(self.logBackoff.next())
+    }
+
+    // MARK: - The source
+
+    mutating func answered(_ answer: SourceAnswer, askedAt: Timestamp, _ view: some CopyView) -> PartitionCopy.Action {
+        precondition(self.route != nil, "a partition without a route is in a session")
+        if self.answeringRoute?.leader != self.route?.leader { self.copy.sourceLeaderChanged() }
+        self.answeringRoute = self.route
+        if answer.error == .noError {
+            self.problem = nil
+            self.answeredAt = askedAt
+            self.isAnswered = true
+        }
+        return self.copy.answered(answer, self.rules, scratch: view.scratch, now: view.now, time: view.time)
+    }
+
+    /// Nil if the partition has left the session, so that the empty response says nothing about it.
+    mutating func sourceIsEmpty(_ view: some CopyView) -> PartitionCopy.Action? {
+        guard self.isAnswered, !self.isAppending else { return nil }
+        return self.copy.sourceIsEmpty(self.rules, now: view.now, time: view.time)
+    }
+
+    mutating func sourceKeepsTombstones(for kept: Int64?, time: Timestamp) {
+        self.copy.sourceKeepsTombstones(for: kept, self.rules, time: time)
+    }
+
+    mutating func located(start: Offset, _ log: MirroredLog, effects: inout [CopyEffect]) {
+        let before = self.copy
+        self.copy.located(start: start, hasOpenTransaction: log.openTransaction != nil)
+        let end = log.bounds.endOffset
+        // The copy goes on, because a true copy looks the same after the source's retention has passed it.
+        if before.phase == .locating, self.copy.phase == .verifying, log.bounds.startOffset < end, start >= end {
+            effects.append(.log(.uncompared(self.id.name, first: log.bounds.startOffset, last: end - 1)))
+        }
+        if self.copy.skippedCount > before.skippedCount {
+            effects.append(.log(.skipped(self.id.name, first: end, last: start - 1)))
+        }
+    }
+
+    // MARK: - Our log
+
+    mutating func tailRead(_ result: Result<ByteSlice, any Error>, endOffset: Offset, scratch: CompressionScratch) {
+        self.isReadingTail = false
+        do {
+            let bytes = try result.get()
+            guard let tail = try RecordPrint.tail(of: bytes, scratch: scratch) else { return }
+            let mayBeLocal = try self.rules.mayBeLocal(bytes, scratch: scratch)
+            self.copy.prepared(endOffset: endOffset, tail: tail, mayBeLocal: mayBeLocal)
+        } catch {
+            self.problem = MirrorProblem("the end of our log cannot be read: \(error)")
+        }
+    }
+
+    mutating func append(_ batches: MirroredBatches, effects: inout [CopyEffect]) {
+        precondition(self.copy.phase == .copying, "records are appended before the logs were compared")
+        precondition(!self.isAppending, "another append is in flight")
+        self.isAppending = true
+        effects.append(.append(batches, to: self.id, after: self.copy.endOffset))
+    }
+
+    mutating func appended(_ batches: MirroredBatches, isDiskBehind: Bool) {
+        self.isAppending = false
+        self.isDiskBehind = isDiskBehind
+        self.lookupBackoff.reset()
+        self.copy.appended(batches, time: self.answeredAt)
+        self.window.appended(batches.bytes.count)
+    }
+
+    mutating func appendFailed(_ error: ErrorCode) {
+        self.isAppending = false
+        self.problem = Self.problem(of: error)
+    }
+
+    private static func problem(of refusal: ErrorCode) -> MirrorProblem {
+        MirrorProblem("our partition takes no records: \(refusal)")
+    }
+
+    /// Notes what is committed. Returns the source's start if our log should follow it.
+    ///
+    /// - Parameter confirmedAt: the time of the last response of the source's leader.
+    mutating func settle(_ log: MirroredLog, confirmedAt: Timestamp?) -> Offset? {
+        if let confirmedAt, self.isAnswered { self.answeredAt = confirmedAt }
+        self.copy.committed(upTo: log.highWatermark, answeredAt: self.answeredAt)
+        guard self.isWanted, let start = self.copy.deletableEnd else { return nil }
+        return min(start, log.highWatermark) > log.bounds.startOffset ? start : nil
+    }
+
+    // MARK: - Reports
+
+    /// Nil unless the copy has failed, and the metadata does not show the failure yet.
+    var verdict: CopyVerdict? {
+        guard let reason = self.failure, self.mirror.isFollowing, let route = self.answeringRoute else { return nil }
+        return CopyVerdict(
+            id: self.id, reason: reason, cause: self.copy.cause, isLate: self.copy.hasFailedLate, route: route)
+    }
+
+    /// Nil if the metadata shows all gaps.
+    func unstoredGaps(unknownSchema: String?) -> CopyGaps? {
+        var gaps = CopyGaps()
+        gaps.unknownSchema = unknownSchema
+        let skip = CopyGaps.Skip(
+            partition: self.id.name.partition, count: self.copy.skippedCount, endOffset: self.copy.skippedEnd)
+        if skip.count > 0 { gaps.skips = [skip] }
+        return self.mirror.gaps.merging(gaps) == self.mirror.gaps ? nil : gaps
+    }
+
+    func progress(_ log: MirroredLog, time: Timestamp) -> PartitionProgress {
+        var progress = PartitionProgress(id: self.id.partition, leaderEpoch: self.id.leaderEpoch)
+        progress.logStartOffset = log.bounds.startOffset
+        progress.logEndOffset = log.bounds.endOffset
+        progress.highWatermark = log.highWatermark
+        progress.openTransaction = log.openTransaction
+        progress.sourceStart = self.copy.sourceStart
+        progress.sourceEnd = self.copy.sourceEnd
+        progress.isVerified = self.copy.phase == .copying
+        progress.silentMilliseconds = max(0, time - self.answeredAt)
+        progress.behindMilliseconds = max(0, time - self.copy.currency.currentAt)
+        progress.safeSince = self.copy.currency.safeSince
+        progress.skippedCount = self.copy.skippedCount
+        progress.problem = self.isWanted ? self.problem : self.failure.map { MirrorProblem($0) }
+        return progress
+    }
+}

@@ -1,0 +1,58 @@
+import ApusCore
+import KafkaClient
+import MirrorMetadata
+import Mirroring
+import SchemaFormats
+
+/// The effects of a `LinkCopy` that need clients of their own.
+extension Mirrors {
+    private static let importPause = Interval.seconds(1)
+
+    /// Fails the topics whose verdict comes from the true leader. Returns the other verdicts.
+    func confirm(_ verdicts: [CopyVerdict], of link: MirrorLink) async -> Result<[CopyVerdict], MirrorProblem> {
+        do {
+            let views = try await self.withClients(of: link) {
+                try await $0.viewsOfAllBrokers(Set(verdicts.map(\.id.name.topic)).sorted(), of: link)
+            }
+            var moves: [MovedTopic] = []
+            var refuted: [CopyVerdict] = []
+            for verdict in verdicts {
+                let routes = views.map { $0.route(of: verdict.id.name) }
+                if !verdict.isConfirmed(by: routes) {
+                    refuted.append(verdict)
+                } else if moves.last?.id != verdict.move.id {
+                    moves.append(verdict.move)
+                }
+            }
+            _ = try await self.move(moves, of: link)
+            return .success(refuted)
+        } catch {
+            return .failure(MirrorProblem("a failure cannot be confirmed: \(error)"))
+        }
+    }
+
+    /// Copies schemas into our registry. It pauses after a failure, because the next attempt follows at once.
+    func importSchemas(
+        _ names: [SchemaFrame.Name], of link: MirrorLink, _ schemas: inout SchemaCopy
+    ) async -> SchemaOutcomes {
+        var outcomes = SchemaOutcomes()
+        do {
+            try await self.withClients(of: link) { clients in
+                let source = try await clients.describeSource(nil, of: link)
+                for name in names where outcomes[name] == nil {
+                    do {
+                        outcomes[name] = .success(try await schemas.copy(name, source, clients))
+                    } catch  where !(error is ClientError) {
+                        outcomes[name] = .failure(MirrorProblem("\(error)"))
+                    }
+                }
+            }
+        } catch {
+            for name in names where outcomes[name] == nil { outcomes[name] = .failure(MirrorProblem("\(error)")) }
+        }
+        if outcomes.values.contains(where: { if case .failure = $0 { true } else { false } }) {
+            _ = await self.pause(for: Self.importPause)
+        }
+        return outcomes
+    }
+}

@@ -1,0 +1,203 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import MirrorMetadata
+import Mirroring
+import Replication
+import Testing
+
+/// Drives the copy of one partition, whose log commits at once. Each input returns its effects in words.
+private final class Driver: CopyView {
+    let scratch = CompressionScratch()
+    var now = Instant(nanoseconds: 0)
+    var machine = LinkCopy(MirrorLink(name: "old", id: 7, file: "old"))
+    var connection: SourceConnection? = SourceConnection(fetchVersion: 12, fetchVersionByName: 12, tellsConfigs: true)
+    var refusal: ErrorCode?
+    private(set) var line: LineID?
+    private(set) var verdicts: [CopyVerdict] = []
+    private var endOffset: Offset = 0
+
+    /// Ends with the first lookup in flight.
+    init() {
+        let rules = CopyRules(link: self.machine.link, leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
+        let mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
+        let id = TopicIDPartition(topicID: .zero, partition: 0)
+        self.machine.lead(TopicPartition(topic: "t", partition: 0), id: id, mirror: mirror, rules: rules, self)
+        self.machine.tick(self)
+        _ = self.machine.fileRead("old", isNew: true, self)
+        self.advance()
+    }
+
+    var time: Timestamp { Timestamp(self.now.nanoseconds / 1_000_000) }
+
+    func address(of node: NodeID) -> String? { nil }
+
+    func log(of id: CopyID) -> MirroredLog? {
+        let bounds = LogBounds(startOffset: 0, endOffset: self.endOffset)
+        return MirroredLog(bounds: bounds, highWatermark: self.endOffset, openTransaction: nil, refusal: .noError)
+    }
+
+    @discardableResult
+    func advance(milliseconds: Int64 = 0) -> [String] {
+        self.now = self.now + .milliseconds(milliseconds)
+        let earlier = self.perform()
+        for node in self.machine.leaders { self.machine.observe(self.connection, to: node, self) }
+        self.machine.advance(self)
+        return earlier + self.perform()
+    }
+
+    @discardableResult
+    func findLeader() -> [String] {
+        self.machine.leadersFound(self) { _ in SourceRoute(topicID: .zero, leader: 1, leaderEpoch: 5, error: nil) }
+        return self.advance() + self.advance()
+    }
+
+    @discardableResult
+    func receive(_ response: SourceResponse, on line: LineID? = nil) -> [String] {
+        guard let line = line ?? self.line else { return ["nothing was sent"] }
+        self.machine.receive(response, on: line, self)
+        return self.advance()
+    }
+
+    private func perform() -> [String] { self.machine.takeEffects().map { self.perform($0) } }
+
+    private func perform(_ effect: CopyEffect) -> String {
+        if case .send(_, let line) = effect { self.line = line }
+        switch effect {
+        case .append(let batches, let id, let start):
+            if let refusal = self.refusal {
+                self.machine.appendFailed(refusal, to: id, self)
+            } else {
+                self.endOffset = batches.endOffset
+                self.machine.appended(batches, to: id, isDiskBehind: false, self)
+            }
+            return "append \(start)..<\(batches.endOffset)"
+        case .confirm(let verdicts):
+            self.verdicts = verdicts
+            return "confirm"
+        case .send(.fetch(let request, _), _): return "fetch \(request.topics[0].partitions[0].fetchOffset)"
+        case .send(.retentions, _): return "retentions"
+        case .findLeaders: return "find leaders"
+        case .readTail: return "read tail"
+        case .disconnect: return "disconnect"
+        case .log: return "log"
+        case .wake(let instant): return "wake in \((instant - self.now).milliseconds)"
+        default: return "\(effect)"
+        }
+    }
+}
+
+/// A response that lists the partition `count` times, with one batch that ends the source's log.
+private func records(_ offset: Offset, _ letters: String, count: Int = 1) throws -> SourceResponse {
+    var data = FetchResponse.PartitionData()
+    data.partitionIndex = 0
+    data.highWatermark = offset + Int64(letters.count)
+    data.records = .bytes(ByteSlice(try batch(offset, letters)))
+    var topic = FetchResponse.FetchableTopicResponse()
+    topic.topic = "t"
+    topic.partitions = Array(repeating: data, count: count)
+    var response = FetchResponse()
+    response.responses = [topic]
+    return .fetch(response)
+}
+
+struct LinkCopyTests {
+    @Test("a batch is appended once, even if the response lists it twice", arguments: [1, 2])
+    func copies(count: Int) throws {
+        let driver = Driver()
+        #expect(driver.findLeader() == ["wake in 0", "fetch 0"])
+        #expect(try driver.receive(records(0, "ab", count: count)) == ["append 0..<2", "fetch 2"])
+    }
+
+    @Test("after a lost connection, the leader is looked up and our tail is read before any fetch")
+    func lostConnection() throws {
+        let driver = Driver()
+        driver.findLeader()
+        try driver.receive(records(0, "ab"))
+        #expect(driver.receive(.failure) == ["wake in 20"])
+        #expect(driver.advance(milliseconds: 20) == ["find leaders"])
+        #expect(driver.findLeader() == ["read tail"])
+    }
+
+    @Test("a response from before a new connection is ignored")
+    func lateResponse() throws {
+        let driver = Driver()
+        driver.findLeader()
+        let old = driver.line
+        driver.machine.observe(nil, to: 1, driver)
+        driver.advance(milliseconds: 20)
+        #expect(driver.findLeader() == ["fetch 0"])
+        #expect(try driver.receive(records(0, "ab"), on: old) == [])
+    }
+
+    @Test("too few replicas repeat the fetch, and another refusal drops the route")
+    func refusedAppend() throws {
+        let driver = Driver()
+        driver.findLeader()
+        driver.refusal = .notEnoughReplicas
+        #expect(try driver.receive(records(0, "a")) == ["append 0..<1", "fetch 0"])
+        driver.refusal = .notLeaderOrFollower
+        #expect(try driver.receive(records(0, "a")) == ["append 0..<1", "wake in 20"])
+    }
+
+    @Test("holes are held until the source has told its retention")
+    func heldHoles() throws {
+        let driver = Driver()
+        driver.findLeader()
+        try driver.receive(records(0, "a"))
+        #expect(try driver.receive(records(4, "b")) == ["retentions"])
+        #expect(driver.receive(.retentions(["t": 60_000])) == ["append 1..<5", "fetch 5"])
+    }
+
+    @Test("a verdict is confirmed once at a time, and a refuted copy begins again with a new client")
+    func verdict() throws {
+        let driver = Driver()
+        driver.findLeader()
+        try driver.receive(records(0, "a"))
+        try driver.receive(records(4, "b"))
+        driver.receive(.retentions(["t": 0]))
+        for _ in 0..<2 { driver.machine.account(MirrorReport(), now: driver.now) }
+        #expect(driver.advance(milliseconds: 20) == ["confirm"])
+        driver.machine.verdictsChecked(.success(driver.verdicts), driver)
+        driver.machine.account(MirrorReport(), now: driver.now)
+        #expect(driver.advance() == ["disconnect"])
+    }
+
+    @Test("failed lookups pause twice as long each time, up to a second, and are logged once")
+    func failedLookups() {
+        let driver = Driver()
+        for pause: Int64 in [20, 40, 80, 160, 320, 640, 1000, 1000] {
+            driver.machine.lookupFailed(MirrorProblem("down"), now: driver.now)
+            let expected: [String] = pause == 20 ? ["log", "wake in 20"] : ["wake in \(pause)"]
+            #expect(driver.advance() == expected)
+            #expect(driver.advance(milliseconds: pause) == ["find leaders"])
+        }
+    }
+
+    @Test("a leader without a connection is looked up again")
+    func unreachableLeader() {
+        let driver = Driver()
+        driver.connection = nil
+        driver.findLeader()
+        #expect(driver.advance(milliseconds: 1000) == [])
+        driver.machine.tick(driver)
+        #expect(driver.advance() == ["find leaders"])
+    }
+}
+
+struct LinkKeepingTests {
+    @Test("without a round, a link shows the omissions of the last whole round as no faults, until it has ended")
+    func lastOmissions() {
+        var link = MirrorLink(name: "old", id: 7, file: "old")
+        var keeping = LinkKeeping()
+        var whole = RoundReport()
+        whole.omissions = [Omission(.topic, "t", "it exists", isFault: true)]
+        var recalled = RoundReport()
+        recalled.omissions = [Omission(.topic, "t", "it exists")]
+        var reports = [keeping.report(after: whole, of: link), keeping.report(after: nil, of: link)]
+        link.state = .ended
+        reports.append(keeping.report(after: nil, of: link))
+        #expect(reports == [whole, recalled, nil])
+    }
+}
