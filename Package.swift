@@ -216,10 +216,7 @@ let targets: [Target] =
                 ["ApusCore", "ClusterMetadata", "KafkaPrimitives"], exclude: ["Schemas"]),
             target(
                 "Controller",
-                [
-                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
-                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports",
-                ]),
+                ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine", "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "AccessRequests"]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
             target(
@@ -249,11 +246,7 @@ let targets: [Target] =
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
             target(
                 "Mirroring",
-                [
-                    "SchemaFormats", "SchemaRegistry",
-                    "ApusCore", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives",
-                    "KafkaRecords", "Replication", "Authorization",
-                ], exclude: ["Schemas"]),
+                ["SchemaFormats", "SchemaRegistry", "ApusCore", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives", "KafkaRecords", "Replication", "Authorization", "KafkaProtocol"], exclude: ["Schemas"]),
             target(
                 "Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"],
                 exclude: ["Schemas"]),
@@ -284,10 +277,7 @@ let targets: [Target] =
                 ]),
             target(
                 "RemoteTier",
-                [
-                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
-                    "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
-                ]),
+                ["ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol", "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering", "Replication"]),
             target(
                 "WriteAheadLog",
                 [
@@ -303,12 +293,7 @@ let targets: [Target] =
                 ]),
             target(
                 "Serving",
-                [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
-                    "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages",
-                    "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication",
-                    "RequestChannels", "SASL", "Telemetry", "ObjectStore",
-                ]),
+                ["ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication", "RequestChannels", "SASL", "Telemetry", "ObjectStore", "AccessRequests"]),
             target(
                 "Logins",
                 [
@@ -318,18 +303,10 @@ let targets: [Target] =
                 ]),
             target(
                 "NodeConfigs",
-                [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
-                    "KafkaPrimitives", "KafkaProtocol", "Logins", "MirrorMetadata", "Serving", "Telemetry",
-                ]),
+                ["ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Logins", "Serving", "Telemetry"]),
             target(
                 "ControllerRole",
-                [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
-                    "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
-                    "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
-                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "LossReports",
-                ]),
+                ["ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage", "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL", "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "LossReports", "AccessRequests", "NodeConfigs"]),
             target(
                 "SchemaCatalog",
                 [
@@ -346,14 +323,7 @@ let targets: [Target] =
                 ]),
             target(
                 "Broker",
-                [
-                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
-                    "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
-                    "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
-                    "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "ObjectStore", "RemoteTier",
-                    "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage",
-                    "SchemaRegistry",
-                ]),
+                ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry", "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller", "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators", "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "RemoteTier", "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "NodeConfigs"]),
             target(
                 "Balancer",
                 [
@@ -391,13 +361,7 @@ let targets: [Target] =
                 ]),
             target(
                 "NodeAssembly",
-                [
-                    "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
-                    "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
-                    "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
-                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
-                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry",
-                ]),
+                ["Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels", "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping", "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "ColdReads", "NodeConfigs"]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
     + room(
@@ -505,15 +469,7 @@ let targets: [Target] =
                 ]),
             target(
                 "MirrorService",
-                [
-                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
-                    "ApusCore", "Authorization", "ClientFiles", "ClusterMetadata", "Configuration",
-                    "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient",
-                    "KafkaPrimitives",
-                    "KafkaProtocol", "KafkaRecords", "LogStorage", "Mirroring", "Networking",
-                    "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels",
-                    "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments",
-                ]),
+                ["SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ApusCore", "Authorization", "ClientFiles", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LogStorage", "Mirroring", "Networking", "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments", "Logins"]),
             target(
                 "MirrorAPI",
                 [
@@ -707,10 +663,7 @@ let targets: [Target] =
                 ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages", "TestSupport"]),
             tests(
                 "Mirroring",
-                [
-                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords",
-                    "SchemaLanguage", "SchemaRegistry",
-                ]),
+                ["ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage", "SchemaRegistry", "KafkaProtocol", "Replication"]),
             tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",

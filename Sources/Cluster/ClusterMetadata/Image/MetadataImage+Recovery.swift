@@ -17,6 +17,12 @@ extension MetadataImage {
         self.recentLossReports(of: partition, after: .unknown).contains { $0.awaits(broker: broker) }
     }
 
+    /// The brokers that a report waits for, without those whose replicas were removed since.
+    package func brokers(awaitedBy report: LossReport) -> [NodeID] {
+        let replicas = self.partition(report.partition)?.replicas ?? []
+        return report.replicas.filter { report.awaits($0) && replicas.contains($0.id) }.map(\.id)
+    }
+
     /// Whether a recovery may have lost the creation of topics. A restore finds the topics of the store, and begins with
     /// empty disks. Its config explains only one leap, so a second restore counts as a recovery.
     package var mayLackTopics: Bool {

@@ -38,7 +38,7 @@ package struct RecoveryRoutes: Sendable {
             let overrun = self.byPartition[report.name, default: []].filter {
                 isSameTopic && report.isOverrun(byCommit: $0.offset, at: $0.time)
             }
-            let awaited = LossReportStore.awaited(by: report, in: image)
+            let awaited = image.brokers(awaitedBy: report)
             return ShownReport(
                 report: report, awaited: awaited, groups: Array(overrun.prefix(RecoveryRoutes.groupsMax)),
                 areGroupsComplete: self.isComplete && overrun.count <= RecoveryRoutes.groupsMax)
