@@ -31,7 +31,7 @@ extension TierLeader {
         let blank = Manifest(partition: self.partition.id)
         self.tier.readManifest(of: self.partition.id, lane: self.lane, for: self.scope) { result in
             let found: Result<Manifest, DamagedObject> = result.map { $0 ?? blank }
-            let manifest = (try? found.get()) ?? blank
+            let manifest = if case .success(let stored) = found { stored } else { blank }
             let action = self.partition.compare(
                 with: found, in: self.epoch, store: self.tier.storeID, isPurging: self.purpose == .purge,
                 isOnlyReplica: self.tier.image.partition(self.partition.id)?.replicas.count == 1, isRepeated: isRepeated

@@ -49,8 +49,7 @@ struct CacheCollector: Sendable {
             var problem: String?
             let verdicts = StoreAgreement.review(
                 self.store.closedCaches(of: id).filter { self.store.hasDirectory(of: $0) }, by: manifest,
-                store: identity,
-                allowsUncleanElection: isUnclean, hasSeenOlderStore: hasSeenOlderStore)
+                store: identity, allowsUncleanElection: isUnclean, hasSeenOlderStore: hasSeenOlderStore)
             for (cache, verdict) in verdicts {
                 switch verdict {
                 case .success(let disposition): self.store.settle(cache, disposition, id: .random(using: &random))

@@ -19,9 +19,22 @@ struct WriteAheadReader: Sendable {
 
     /// Reads the table, and returns it with the bytes that were read.
     func table(
-        of object: ObjectEntry, completion: @escaping Completion<(table: WriteAheadTable, front: ByteSlice)>
+        of object: ObjectEntry, frontBytes: Int = WriteAheadReader.frontBytes,
+        completion: @escaping Completion<(table: WriteAheadTable, front: ByteSlice)>
     ) {
-        self.table(of: object, frontBytes: Self.frontBytes, completion: completion)
+        self.tier.objects.get(object.key, range: 0..<frontBytes, lane: self.lane, for: self.scope) { front in
+            guard let front else { return completion(.success(nil)) }
+            do throws(DamagedObject) {
+                let size = try WriteAheadTable.size(front: front, objectBytes: object.size, key: object.key)
+                guard size <= frontBytes else {
+                    return self.table(of: object, frontBytes: size, completion: completion)
+                }
+                let table = try WriteAheadTable(front: front, objectBytes: object.size, key: object.key)
+                completion(.success((table, front)))
+            } catch {
+                completion(.failure(error))
+            }
+        }
     }
 
     /// Reads and checks the chunks whose entries are wanted.
@@ -41,25 +54,6 @@ struct WriteAheadReader: Sendable {
                 self.tier.offLoop(
                     for: self.scope, { Self.chunks(entries, in: bytes, at: range.lowerBound, key: object.key) },
                     then: completion)
-            }
-        }
-    }
-
-    private func table(
-        of object: ObjectEntry, frontBytes: Int,
-        completion: @escaping Completion<(table: WriteAheadTable, front: ByteSlice)>
-    ) {
-        self.tier.objects.get(object.key, range: 0..<frontBytes, lane: self.lane, for: self.scope) { front in
-            guard let front else { return completion(.success(nil)) }
-            do throws(DamagedObject) {
-                let size = try WriteAheadTable.size(front: front, objectBytes: object.size, key: object.key)
-                guard size <= frontBytes else {
-                    return self.table(of: object, frontBytes: size, completion: completion)
-                }
-                let table = try WriteAheadTable(front: front, objectBytes: object.size, key: object.key)
-                completion(.success((table, front)))
-            } catch {
-                completion(.failure(error))
             }
         }
     }

@@ -84,7 +84,7 @@ extension LocalLog {
     /// Whether a compaction on the disk may have removed the tombstones of values in `manifest`, and the log can replace it.
     fileprivate func outdates(_ manifest: Manifest) -> Bool {
         !manifest.segments.isEmpty && max(self.compactedEnd, self.copiedGapsEnd) > manifest.endOffset
-            && self.committedEnd >= manifest.endOffset && self.segments[0].offsets.lowerBound <= self.logStartOffset
+            && self.committedEnd >= manifest.endOffset && !self.hasRemoteRecords
     }
 
     /// Why the log has records that were written without knowledge of those in `manifest`; nil if it has none.

@@ -38,7 +38,7 @@ package struct LocalLog: Equatable, Sendable {
     }
 
     package var endOffset: Offset { self.segments[self.segments.count - 1].offsets.upperBound }
-    var localStartOffset: Offset { max(self.logStartOffset, self.segments[0].offsets.lowerBound) }
+    package var localStartOffset: Offset { max(self.logStartOffset, self.segments[0].offsets.lowerBound) }
     var hasRemoteRecords: Bool { self.logStartOffset < self.localStartOffset }
 
     /// The size of the records from `offset` on. Within a segment, all records count as equally large.

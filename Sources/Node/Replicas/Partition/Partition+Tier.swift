@@ -55,8 +55,7 @@ extension Partition {
         }
         let end = max(remote?.endOffset ?? 0, log.logStartOffset)
         return TierFigures(
-            storage: storage, localBytes: size,
-            localStartOffset: max(log.logStartOffset, log.segments[0].offsets.lowerBound),
+            storage: storage, localBytes: size, localStartOffset: log.localStartOffset,
             remoteBytes: remote?.byteCount ?? 0, pendingBytes: storage == .local ? 0 : log.byteCount(from: end),
             pendingRecords: storage == .local ? 0 : max(0, log.endOffset - end))
     }
