@@ -2,7 +2,7 @@ import ApusCore
 import EventLoop
 package import KafkaProtocol
 import Replicas
-package import Serving
+import Serving
 
 /// AlterReplicaLogDirs, key 34, versions 0-2: moves replicas between the log directories of this broker. It responds when
 /// the moves have begun.

@@ -29,9 +29,6 @@ struct ProduceCall {
     /// The error for all partitions, if the request as a whole is denied.
     private let denial: ErrorCode?
 
-    private typealias TopicData = ProduceRequest.TopicProduceData
-    private typealias PartitionData = ProduceRequest.PartitionProduceData
-
     /// What the call waits for. Its later batches and the later requests of its connection wait too.
     private enum Pause {
         case nextTurn
@@ -59,9 +56,9 @@ struct ProduceCall {
     // MARK: - The steps
 
     /// The steps of an authorized batch. Returns nil unless the batch must wait.
-    private func check(_ data: PartitionData, of topic: TopicData, at place: ProducePlace) throws(ProduceRefusal)
-        -> Pause?
-    {
+    private func check(
+        _ data: ProduceRequest.PartitionProduceData, of topic: ProduceRequest.TopicProduceData, at place: ProducePlace
+    ) throws(ProduceRefusal) -> Pause? {
         let partition = try self.findPartition(data.index, of: topic, at: place)
         try self.writer.checkAccess(to: partition)
         if let wait = self.awaitTakeover(of: partition) { return .takeover(wait) }
@@ -164,7 +161,7 @@ struct ProduceCall {
 
     /// The local replica, unless this broker steers the client away from it.
     private func findPartition(
-        _ index: PartitionIndex, of topic: TopicData, at place: ProducePlace
+        _ index: PartitionIndex, of topic: ProduceRequest.TopicProduceData, at place: ProducePlace
     ) throws(ProduceRefusal) -> Partition {
         let lookup =
             self.request.apiVersion >= 13

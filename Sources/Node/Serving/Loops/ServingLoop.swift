@@ -113,7 +113,7 @@ package final class ServingLoop: Sendable {
 }
 
 /// The event loops for client connections. Finds the delayed requests that wait for a partition.
-package final class ServingLoops: DelayedRequests, NodeComponent {
+package final class ServingLoops: DelayedRequests {
     package let group: EventLoopGroup
     /// The loops with connections.
     package let loops: [ServingLoop]
