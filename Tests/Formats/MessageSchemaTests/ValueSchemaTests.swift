@@ -24,6 +24,17 @@ struct ValueSchemaTests {
         #expect(try self.schema(fields, kind: kind).problems(since: promised).isEmpty == isAllowed)
     }
 
+    @Test("Only an enumeration that refuses unknown codes gains a case", arguments: ["case", "default"])
+    func newCase(keyword: String) throws {
+        let start = "part Thing version 0 by Int {\n\(keyword) 0 old\n"
+        let problems = try ValueSchema(start + "case 1 new\n}").problems(since: ValueSchema(start + "}"))
+        #expect(problems.isEmpty == (keyword == "case"))
+    }
+
+    @Test("No field takes the JSON member of the version") func reservedMember() {
+        #expect(throws: SchemaError.self) { try self.schema("layout: Int?", kind: "json") }
+    }
+
     @Test("Invalid fields are refused", arguments: ["a Int", "a: Int tag 0", "a: Int? tag 0\nb: Int? tag 0"])
     func invalid(fields: String) {
         #expect(throws: SchemaError.self) { try self.schema(fields) }

@@ -24,6 +24,9 @@ package struct ValueSchema {
             guard new.form == old.form, new.fields.starts(with: old.fields), new.cases.starts(with: old.cases) else {
                 return ["\(old.name) has another layout"]
             }
+            if new.cases.count > old.cases.count, old.cases.contains(where: \.isFallback) {
+                return ["\(old.name) has a new case, which earlier releases read as the default case"]
+            }
             return new.fields.dropFirst(old.fields.count).filter { !new.mayGain($0) }.map {
                 "\(old.name).\($0.name) is new, and earlier releases do not write it"
             }
@@ -155,6 +158,7 @@ struct ValueField: Equatable {
             default: throw words.error("unknown attribute \(word)")
             }
         }
+        if kind == .json, self.key == "layout" { throw words.error("the member `layout` holds the version") }
         if self.tag != nil, self.isRequired || self.coding != nil || self.isAppended {
             throw words.error("a tagged field must be optional or have a default, without `as` and `appended`")
         }
