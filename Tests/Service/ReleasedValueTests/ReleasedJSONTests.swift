@@ -49,6 +49,28 @@ struct ReleasedJSONTests {
         self.check(InspectorError.self, #"{"code":"denied","message":"m","field":"f"}"#)
     }
 
+    @Test(
+        "Calls to the inspector are read, and written with the members that 0.2.0 and 0.3.0 read",
+        arguments: [
+            (#"{"call":"state","value":null,"operator":false}"#, #"{"call":"state"}"#),
+            (#"{"call":"notes","value":null,"operator":false}"#, #"{"call":"notes","value":null}"#),
+            (#"{"call":"notes","value":[],"operator":false}"#, #"{"call":"notes","value":[]}"#),
+            (#"{"call":"remove-silence","value":"i","operator":false}"#, #"{"call":"remove-silence","value":"i"}"#),
+        ])
+    func calls(released: String, written: String) throws {
+        let call = try #require(InspectorCall(stored: [0] + released.utf8))
+        #expect(call.json == JSONValue(Array(written.utf8)))
+    }
+
+    @Test("A call keeps the rights of an operator") func operatorCall() {
+        self.check(
+            InspectorCall.self,
+            """
+            {"call":"add-silence","value":{"id":"i","owner":{"principal":"p","host":[]},"check":"c","rule":null,
+            "subject":null,"comment":"","ends":8},"operator":true}
+            """)
+    }
+
     @Test("Numbers stay within their bounds, and other versions are refused") func bounds() {
         for text in ["[2,1,0]", "[-1,1,0]", "[0,1099511627776,0]", "[1,2]"] {
             #expect(Availability(stored: [0] + text.utf8) == nil)
