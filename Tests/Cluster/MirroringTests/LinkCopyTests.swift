@@ -90,10 +90,7 @@ private final class Driver: CopyView {
 
 /// A response that lists the partition `count` times, with one batch that ends the source's log.
 private func records(_ offset: Offset, _ letters: String, count: Int = 1) throws -> SourceResponse {
-    var data = FetchResponse.PartitionData()
-    data.partitionIndex = 0
-    data.highWatermark = offset + Int64(letters.count)
-    data.records = .bytes(ByteSlice(try batch(offset, letters)))
+    let data = sourceAnswer(try batch(offset, letters), end: offset + Int64(letters.count))
     var topic = FetchResponse.FetchableTopicResponse()
     topic.topic = "t"
     topic.partitions = Array(repeating: data, count: count)

@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaPrimitives
+import KafkaProtocol
 import KafkaRecords
 import MirrorMetadata
 import Mirroring
@@ -22,7 +23,7 @@ private struct Copier {
 
     @discardableResult
     mutating func answer(_ bytes: [UInt8], end: Offset, error: ErrorCode = .noError) -> PartitionCopy.Action {
-        let answer = SourceAnswer(error: error, highWatermark: end, logStartOffset: 0, records: ByteSlice(bytes))
+        let answer = sourceAnswer(bytes, end: end, error: error)
         return self.perform(
             self.copy.answered(answer, self.rules, scratch: CompressionScratch(), now: self.now, time: self.time))
     }
@@ -45,6 +46,16 @@ private struct Copier {
         self.copy.appended(batches, time: self.time)
         return action
     }
+}
+
+/// The answer for partition 0, whose log begins at offset 0.
+func sourceAnswer(_ bytes: [UInt8], end: Offset, error: ErrorCode = .noError) -> FetchResponse.PartitionData {
+    var answer = FetchResponse.PartitionData()
+    answer.errorCode = error
+    answer.highWatermark = end
+    answer.logStartOffset = 0
+    answer.records = .bytes(ByteSlice(bytes))
+    return answer
 }
 
 /// A batch with one record for each letter.
@@ -203,7 +214,7 @@ struct PartitionCopyTests {
         var copier = Copier()
         copier.answer(try batch(0, "a"), end: 1)
         var copy = copier.copy
-        let answer = SourceAnswer(highWatermark: 5, logStartOffset: 0, records: ByteSlice(try batch(4, "b")))
+        let answer = sourceAnswer(try batch(4, "b"), end: 5)
         let action = copy.answered(
             answer, copier.rules, scratch: CompressionScratch(), now: Instant(nanoseconds: 0), time: 5000)
         guard case .append(let batches) = action else { throw MirrorProblem("it is not taken") }

@@ -1,5 +1,6 @@
 package import ApusCore
 package import KafkaPrimitives
+import KafkaProtocol
 import KafkaRecords
 package import MirrorMetadata
 
@@ -41,11 +42,13 @@ package struct MirroredBatches: Equatable, Sendable {
     /// not be used afterwards.
     ///
     /// It ends before a damaged entry, and throws only if that is the first.
-    init(_ answer: SourceAnswer, after endOffset: Offset, _ rules: CopyRules, scratch: CompressionScratch)
+    init(
+        _ answer: FetchResponse.PartitionData, after endOffset: Offset, _ rules: CopyRules, scratch: CompressionScratch
+    )
         throws(RecordError)
     {
         self.endOffset = endOffset
-        let fetched = answer.records
+        let fetched = answer.bytes
         var scanner = LogEntryScanner(fetched)
         // The batches that stay where they are, and have not been added to the pieces.
         var run = 0..<0

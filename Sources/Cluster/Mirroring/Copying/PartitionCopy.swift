@@ -1,23 +1,8 @@
 package import ApusCore
-package import KafkaPrimitives
+import KafkaPrimitives
+package import KafkaProtocol
 package import KafkaRecords
 package import MirrorMetadata
-
-/// What a broker of the source answers to a fetch of one partition.
-package struct SourceAnswer: Sendable {
-    package var error: ErrorCode
-    package var highWatermark: Offset
-    /// `unknown` before Kafka 0.11.
-    package var logStartOffset: Offset
-    package var records: ByteSlice
-
-    package init(error: ErrorCode = .noError, highWatermark: Offset, logStartOffset: Offset, records: ByteSlice) {
-        self.error = error
-        self.highWatermark = highWatermark
-        self.logStartOffset = logStartOffset
-        self.records = records
-    }
-}
 
 /// The copy of one partition, by its leader in one epoch.
 ///
@@ -85,8 +70,6 @@ package struct PartitionCopy: Sendable {
 
     /// - Parameter safeSince: see `MirrorTopic.safeSince`.
     package init(safeSince: Timestamp, time: Timestamp) { self.currency = Currency(safeSince: safeSince, time: time) }
-
-    package var wantsFetch: Bool { [.verifying, .probing, .copying].contains(self.phase) }
 
     /// The offset up to which our log may follow the source's start.
     package var deletableEnd: Offset? { self.phase == .copying ? self.sourceStart : nil }
@@ -182,32 +165,34 @@ package struct PartitionCopy: Sendable {
     // MARK: - Answers
 
     package mutating func answered(
-        _ answer: SourceAnswer, _ rules: CopyRules, scratch: CompressionScratch, now: Instant, time: Timestamp
+        _ answer: FetchResponse.PartitionData, _ rules: CopyRules, scratch: CompressionScratch, now: Instant,
+        time: Timestamp
     ) -> Action {
-        guard self.wantsFetch else { return .none }
-        guard answer.error != .offsetOutOfRange else {
+        guard [Phase.verifying, .probing, .copying].contains(self.phase) else { return .none }
+        guard answer.errorCode != .offsetOutOfRange else {
             if self.check?.isReading == true { self.failForTombstones() } else { self.phase = .locating }
             return .none
         }
-        guard answer.error == .noError, answer.highWatermark >= 0 else { return .reroute(answer.error) }
+        guard answer.errorCode == .noError, answer.highWatermark >= 0 else { return .reroute(answer.errorCode) }
         self.sourceEnd = answer.highWatermark
+        // A fetch tells the start since Kafka 0.11.
         if answer.logStartOffset >= 0 { self.sourceStart = answer.logStartOffset }
-        let isEmpty = answer.records.isEmpty && answer.highWatermark > self.position
+        let isEmpty = answer.bytes.isEmpty && answer.highWatermark > self.position
         self.emptySince = isEmpty ? self.emptySince ?? now : nil
-        self.fragmentSize = answer.records.sizeOfFragment ?? (answer.records.isEmpty ? self.fragmentSize : 0)
+        self.fragmentSize = answer.bytes.sizeOfFragment ?? (answer.bytes.isEmpty ? self.fragmentSize : 0)
         guard self.fragmentSize <= MirroredBatches.batchBytesMax else {
             self.fail("the source's batch at offset \(self.position) has more than 128 MiB")
             return .none
         }
         guard self.hasReachedOurEnd(answer.highWatermark) else { return .none }
         return self.attempt(rules, time: time) { (copy) throws(RecordError) in
-            if copy.phase == .verifying { try copy.verify(answer.records, rules, scratch: scratch) }
+            if copy.phase == .verifying { try copy.verify(answer.bytes, rules, scratch: scratch) }
             guard copy.phase == .copying else { return nil }
             if let check = copy.check, check.isReading {
                 return try MirroredBatches(answer, after: check.cursor, rules, scratch: scratch)
             }
             // The log is empty at a higher offset than our end.
-            if answer.records.isEmpty, answer.highWatermark == copy.position, copy.position > copy.endOffset {
+            if answer.bytes.isEmpty, answer.highWatermark == copy.position, copy.position > copy.endOffset {
                 return try MirroredBatches(gap: copy.endOffset..<copy.position, rules)
             }
             return try MirroredBatches(answer, after: copy.endOffset, rules, scratch: scratch)

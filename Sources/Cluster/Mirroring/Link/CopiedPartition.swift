@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaPrimitives
+import KafkaProtocol
 import KafkaRecords
 import MirrorMetadata
 import Replication
@@ -129,11 +130,13 @@ struct CopiedPartition {
 
     // MARK: - The source
 
-    mutating func answered(_ answer: SourceAnswer, askedAt: Timestamp, _ view: some CopyView) -> PartitionCopy.Action {
+    mutating func answered(_ answer: FetchResponse.PartitionData, askedAt: Timestamp, _ view: some CopyView)
+        -> PartitionCopy.Action
+    {
         precondition(self.route != nil, "a partition without a route is in a session")
         if self.answeringRoute?.leader != self.route?.leader { self.copy.sourceLeaderChanged() }
         self.answeringRoute = self.route
-        if answer.error == .noError {
+        if answer.errorCode == .noError {
             self.problem = nil
             self.answeredAt = askedAt
             self.isAnswered = true

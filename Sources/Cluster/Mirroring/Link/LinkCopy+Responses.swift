@@ -54,13 +54,10 @@ extension LinkCopy {
     }
 
     private mutating func answered(
-        _ data: FetchResponse.PartitionData, for name: TopicPartition, askedAt: Timestamp, from node: NodeID,
+        _ answer: FetchResponse.PartitionData, for name: TopicPartition, askedAt: Timestamp, from node: NodeID,
         _ view: some CopyView
     ) {
-        let answer = SourceAnswer(
-            error: data.errorCode, highWatermark: data.highWatermark, logStartOffset: data.logStartOffset,
-            records: data.bytes)
-        guard self.lines[node]?.session.accepts(name, hasRecords: !answer.records.isEmpty) == true else { return }
+        guard self.lines[node]?.session.accepts(name, hasRecords: !answer.bytes.isEmpty) == true else { return }
         // A faulty source may list a partition twice.
         guard self.partitions[name]?.isAppending == false, self.lines[node]?.held[name] == nil else { return }
         // What was known of the partition has held until the previous response.
