@@ -12,7 +12,7 @@ private final class Driver: CopyView {
     let scratch = CompressionScratch()
     var now = Instant(nanoseconds: 0)
     var machine = LinkCopy(MirrorLink(name: "old", id: 7, file: "old"))
-    var connection: SourceConnection? = SourceConnection(fetchVersion: 12, fetchVersionByName: 12, tellsConfigs: true)
+    var connection: SourceConnection? = SourceConnection { _, newest in min(newest, 12) }
     var refusal: ErrorCode?
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []

@@ -1,4 +1,5 @@
 package import ApusCore
+package import KafkaProtocol
 package import KafkaRecords
 package import Replication
 
@@ -42,9 +43,10 @@ package struct SourceConnection: Sendable {
     /// Kafka 0.10 does not tell its configs, even if other brokers of its cluster are newer.
     let tellsConfigs: Bool
 
-    package init(fetchVersion: Int16?, fetchVersionByName: Int16?, tellsConfigs: Bool) {
-        self.fetchVersion = fetchVersion
-        self.fetchVersionByName = fetchVersionByName
-        self.tellsConfigs = tellsConfigs
+    /// - Parameter version: the newest common version of an API, up to a limit.
+    package init(version: (APIKey, Int16) -> Int16?) {
+        self.fetchVersion = version(.fetch, FetchRequest.validVersions.upperBound)
+        self.fetchVersionByName = version(.fetch, FetchRequest.newestByName)
+        self.tellsConfigs = version(.describeConfigs, DescribeConfigsRequest.validVersions.upperBound) != nil
     }
 }

@@ -99,7 +99,9 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
 
     private func advance() {
         for node in self.machine.leaders {
-            let connection = self.source?.client.channel(to: node).map { SourceConnection($0) }
+            let connection = self.source?.client.channel(to: node).map {
+                SourceConnection(version: $0.version(of:newest:))
+            }
             self.input { $0.observe(connection, to: node, self) }
         }
         self.input { $0.advance(self) }
@@ -173,12 +175,14 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         client.ask(MetadataRequest(describing: topics), of: .anyBroker, deadline: self.now + Self.lookupTimeout) {
             [weak self, weak client] result in
             guard let self, let client, client === self.source?.client else { return }
-            switch result.mapError({ MirrorProblem(source: $0) }).flatMap({ self.link.metadata(in: $0) }) {
-            case .success(let metadata):
+            do throws(MirrorProblem) {
+                var metadata = ClientMetadata()
+                metadata.apply(try result.mapError(MirrorProblem.init(source:)).get())
+                if let problem = MirrorProblem(otherClusterIn: metadata, self.link) { throw problem }
                 client.learn(Array(metadata.brokers.values))
                 self.input { $0.leadersFound(self, route: metadata.route(of:)) }
-            case .failure(let problem):
-                self.input { $0.lookupFailed(problem, now: self.now) }
+            } catch {
+                self.input { $0.lookupFailed(error, now: self.now) }
             }
             self.advance()
         }
@@ -224,7 +228,11 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         self.services.ownClient.ask(request, of: .broker(self.services.localID), deadline: deadline) {
             [weak self] result in
             guard let self else { return }
-            let tail = Result<ByteSlice, any Error> { try result.get().onlyRecords() }
+            let tail = Result<ByteSlice, any Error> {
+                guard let data = try result.get().responses.first?.partitions.first else { return .empty }
+                guard data.errorCode == .noError else { throw MirrorProblem("\(data.errorCode)") }
+                return data.bytes
+            }
             // A request can fail at once, and no input may come between the appends of a response.
             self.post { $0.tailRead(tail, of: id, endOffset: endOffset, self) }
         }
@@ -276,40 +284,11 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
     }
 }
 
-// MARK: - The client's values as the machine takes them
-
-extension SourceConnection {
-    fileprivate init(_ channel: RequestChannel) {
-        let configs = channel.version(of: .describeConfigs, newest: DescribeConfigsRequest.validVersions.upperBound)
-        self.init(
-            fetchVersion: channel.version(of: .fetch, newest: FetchRequest.validVersions.upperBound),
-            fetchVersionByName: channel.version(of: .fetch, newest: FetchRequest.newestByName),
-            tellsConfigs: configs != nil)
-    }
-}
-
-extension MirrorLink {
-    fileprivate func metadata(in response: MetadataResponse) -> Result<ClientMetadata, MirrorProblem> {
-        var metadata = ClientMetadata()
-        metadata.apply(response)
-        if let problem = MirrorProblem(otherClusterIn: metadata, self) { return .failure(problem) }
-        return .success(metadata)
-    }
-}
-
 extension ClientMetadata {
     func route(of name: TopicPartition) -> SourceRoute {
         let state = self.partition(name.topic, name.partition)
         return SourceRoute(
             topicID: self.topics[name.topic]?.id ?? .zero, leader: state?.leader ?? NodeID.none,
             leaderEpoch: state?.leaderEpoch ?? .unknown, error: self.failures[name.topic])
-    }
-}
-
-extension FetchResponse {
-    fileprivate func onlyRecords() throws -> ByteSlice {
-        guard let data = self.responses.first?.partitions.first else { return .empty }
-        guard data.errorCode == .noError else { throw MirrorProblem("\(data.errorCode)") }
-        return data.bytes
     }
 }
