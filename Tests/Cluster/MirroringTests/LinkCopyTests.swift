@@ -13,7 +13,7 @@ private final class Driver: CopyView {
     var now = Instant(nanoseconds: 0)
     var machine = LinkCopy(MirrorLink(name: "old", id: 7, file: "old"))
     var connection: SourceConnection? = SourceConnection { _, newest in min(newest, 12) }
-    var refusal: ErrorCode?
+    var refusal = ErrorCode.noError
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []
     private var endOffset: Offset = 0
@@ -66,12 +66,8 @@ private final class Driver: CopyView {
         if case .send(_, let line) = effect { self.line = line }
         switch effect {
         case .append(let batches, let id, let start):
-            if let refusal = self.refusal {
-                self.machine.appendFailed(refusal, to: id, self)
-            } else {
-                self.endOffset = batches.endOffset
-                self.machine.appended(batches, to: id, isDiskBehind: false, self)
-            }
+            if self.refusal == .noError { self.endOffset = batches.endOffset }
+            self.machine.appended(batches, to: id, error: self.refusal, isDiskBehind: false, self)
             return "append \(start)..<\(batches.endOffset)"
         case .confirm(let verdicts):
             self.verdicts = verdicts

@@ -46,7 +46,6 @@ package struct TopicPlan: Equatable, Sendable {
     }
 
     private mutating func compare(_ topic: SourceTopic, with ours: TopicImage, _ mirror: MirrorTopic) {
-        precondition(mirror.isFollowing, "a failed or promoted topic follows its source")
         if !mirror.mayBeCopy(of: topic.id) {
             self.replaced[ours.id] = Self.createdAgain
         } else if topic.partitionCount < ours.partitions.count {

@@ -188,17 +188,17 @@ struct CopiedPartition {
         effects.append(.append(batches, to: self.id, after: self.copy.endOffset))
     }
 
-    mutating func appended(_ batches: MirroredBatches, isDiskBehind: Bool) {
+    mutating func appended(_ batches: MirroredBatches, error: ErrorCode, isDiskBehind: Bool) {
+        precondition(self.isAppending, "no append is in flight")
         self.isAppending = false
+        guard error == .noError else {
+            self.problem = Self.problem(of: error)
+            return
+        }
         self.isDiskBehind = isDiskBehind
         self.lookupBackoff.reset()
         self.copy.appended(batches, time: self.answeredAt)
         self.window.appended(batches.bytes.count)
-    }
-
-    mutating func appendFailed(_ error: ErrorCode) {
-        self.isAppending = false
-        self.problem = Self.problem(of: error)
     }
 
     private static func problem(of refusal: ErrorCode) -> MirrorProblem {

@@ -15,7 +15,7 @@ package enum CopyEffect: Equatable {
     case send(SourceRequest, on: LineID)
     /// Read the last batch of our log: `tailRead`.
     case readTail(CopyID, endOffset: Offset)
-    /// Append to our log: `appended` or `appendFailed`, before any other kind of input.
+    /// Append to our log: `appended`, before any other kind of input.
     case append(MirroredBatches, to: CopyID, after: Offset)
     /// Delete the committed records of our log below this offset.
     case followStart(Offset, of: CopyID)

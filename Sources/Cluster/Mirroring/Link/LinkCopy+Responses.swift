@@ -31,10 +31,12 @@ extension LinkCopy {
         _ response: FetchResponse, version: Int16, askedAt: Timestamp, from node: NodeID, _ view: some CopyView
     ) {
         let now = view.now
-        guard let topics = self.lines[node]?.responded(response, version: version, now: now) else { return }
+        guard self.lines[node]?.responded(response, version: version, now: now) == true else { return }
+        let topics = self.lines[node]?.topics ?? [:]
         var byteCount = 0
-        for (topic, answers) in topics {
-            for answer in answers {
+        for entry in response.responses {
+            guard let topic = entry.topic.isEmpty ? topics[entry.topicId] : entry.topic else { continue }
+            for answer in entry.partitions {
                 byteCount += answer.bytes.count
                 let name = TopicPartition(topic: topic, partition: answer.partitionIndex)
                 self.answered(answer, for: name, askedAt: askedAt, from: node, view)
@@ -133,23 +135,19 @@ extension LinkCopy {
         }
     }
 
-    /// Our log has taken the batches. With `isDiskBehind`, the partition waits for `diskCaughtUp`.
-    package mutating func appended(_ batches: MirroredBatches, to id: CopyID, isDiskBehind: Bool, _ view: some CopyView)
-    {
-        precondition(self.partitions[id.name]?.isAppending == true, "no append is in flight")
-        self.partitions[id.name]?.appended(batches, isDiskBehind: isDiskBehind)
-        self.lookup.backoff.reset()
-        self.copied.bytes += Int64(batches.bytes.count)
-        self.copied.records += Int64(batches.recordCount)
-        self.resume(id.name, view)
-    }
-
-    /// Our log has refused the batches.
-    package mutating func appendFailed(_ error: ErrorCode, to id: CopyID, _ view: some CopyView) {
-        precondition(self.partitions[id.name]?.isAppending == true, "no append is in flight")
-        self.partitions[id.name]?.appendFailed(error)
+    /// Our log has taken or refused the batches. With `isDiskBehind`, the partition waits for `diskCaughtUp`.
+    package mutating func appended(
+        _ batches: MirroredBatches, to id: CopyID, error: ErrorCode, isDiskBehind: Bool, _ view: some CopyView
+    ) {
+        self.partitions[id.name]?.appended(batches, error: error, isDiskBehind: isDiskBehind)
         // Too few replicas leave our log as it was, so the same position is fetched again.
-        if error == .notEnoughReplicas { self.resume(id.name, view) } else { self.unroute(id.name, view) }
+        guard error == .noError || error == .notEnoughReplicas else { return self.unroute(id.name, view) }
+        if error == .noError {
+            self.lookup.backoff.reset()
+            self.copied.bytes += Int64(batches.bytes.count)
+            self.copied.records += Int64(batches.recordCount)
+        }
+        self.resume(id.name, view)
     }
 
     /// The last records of a partition are written to the disk.

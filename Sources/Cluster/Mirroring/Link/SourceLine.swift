@@ -21,7 +21,7 @@ struct SourceLine {
     /// When the first offsets of all partitions were last asked for.
     private var startsAskedAt: Instant?
     /// The topics of the session by their ids at the source.
-    private var topics: [TopicID: String] = [:]
+    private(set) var topics: [TopicID: String] = [:]
     private var ids: [String: TopicID] = [:]
     private var usesIDs = true
 
@@ -103,20 +103,13 @@ struct SourceLine {
         return .fetch(self.nextFetch(version: version, wait: wait, throttle: throttle), version: version)
     }
 
-    /// Returns the answers with the names of their topics; nil if the session has failed.
-    mutating func responded(
-        _ response: FetchResponse, version: Int16, now: Instant
-    ) -> [(String, [FetchResponse.PartitionData])]? {
+    /// Returns false if the session has failed.
+    mutating func responded(_ response: FetchResponse, version: Int16, now: Instant) -> Bool {
         // Before version 8, the source has delayed the response itself.
         if version >= 8 { self.quietUntil = now + .milliseconds(Int64(min(response.throttleTimeMs, 60_000))) }
-        guard self.session.responded(error: response.errorCode, sessionID: response.sessionId) else {
-            self.quietUntil = max(self.quietUntil, now + LinkCopy.refusalPause)
-            return nil
-        }
-        return response.responses.compactMap { topic -> (String, [FetchResponse.PartitionData])? in
-            let name: String? = topic.topic.isEmpty ? self.topics[topic.topicId] : topic.topic
-            return name.map { ($0, topic.partitions) }
-        }
+        let isValid = self.session.responded(error: response.errorCode, sessionID: response.sessionId)
+        if !isValid { self.quietUntil = max(self.quietUntil, now + LinkCopy.refusalPause) }
+        return isValid
     }
 
     func checkInvariants() {

@@ -244,10 +244,10 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         let reply = partition.append(
             mirrored: batches.bytes, after: endOffset, in: id.leaderEpoch, now: self.now, time: self.time)
         self.services.storageWork.follow(reply, of: partition)
-        guard reply.error == .noError else { return self.input { $0.appendFailed(reply.error, to: id, self) } }
-        partition.traffic.produced(bytes: batches.bytes.count, records: batches.recordCount)
         let isDiskBehind = self.services.storageWork.isDiskBehind(reply.cachedByteCount)
-        self.input { $0.appended(batches, to: id, isDiskBehind: isDiskBehind, self) }
+        self.input { $0.appended(batches, to: id, error: reply.error, isDiskBehind: isDiskBehind, self) }
+        guard reply.error == .noError else { return }
+        partition.traffic.produced(bytes: batches.bytes.count, records: batches.recordCount)
         if isDiskBehind { partition.afterWriteOut { self.post { $0.diskCaughtUp(with: id) } } }
     }
 
