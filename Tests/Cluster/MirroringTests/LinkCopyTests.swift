@@ -103,6 +103,18 @@ struct LinkCopyTests {
         #expect(try driver.receive(records(0, "ab", count: count)) == ["append 0..<2", "fetch 2"])
     }
 
+    @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")
+    func currency() throws {
+        let driver = Driver()
+        driver.findLeader()
+        driver.advance(milliseconds: 1000)
+        try driver.receive(records(0, "a"))
+        driver.advance(milliseconds: 20_000)
+        try driver.receive(records(1, "b"))
+        let progress = try #require(driver.machine.report(driver).partitions.first)
+        #expect(progress.safeSince == 1000)
+    }
+
     @Test("after a lost connection, the leader is looked up and our tail is read before any fetch")
     func lostConnection() throws {
         let driver = Driver()
@@ -134,12 +146,12 @@ struct LinkCopyTests {
         #expect(try driver.receive(records(0, "a")) == ["append 0..<1", "wake in 20"])
     }
 
-    @Test("holes are held until the source has told its retention")
+    @Test("holes are held until the source has told its retention, even if the response lists them twice")
     func heldHoles() throws {
         let driver = Driver()
         driver.findLeader()
         try driver.receive(records(0, "a"))
-        #expect(try driver.receive(records(4, "b")) == ["retentions"])
+        #expect(try driver.receive(records(4, "b", count: 2)) == ["retentions"])
         #expect(driver.receive(.retentions(["t": 60_000])) == ["append 1..<5", "fetch 5"])
     }
 
