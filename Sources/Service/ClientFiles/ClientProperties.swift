@@ -35,7 +35,7 @@ package struct ClientProperties {
             tls.trust = try stores.trust()
             tls.identity = try stores.identity()
         } catch {
-            throw CommandFailure("\(self.file): \(error.message)")
+            throw CommandFailure("\(self.file): \(error)")
         }
         // Kafka's default is https. An empty value disables host name verification.
         tls.checksHost = (self["ssl.endpoint.identification.algorithm"] ?? "https").lowercased() == "https"

@@ -12,8 +12,8 @@ private final class Driver: CopyView {
     let scratch = CompressionScratch()
     var now = Instant(nanoseconds: 0)
     var machine = LinkCopy(MirrorLink(name: "old", id: 7, file: "old"))
-    var connection: SourceConnection? = SourceConnection(fetchVersion: 12, fetchVersionByName: 12, tellsConfigs: true)
-    var refusal: ErrorCode?
+    var connection: SourceConnection? = SourceConnection { _, newest in min(newest, 12) }
+    var refusal = ErrorCode.noError
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []
     private var endOffset: Offset = 0
@@ -66,12 +66,8 @@ private final class Driver: CopyView {
         if case .send(_, let line) = effect { self.line = line }
         switch effect {
         case .append(let batches, let id, let start):
-            if let refusal = self.refusal {
-                self.machine.appendFailed(refusal, to: id, self)
-            } else {
-                self.endOffset = batches.endOffset
-                self.machine.appended(batches, to: id, isDiskBehind: false, self)
-            }
+            if self.refusal == .noError { self.endOffset = batches.endOffset }
+            self.machine.appended(batches, to: id, error: self.refusal, isDiskBehind: false, self)
             return "append \(start)..<\(batches.endOffset)"
         case .confirm(let verdicts):
             self.verdicts = verdicts
@@ -90,10 +86,7 @@ private final class Driver: CopyView {
 
 /// A response that lists the partition `count` times, with one batch that ends the source's log.
 private func records(_ offset: Offset, _ letters: String, count: Int = 1) throws -> SourceResponse {
-    var data = FetchResponse.PartitionData()
-    data.partitionIndex = 0
-    data.highWatermark = offset + Int64(letters.count)
-    data.records = .bytes(ByteSlice(try batch(offset, letters)))
+    let data = sourceAnswer(try batch(offset, letters), end: offset + Int64(letters.count))
     var topic = FetchResponse.FetchableTopicResponse()
     topic.topic = "t"
     topic.partitions = Array(repeating: data, count: count)
@@ -108,6 +101,18 @@ struct LinkCopyTests {
         let driver = Driver()
         #expect(driver.findLeader() == ["wake in 0", "fetch 0"])
         #expect(try driver.receive(records(0, "ab", count: count)) == ["append 0..<2", "fetch 2"])
+    }
+
+    @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")
+    func currency() throws {
+        let driver = Driver()
+        driver.findLeader()
+        driver.advance(milliseconds: 1000)
+        try driver.receive(records(0, "a"))
+        driver.advance(milliseconds: 20_000)
+        try driver.receive(records(1, "b"))
+        let progress = try #require(driver.machine.report(driver).partitions.first)
+        #expect(progress.safeSince == 1000)
     }
 
     @Test("after a lost connection, the leader is looked up and our tail is read before any fetch")
@@ -141,12 +146,12 @@ struct LinkCopyTests {
         #expect(try driver.receive(records(0, "a")) == ["append 0..<1", "wake in 20"])
     }
 
-    @Test("holes are held until the source has told its retention")
+    @Test("holes are held until the source has told its retention, even if the response lists them twice")
     func heldHoles() throws {
         let driver = Driver()
         driver.findLeader()
         try driver.receive(records(0, "a"))
-        #expect(try driver.receive(records(4, "b")) == ["retentions"])
+        #expect(try driver.receive(records(4, "b", count: 2)) == ["retentions"])
         #expect(driver.receive(.retentions(["t": 60_000])) == ["append 1..<5", "fetch 5"])
     }
 

@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import KafkaPrimitives
+import KafkaProtocol
 import KafkaRecords
 import Replication
 
@@ -129,11 +130,13 @@ struct CopiedPartition {
 
     // MARK: - The source
 
-    mutating func answered(_ answer: SourceAnswer, askedAt: Timestamp, _ view: some CopyView) -> PartitionCopy.Action {
+    mutating func answered(_ answer: FetchResponse.PartitionData, askedAt: Timestamp, _ view: some CopyView)
+        -> PartitionCopy.Action
+    {
         precondition(self.route != nil, "a partition without a route is in a session")
         if self.answeringRoute?.leader != self.route?.leader { self.copy.sourceLeaderChanged() }
         self.answeringRoute = self.route
-        if answer.error == .noError {
+        if answer.errorCode == .noError {
             self.problem = nil
             self.answeredAt = askedAt
             self.isAnswered = true
@@ -185,17 +188,17 @@ struct CopiedPartition {
         effects.append(.append(batches, to: self.id, after: self.copy.endOffset))
     }
 
-    mutating func appended(_ batches: MirroredBatches, isDiskBehind: Bool) {
+    mutating func appended(_ batches: MirroredBatches, error: ErrorCode, isDiskBehind: Bool) {
+        precondition(self.isAppending, "no append is in flight")
         self.isAppending = false
+        guard error == .noError else {
+            self.problem = Self.problem(of: error)
+            return
+        }
         self.isDiskBehind = isDiskBehind
         self.lookupBackoff.reset()
         self.copy.appended(batches, time: self.answeredAt)
         self.window.appended(batches.bytes.count)
-    }
-
-    mutating func appendFailed(_ error: ErrorCode) {
-        self.isAppending = false
-        self.problem = Self.problem(of: error)
     }
 
     private static func problem(of refusal: ErrorCode) -> MirrorProblem {
