@@ -163,16 +163,16 @@ package struct Controller: ReplicatedStateMachine {
         RecordDraft(image: self.image, appendOffset: offset)
     }
 
-    /// Checks that a request comes from the current process of a registered broker.
-    func checkBrokerEpoch(_ broker: NodeID, _ epoch: BrokerEpoch) throws(ControllerError) -> BrokerRegistration {
-        guard let registration = self.image.brokers[broker] else {
-            throw ControllerError(.staleBrokerEpoch, "No broker registration found for broker id \(broker)")
-        }
-        guard registration.epoch == epoch else {
-            throw ControllerError(
-                .staleBrokerEpoch, "Expected broker epoch \(registration.epoch), but got broker epoch \(epoch)")
-        }
+    /// Nil unless a request with `epoch` comes from the current process of a registered broker.
+    func currentRegistration(of broker: NodeID, epoch: BrokerEpoch) -> BrokerRegistration? {
+        guard let registration = self.image.brokers[broker], registration.epoch == epoch else { return nil }
         return registration
+    }
+
+    /// The values that a request names more than once.
+    package static func repeated<Value: Hashable>(_ values: [Value]) -> Set<Value> {
+        var seen: Set<Value> = []
+        return Set(values.filter { !seen.insert($0).inserted })
     }
 
     /// Whether a config may apply to a partition that satisfies `condition`. The checks that it starts visit all

@@ -41,12 +41,6 @@ package struct TransactionListing: Hashable, Sendable {
     package var transactionalID: String
     package var producerID: ProducerID
     package var state: Transaction.State
-
-    package init(transactionalID: String, producerID: ProducerID, state: Transaction.State) {
-        self.transactionalID = transactionalID
-        self.producerID = producerID
-        self.state = state
-    }
 }
 
 /// The markers of a transaction, to be sent to the leaders of its partitions.

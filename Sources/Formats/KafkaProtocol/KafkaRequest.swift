@@ -19,6 +19,14 @@ public protocol WholeErrorResponse: KafkaResponse {
     var errorCode: ErrorCode { get set }
 }
 
+extension WholeErrorResponse {
+    /// A response whose other fields have their defaults.
+    package init(error: ErrorCode) {
+        self.init()
+        self.errorCode = error
+    }
+}
+
 /// A response with a throttle time. The conformances are generated.
 public protocol ThrottledResponse: KafkaResponse {
     /// The first version with a throttle time if that is the first field; nil if another field precedes it.

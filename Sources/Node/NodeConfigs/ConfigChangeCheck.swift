@@ -144,7 +144,8 @@ package final class ConfigChangeCheck: Sendable {
     ) {
         let amend: Amendment<Message> = { response in
             for (resource, text) in refusals.sorted(by: { $0.key < $1.key }) {
-                Message.refuse(resource, text, in: &response)
+                // INVALID_REQUEST is Kafka's code for invalid configs of brokers.
+                Message.answer(resource, with: .invalidRequest, message: text, in: &response)
             }
         }
         var rest = message

@@ -174,7 +174,7 @@ extension RandomHistory {
         resource.configs = [config]
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
-        try self.test.run { $0.incrementalAlterConfigs(request, context: $1) }
+        try self.test.run { $0.alterConfigs(request, context: $1) }
         return "set \(config.name)=\(config.value ?? "") of \(resource.resourceName)"
     }
 

@@ -20,14 +20,10 @@ extension Controller {
     package mutating func brokerHeartbeat(
         _ request: BrokerHeartbeatRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, BrokerHeartbeatResponse> {
-        var response = BrokerHeartbeatResponse()
-        let registration: BrokerRegistration
-        do throws(ControllerError) {
-            registration = try self.checkBrokerEpoch(request.brokerId, request.brokerEpoch)
-        } catch {
-            response.errorCode = error.code
-            return CommandResult(records: [], response: response)
+        guard let registration = self.currentRegistration(of: request.brokerId, epoch: request.brokerEpoch) else {
+            return .answer(BrokerHeartbeatResponse(error: .staleBrokerEpoch))
         }
+        var response = BrokerHeartbeatResponse()
         let broker = request.brokerId
         let registrationOffset = self.sessions[broker]?.registrationOffset ?? Offset(registration.epoch.rawValue)
         response.isCaughtUp = request.currentMetadataOffset >= registrationOffset

@@ -8,9 +8,7 @@ extension RecordDraft {
         guard let registration = self.image.brokers[broker] else { return }
         let partitions = self.image.partitions { $0.isr.contains(broker) }
         self.updateLeadersAndISRs(of: partitions, leaving: broker, policy: policy)
-        var record = BrokerRegistrationChangeRecord()
-        record.brokerId = broker
-        record.brokerEpoch = registration.epoch
+        var record = BrokerRegistrationChangeRecord(of: registration)
         record.fenced = 1
         self.append(.brokerRegistrationChange(record))
     }
@@ -18,9 +16,7 @@ extension RecordDraft {
     /// Unfences a broker and elects it for partitions without a leader.
     mutating func unfence(_ broker: NodeID, policy: PartitionPolicy) {
         guard let registration = self.image.brokers[broker] else { return }
-        var record = BrokerRegistrationChangeRecord()
-        record.brokerId = broker
-        record.brokerEpoch = registration.epoch
+        var record = BrokerRegistrationChangeRecord(of: registration)
         record.fenced = -1
         self.append(.brokerRegistrationChange(record))
         let partitions = self.image.partitions { !$0.hasLeader }
@@ -31,9 +27,7 @@ extension RecordDraft {
     mutating func beginControlledShutdown(of broker: NodeID, policy: PartitionPolicy) {
         guard let registration = self.image.brokers[broker] else { return }
         if !registration.isInControlledShutdown {
-            var record = BrokerRegistrationChangeRecord()
-            record.brokerId = broker
-            record.brokerEpoch = registration.epoch
+            var record = BrokerRegistrationChangeRecord(of: registration)
             record.inControlledShutdown = 1
             self.append(.brokerRegistrationChange(record))
         }
@@ -65,9 +59,7 @@ extension RecordDraft {
             return failed.contains(directory)
         }
         self.updateLeadersAndISRs(of: affected, leaving: broker, policy: policy)
-        var record = BrokerRegistrationChangeRecord()
-        record.brokerId = broker
-        record.brokerEpoch = registration.epoch
+        var record = BrokerRegistrationChangeRecord(of: registration)
         record.logDirs = registration.logDirectories.filter { !failed.contains($0) }
         // A broker without online directories exits by itself. An empty list would mean "no change".
         if !record.logDirs.isEmpty { self.append(.brokerRegistrationChange(record)) }
@@ -78,10 +70,17 @@ extension RecordDraft {
         guard let directories, let registration = self.image.brokers[broker] else { return }
         let cordoned = Array(directories.sorted().prefix(BrokerRegistration.logDirectoriesMax))
         guard cordoned != registration.cordonedLogDirectories else { return }
-        var record = BrokerRegistrationChangeRecord()
-        record.brokerId = broker
-        record.brokerEpoch = registration.epoch
+        var record = BrokerRegistrationChangeRecord(of: registration)
         record.cordonedLogDirs = cordoned
         self.append(.brokerRegistrationChange(record))
+    }
+}
+
+extension BrokerRegistrationChangeRecord {
+    /// A record that changes nothing yet.
+    fileprivate init(of registration: BrokerRegistration) {
+        self.init()
+        self.brokerId = registration.id
+        self.brokerEpoch = registration.epoch
     }
 }

@@ -1,79 +1,38 @@
 import ApusCore
 import ClusterMetadata
+import KafkaPrimitives
 package import KafkaProtocol
 package import KafkaStoredMessages
 package import StateMachine
 
 extension Controller {
+    /// AlterConfigs, key 33, versions 0-2: replaces all configs of a resource.
     /// IncrementalAlterConfigs, key 44, versions 0-1: sets, deletes, appends to and subtracts from configs.
     ///
     /// Each resource succeeds or fails separately. The records of all successful ones are written together.
-    package mutating func incrementalAlterConfigs(
-        _ request: IncrementalAlterConfigsRequest, context: ControllerContext
-    ) -> CommandResult<MetadataRecord, IncrementalAlterConfigsResponse> {
-        var response = IncrementalAlterConfigsResponse()
+    package mutating func alterConfigs<Message: ConfigChangeRequest>(
+        _ request: Message, context: ControllerContext
+    ) -> CommandResult<MetadataRecord, Message.Response> {
+        var response = Message.Response()
         var draft = self.draft(at: context.appendOffset)
-        let repeated = Self.repeated(
-            request.resources.map { ConfigResource(kind: .init(rawValue: $0.resourceType), name: $0.resourceName) })
+        let repeated = Self.repeated(request.resources.map { Message.resource(of: $0) })
         for target in request.resources {
-            let resource = ConfigResource(kind: .init(rawValue: target.resourceType), name: target.resourceName)
-            var answer = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
-            answer.resourceType = target.resourceType
-            answer.resourceName = target.resourceName
-            answer.errorMessage = nil
+            let resource = Message.resource(of: target)
             do throws(ControllerError) {
                 try Self.check(resource, isRepeated: repeated.contains(resource))
                 // As in Kafka, a broker is checked before its configs, and a topic after them.
                 if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
-                let change = try ConfigurationChange(target, in: draft.image, rules: self.rules)
+                let change = try Message.change(target, in: draft.image, rules: self.rules)
                 try Self.checkNotMirrored(change, in: draft.image)
                 try self.write(change, in: &draft)
+                Message.answer(resource, with: .noError, message: nil, in: &response)
             } catch {
-                answer.errorCode = error.code
-                answer.errorMessage = error.message
+                Message.answer(resource, with: error.code, message: error.message, in: &response)
             }
-            response.responses.append(answer)
         }
         if request.validateOnly { return CommandResult(records: [], response: response) }
         Self.appendClearedELRs(to: &draft)
         return self.finish(draft, response, now: context.now)
-    }
-
-    /// AlterConfigs, key 33, versions 0-2: replaces all configs of a resource.
-    package mutating func alterConfigs(
-        _ request: AlterConfigsRequest, context: ControllerContext
-    ) -> CommandResult<MetadataRecord, AlterConfigsResponse> {
-        var response = AlterConfigsResponse()
-        var draft = self.draft(at: context.appendOffset)
-        let repeated = Self.repeated(
-            request.resources.map { ConfigResource(kind: .init(rawValue: $0.resourceType), name: $0.resourceName) })
-        for target in request.resources {
-            let resource = ConfigResource(kind: .init(rawValue: target.resourceType), name: target.resourceName)
-            var answer = AlterConfigsResponse.AlterConfigsResourceResponse()
-            answer.resourceType = target.resourceType
-            answer.resourceName = target.resourceName
-            answer.errorMessage = nil
-            do throws(ControllerError) {
-                try Self.check(resource, isRepeated: repeated.contains(resource))
-                // As in Kafka, a broker is checked before its configs, and a topic after them.
-                if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
-                let change = try ConfigurationChange(target, in: draft.image)
-                try Self.checkNotMirrored(change, in: draft.image)
-                try self.write(change, in: &draft)
-            } catch {
-                answer.errorCode = error.code
-                answer.errorMessage = error.message
-            }
-            response.responses.append(answer)
-        }
-        if request.validateOnly { return CommandResult(records: [], response: response) }
-        Self.appendClearedELRs(to: &draft)
-        return self.finish(draft, response, now: context.now)
-    }
-
-    private static func repeated(_ resources: [ConfigResource]) -> Set<ConfigResource> {
-        var seen: Set<ConfigResource> = []
-        return Set(resources.filter { !seen.insert($0).inserted })
     }
 
     /// No entry of a repeated resource is applied, because a client could not tell which of them failed.

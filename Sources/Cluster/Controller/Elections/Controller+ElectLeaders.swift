@@ -48,8 +48,7 @@ extension Controller {
     }
 
     private static func refusal(ofUnknownElection request: ElectLeadersRequest) -> ElectLeadersResponse {
-        var response = ElectLeadersResponse()
-        response.errorCode = .invalidRequest
+        var response = ElectLeadersResponse(error: .invalidRequest)
         response.replicaElectionResults = (request.topicPartitions ?? []).map { topic in
             var result = ElectLeadersResponse.ReplicaElectionResult()
             result.topic = topic.topic

@@ -12,13 +12,10 @@ extension Controller {
     package mutating func alterPartition(
         _ request: AlterPartitionRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, AlterPartitionResponse> {
-        var response = AlterPartitionResponse()
-        do throws(ControllerError) {
-            _ = try self.checkBrokerEpoch(request.brokerId, request.brokerEpoch)
-        } catch {
-            response.errorCode = error.code
-            return CommandResult(records: [], response: response)
+        guard self.currentRegistration(of: request.brokerId, epoch: request.brokerEpoch) != nil else {
+            return .answer(AlterPartitionResponse(error: .staleBrokerEpoch))
         }
+        var response = AlterPartitionResponse()
         var draft = self.draft(at: context.appendOffset)
         for topic in request.topics {
             var answer = AlterPartitionResponse.TopicData()

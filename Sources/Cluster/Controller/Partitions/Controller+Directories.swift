@@ -11,14 +11,10 @@ extension Controller {
     package mutating func assignReplicasToDirectories(
         _ request: AssignReplicasToDirsRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, AssignReplicasToDirsResponse> {
-        var response = AssignReplicasToDirsResponse()
-        let registration: BrokerRegistration
-        do throws(ControllerError) {
-            registration = try self.checkBrokerEpoch(request.brokerId, request.brokerEpoch)
-        } catch {
-            response.errorCode = error.code
-            return CommandResult(records: [], response: response)
+        guard let registration = self.currentRegistration(of: request.brokerId, epoch: request.brokerEpoch) else {
+            return .answer(AssignReplicasToDirsResponse(error: .staleBrokerEpoch))
         }
+        var response = AssignReplicasToDirsResponse()
         guard (self.image.metadataVersion ?? .oldest) >= .directoryAssignment else {
             response.errorCode = .unsupportedVersion
             return CommandResult(records: [], response: response)

@@ -12,13 +12,10 @@ extension Controller {
     package mutating func allocateProducerIDs(
         _ request: AllocateProducerIdsRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, AllocateProducerIdsResponse> {
-        var response = AllocateProducerIdsResponse()
-        do throws(ControllerError) {
-            _ = try self.checkBrokerEpoch(request.brokerId, request.brokerEpoch)
-        } catch {
-            response.errorCode = error.code
-            return CommandResult(records: [], response: response)
+        guard self.currentRegistration(of: request.brokerId, epoch: request.brokerEpoch) != nil else {
+            return .answer(AllocateProducerIdsResponse(error: .staleBrokerEpoch))
         }
+        var response = AllocateProducerIdsResponse()
         let hasStore = self.image.brokers.values.contains(where: \.hasObjectStore)
         let first = hasStore ? self.image.nextProducerID(at: context.time) : self.image.nextProducerID ?? 0
         guard first.rawValue <= Int64.max - Int64(Self.producerIDBlockSize) else {

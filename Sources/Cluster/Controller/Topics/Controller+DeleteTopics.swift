@@ -71,10 +71,6 @@ extension Controller {
         return result
     }
 
-    private static func repeated<Value: Hashable>(_ values: [Value]) -> Set<Value> {
-        Set(Dictionary(grouping: values) { $0 }.filter { $0.value.count > 1 }.keys)
-    }
-
     private func targets(
         of request: DeleteTopicsRequest, version: Int16
     ) -> [DeleteTopicsRequest.DeleteTopicState] {

@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaPrimitives
+import KafkaProtocol
 import StateMachine
 
 extension ClassicGroup {
@@ -37,7 +38,7 @@ extension ClassicGroup {
         for member in self.orderedMembers {
             self.members[member.id]?.assignment = .empty
             guard let call = self.members[member.id]?.takeSyncCall() else { continue }
-            turn.answer(call, .sync(Self.refusal(.rebalanceInProgress)))
+            turn.answer(call, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
             self.refreshSession(of: member.id, &turn)
         }
     }

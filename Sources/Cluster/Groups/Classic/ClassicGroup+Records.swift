@@ -40,16 +40,9 @@ extension ClassicGroup {
 
     /// An error response to JoinGroup.
     static func refusal(_ error: ErrorCode, memberID: String) -> JoinGroupResponse {
-        var response = JoinGroupResponse()
-        response.errorCode = error
+        var response = JoinGroupResponse(error: error)
         response.memberId = memberID
         response.protocolName = nil
-        return response
-    }
-
-    static func refusal(_ error: ErrorCode) -> SyncGroupResponse {
-        var response = SyncGroupResponse()
-        response.errorCode = error
         return response
     }
 

@@ -12,18 +12,18 @@ extension ClassicGroup {
         do throws(GroupRefusal) {
             try self.admitSync(request)
         } catch {
-            turn.answer(call, .sync(Self.refusal(error.code)))
+            turn.answer(call, .sync(SyncGroupResponse(error: error.code)))
             return
         }
         switch self.phase {
-        case .empty: turn.answer(call, .sync(Self.refusal(.unknownMemberID)))
-        case .preparingRebalance: turn.answer(call, .sync(Self.refusal(.rebalanceInProgress)))
+        case .empty: turn.answer(call, .sync(SyncGroupResponse(error: .unknownMemberID)))
+        case .preparingRebalance: turn.answer(call, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
         case .completingRebalance:
             self.noteSync(of: request.memberId)
             switch self.members[request.memberId]?.wait(.toSync(call)) ?? .no {
             case .no: break
             case .toJoin(let older): turn.answer(older, .join(Self.refusal(.rebalanceInProgress, memberID: "")))
-            case .toSync(let older): turn.answer(older, .sync(Self.refusal(.rebalanceInProgress)))
+            case .toSync(let older): turn.answer(older, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
             }
             if self.leader == request.memberId { self.assign(request.assignments, &turn) }
         case .stable:

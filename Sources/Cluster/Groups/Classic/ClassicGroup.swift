@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaPrimitives
+import KafkaProtocol
 import KafkaStoredMessages
 import StateMachine
 
@@ -146,7 +147,7 @@ extension ClassicGroup {
             self.joinedCount -= 1
             turn.answer(call, .join(Self.refusal(error, memberID: memberID)))
         }
-        if let call = member.takeSyncCall() { turn.answer(call, .sync(Self.refusal(error))) }
+        if let call = member.takeSyncCall() { turn.answer(call, .sync(SyncGroupResponse(error: error))) }
     }
 
     /// Lets the member wait for the end of the join phase.
@@ -157,7 +158,7 @@ extension ClassicGroup {
         case .toJoin(let older): turn.answer(older, .join(Self.refusal(.rebalanceInProgress, memberID: memberID)))
         case .toSync(let older):
             self.joinedCount += 1
-            turn.answer(older, .sync(Self.refusal(.rebalanceInProgress)))
+            turn.answer(older, .sync(SyncGroupResponse(error: .rebalanceInProgress)))
         }
     }
 

@@ -74,13 +74,13 @@ extension GroupCoordinator {
             do throws(GroupRefusal) {
                 turn.answer(call, .sync(try group.sync(request, &self.environment, &turn)))
             } catch {
-                turn.answer(call, .sync(ClassicGroup.refusal(error.code)))
+                turn.answer(call, .sync(SyncGroupResponse(error: error.code)))
             }
             return
         }
         guard !request.groupId.isEmpty, case .classic = self.groups[id]?.group else {
             let error: ErrorCode = request.groupId.isEmpty ? .invalidGroupID : .unknownMemberID
-            turn.answer(call, .sync(ClassicGroup.refusal(error)))
+            turn.answer(call, .sync(SyncGroupResponse(error: error)))
             return
         }
         self.groups[id]?.group.classic?.sync(request, call, &turn)

@@ -15,8 +15,7 @@ extension GroupCoordinator {
         } catch {
             turn.records = []
             turn.effects = []
-            var response = ConsumerGroupHeartbeatResponse()
-            response.errorCode = error.code
+            var response = ConsumerGroupHeartbeatResponse(error: error.code)
             response.errorMessage = error.message
             turn.answer(call, .consumerHeartbeat(response, patterns: []))
         }

@@ -14,8 +14,7 @@ extension GroupCoordinator {
         } catch {
             turn.records = []
             turn.effects = []
-            var response = StreamsGroupHeartbeatResponse()
-            response.errorCode = error.code
+            var response = StreamsGroupHeartbeatResponse(error: error.code)
             response.errorMessage = error.message
             turn.answer(call, .streamsHeartbeat(response, missingTopics: []))
         }

@@ -28,13 +28,11 @@ struct ShareOperations: Sendable {
         func fail(_ refusal: GroupRefusal, _ turn: inout Turn) {
             switch self {
             case .alterOffsets(let call, _):
-                var response = AlterShareGroupOffsetsResponse()
-                response.errorCode = refusal.code
+                var response = AlterShareGroupOffsetsResponse(error: refusal.code)
                 response.errorMessage = refusal.message
                 turn.answer(call, .alterShareOffsets(response))
             case .deleteOffsets(let call, _):
-                var response = DeleteShareGroupOffsetsResponse()
-                response.errorCode = refusal.code
+                var response = DeleteShareGroupOffsetsResponse(error: refusal.code)
                 response.errorMessage = refusal.message
                 turn.answer(call, .deleteShareOffsets(response))
             case .deleteGroup(let call, var result):

@@ -28,14 +28,6 @@ package struct DiskForecast: Hashable, Sendable {
     /// Until the volume is full; nil if it does not grow.
     package var millisecondsLeft: Int64?
 
-    package init(broker: NodeID, path: String, totalBytes: Int64, usableBytes: Int64, millisecondsLeft: Int64?) {
-        self.broker = broker
-        self.path = path
-        self.totalBytes = totalBytes
-        self.usableBytes = usableBytes
-        self.millisecondsLeft = millisecondsLeft
-    }
-
     /// From 0 to 1.
     package var usedShare: Double {
         self.totalBytes > 0 ? min(1, max(0, 1 - Double(self.usableBytes) / Double(self.totalBytes))) : 0
@@ -47,11 +39,5 @@ package struct Advice: Hashable, Sendable {
     package var kind: String
     package var text: String
     /// The topics that the text names.
-    package var topics: [String]
-
-    package init(kind: String, text: String, topics: [String] = []) {
-        self.kind = kind
-        self.text = text
-        self.topics = topics
-    }
+    package var topics: [String] = []
 }

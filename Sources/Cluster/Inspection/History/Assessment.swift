@@ -22,11 +22,6 @@ package struct GroupBacklog: Hashable, Sendable {
     package var group: String
     package var records: Int64
 
-    package init(group: String, records: Int64) {
-        self.group = group
-        self.records = records
-    }
-
     /// The ten groups with the largest backlog, each once.
     static func largest(_ backlogs: [GroupBacklog]) -> [GroupBacklog] {
         var seen: Set<ExactText> = []

@@ -30,11 +30,6 @@ package struct RemoteReplica: Equatable, Sendable {
     /// A time before every other time, but with a margin for subtractions.
     static var longAgo: Instant { Instant(nanoseconds: -(1 << 61)) }
 
-    init(id: NodeID, status: BrokerStatus) {
-        self.id = id
-        self.status = status
-    }
-
     /// Resets the state for a new leader epoch.
     ///
     /// A member of the ISR has the full `replica.lag.time.max.ms` from now on. Other followers count as not caught up,

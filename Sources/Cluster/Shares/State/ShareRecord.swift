@@ -18,13 +18,6 @@ package struct ShareSnapshot: Equatable, Sendable {
     package var state: ShareState
     package var createdAt: Timestamp
     package var writtenAt: Timestamp
-
-    package init(epoch: Int32, state: ShareState, createdAt: Timestamp, writtenAt: Timestamp) {
-        self.epoch = epoch
-        self.state = state
-        self.createdAt = createdAt
-        self.writtenAt = writtenAt
-    }
 }
 
 extension ShareRecord: CoordinatorRecord {

@@ -62,9 +62,7 @@ struct FetchHandler: Sendable {
         var partitions: [FetchSessionPartition] = []
         switch context {
         case .refused(let error):
-            var response = FetchResponse()
-            response.errorCode = error
-            request.respond(response)
+            request.respond(FetchResponse(error: error))
             return
         case .sessionless, .full:
             partitions.reserveCapacity(requested.wanted.count)

@@ -34,13 +34,11 @@ extension Request {
     /// Answers a ShareFetch or a ShareAcknowledge with an error for the whole request.
     func respond(refusing refusal: ShareRefusal) {
         if self.apiKey == .shareFetch {
-            var response = ShareFetchResponse()
-            response.errorCode = refusal.code
+            var response = ShareFetchResponse(error: refusal.code)
             response.errorMessage = refusal.message
             self.respond(response)
         } else {
-            var response = ShareAcknowledgeResponse()
-            response.errorCode = refusal.code
+            var response = ShareAcknowledgeResponse(error: refusal.code)
             response.errorMessage = refusal.message
             self.respond(response)
         }

@@ -25,6 +25,9 @@ package final class ControllerHandlers: @unchecked Sendable {
     private let metadata: PublishedMetadata
     private let configs: ConfigChangeCheck
 
+    private typealias Command<Message: KafkaRequest> =
+        @Sendable (inout Controller, Message, ControllerContext) -> CommandResult<MetadataRecord, Message.Response>
+
     package init(service: ControllerService, metadata: PublishedMetadata, configs: ConfigChangeCheck) {
         self.configs = configs
         self.service = service
@@ -37,39 +40,46 @@ package final class ControllerHandlers: @unchecked Sendable {
             ServedAPI(.createTopics, CreateTopicsRequest.validVersions) { try self.createTopics($0) },
             ServedAPI(.deleteTopics, DeleteTopicsRequest.validVersions) { try self.deleteTopics($0) },
             ServedAPI(.createPartitions, CreatePartitionsRequest.validVersions) { try self.createPartitions($0) },
-            ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) { try self.alterConfigs($0) },
+            ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) {
+                try self.alterConfigs($0, AlterConfigsRequest.self)
+            },
             ServedAPI(.incrementalAlterConfigs, IncrementalAlterConfigsRequest.validVersions) {
-                try self.incrementalAlterConfigs($0)
+                try self.alterConfigs($0, IncrementalAlterConfigsRequest.self)
             },
             ServedAPI(.electLeaders, ElectLeadersRequest.validVersions) { try self.electLeaders($0) },
             ServedAPI(.updateFeatures, UpdateFeaturesRequest.validVersions) { try self.updateFeatures($0) },
-            ServedAPI(.unregisterBroker, UnregisterBrokerRequest.validVersions) { try self.unregisterBroker($0) },
+            self.api(UnregisterBrokerRequest.self) { $0.unregisterBroker($1, context: $2) },
             ServedAPI(.unregisterController, UnregisterControllerRequest.validVersions) {
                 try self.unregisterController($0)
             },
             ServedAPI(.createAcls, CreateAclsRequest.validVersions) { try self.createAcls($0) },
             ServedAPI(.deleteAcls, DeleteAclsRequest.validVersions) { try self.deleteAcls($0) },
-            self.alterUserScramCredentials, self.alterClientQuotas, self.alterPartitionReassignments,
-            self.listPartitionReassignments,
+            self.api(AlterClientQuotasRequest.self) { $0.alterClientQuotas($1, context: $2) },
+            self.alterUserScramCredentials, self.alterPartitionReassignments, self.listPartitionReassignments,
         ]
     }
 
     /// The APIs for brokers and controllers.
     package var internalAPIs: [ServedAPI] {
         [
-            ServedAPI(.brokerRegistration, BrokerRegistrationRequest.validVersions) { try self.register($0) },
+            // A registration does not extend the broker's session, because it may come from a new process while the
+            // session belongs to the previous one. The first heartbeat extends it.
+            self.api(BrokerRegistrationRequest.self) { $0.registerBroker($1, context: $2) },
             ServedAPI(.brokerHeartbeat, BrokerHeartbeatRequest.validVersions) { try self.heartbeat($0) },
-            ServedAPI(.alterPartition, 2...3) { try self.alterPartition($0) },
-            ServedAPI(.allocateProducerIds, AllocateProducerIdsRequest.validVersions) {
-                try self.allocateProducerIDs($0)
-            },
-            ServedAPI(.controllerRegistration, ControllerRegistrationRequest.validVersions) {
-                try self.registerController($0)
-            },
-            ServedAPI(.assignReplicasToDirs, AssignReplicasToDirsRequest.validVersions) {
-                try self.assignReplicas($0)
-            },
+            self.api(AlterPartitionRequest.self, versions: 2...3) { $0.alterPartition($1, context: $2) },
+            self.api(AllocateProducerIdsRequest.self) { $0.allocateProducerIDs($1, context: $2) },
+            self.api(ControllerRegistrationRequest.self) { $0.registerController($1, context: $2) },
+            self.api(AssignReplicasToDirsRequest.self) { $0.assignReplicasToDirectories($1, context: $2) },
         ]
+    }
+
+    /// An API whose handler only executes `command`.
+    private func api<Message: RefusableRequest>(
+        _: Message.Type, versions: ClosedRange<Int16>? = nil, command: @escaping Command<Message>
+    ) -> ServedAPI {
+        ServedAPI(Message.apiKey, versions ?? Message.validVersions) {
+            try self.run($0, Message.self, command: command)
+        }
     }
 
     /// Executes a command for a request and sends its response.
@@ -121,47 +131,11 @@ package final class ControllerHandlers: @unchecked Sendable {
 
     // MARK: - Brokers
 
-    private func register(_ request: Request) throws {
-        // A registration does not extend the broker's session, because it may come from a new process while the session
-        // belongs to the previous one. The first heartbeat extends it.
-        try self.run(request, BrokerRegistrationRequest.self) { controller, message, context in
-            controller.registerBroker(message, context: context)
-        } refusal: { _, error in
-            var response = BrokerRegistrationResponse()
-            response.errorCode = error
-            return response
-        }
-    }
-
     private func heartbeat(_ request: Request) throws {
         let message = try request.decode(BrokerHeartbeatRequest.self)
         self.service.heard(message.brokerId, epoch: message.brokerEpoch, on: request.connection)
         try self.run(request, BrokerHeartbeatRequest.self) { controller, message, context in
             controller.brokerHeartbeat(message, context: context)
-        } refusal: { _, error in
-            var response = BrokerHeartbeatResponse()
-            response.errorCode = error
-            return response
-        }
-    }
-
-    private func unregisterBroker(_ request: Request) throws {
-        try self.run(request, UnregisterBrokerRequest.self) { controller, message, context in
-            controller.unregisterBroker(message, context: context)
-        } refusal: { _, error in
-            var response = UnregisterBrokerResponse()
-            response.errorCode = error
-            return response
-        }
-    }
-
-    private func registerController(_ request: Request) throws {
-        try self.run(request, ControllerRegistrationRequest.self) { controller, message, context in
-            controller.registerController(message, context: context)
-        } refusal: { _, error in
-            var response = ControllerRegistrationResponse()
-            response.errorCode = error
-            return response
         }
     }
 
@@ -169,36 +143,6 @@ package final class ControllerHandlers: @unchecked Sendable {
         let quorum = self.service.quorum
         try self.run(request, UnregisterControllerRequest.self) { controller, message, context in
             controller.unregisterController(message, isVoter: quorum.hasVoter(message.controllerId), context: context)
-        }
-    }
-
-    private func alterPartition(_ request: Request) throws {
-        try self.run(request, AlterPartitionRequest.self) { controller, message, context in
-            controller.alterPartition(message, context: context)
-        } refusal: { _, error in
-            var response = AlterPartitionResponse()
-            response.errorCode = error
-            return response
-        }
-    }
-
-    private func allocateProducerIDs(_ request: Request) throws {
-        try self.run(request, AllocateProducerIdsRequest.self) { controller, message, context in
-            controller.allocateProducerIDs(message, context: context)
-        } refusal: { _, error in
-            var response = AllocateProducerIdsResponse()
-            response.errorCode = error
-            return response
-        }
-    }
-
-    private func assignReplicas(_ request: Request) throws {
-        try self.run(request, AssignReplicasToDirsRequest.self) { controller, message, context in
-            controller.assignReplicasToDirectories(message, context: context)
-        } refusal: { _, error in
-            var response = AssignReplicasToDirsResponse()
-            response.errorCode = error
-            return response
         }
     }
 
@@ -225,24 +169,12 @@ package final class ControllerHandlers: @unchecked Sendable {
         }
     }
 
-    private func alterConfigs(_ request: Request) throws {
-        try self.change(request, AlterConfigsRequest.self) { $0.alterConfigs(&$1, $2, $3) }
-    }
-
-    private func incrementalAlterConfigs(_ request: Request) throws {
-        try self.change(request, IncrementalAlterConfigsRequest.self) { $0.incrementalAlterConfigs(&$1, $2, $3) }
-    }
-
-    private func change<Message: ConfigChangeRequest>(
-        _ request: Request, _: Message.Type,
-        command:
-            @escaping @Sendable (PermittedCommands, inout Controller, Message, ControllerContext) -> CommandResult<
-                MetadataRecord, Message.Response
-            >
-    ) throws {
+    private func alterConfigs<Message: ConfigChangeRequest & RefusableRequest>(_ request: Request, _: Message.Type)
+        throws
+    {
         let proceed: @Sendable (Request, ConfigChangeCheck.Amendment<Message>?) throws -> Void = { rest, amend in
             try self.run(rest, Message.self) { controller, message, context in
-                var result = command(PermittedCommands(request: rest), &controller, message, context)
+                var result = PermittedCommands(request: rest).alterConfigs(&controller, message, context)
                 amend?(&result.response)
                 return result
             }
@@ -258,9 +190,7 @@ package final class ControllerHandlers: @unchecked Sendable {
                 try self.run(request, ElectLeadersRequest.self) { controller, message, context in
                     controller.electLeaders(message, context: context)
                 } refusal: { _, error in
-                    var response = ElectLeadersResponse()
-                    response.errorCode = error
-                    return response
+                    ElectLeadersResponse(error: error)
                 }
             } catch {
                 request.refuse("cannot handle \(request.apiKey): \(error)")

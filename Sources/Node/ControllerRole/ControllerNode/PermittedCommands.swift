@@ -18,11 +18,6 @@ struct PermittedCommands {
     private static let reserved =
         "This internal topic belongs to inspection or to the schema registry. Clients cannot create, alter or delete it."
 
-    private static func repeated(_ names: [String]) -> Set<String> {
-        var seen: Set<String> = []
-        return Set(names.filter { !seen.insert($0).inserted })
-    }
-
     /// Whether a broker forwarded the request for a client, and it concerns a topic that only brokers may change.
     private func isReserved(_ topic: String) -> Bool { self.request.envelope != nil && InternalTopic.isOwn(topic) }
 
@@ -35,11 +30,10 @@ struct PermittedCommands {
     /// Why the caller may not change configs; nil if it may.
     ///
     /// - Parameter onlyThrottles: whether only the throttles of a reassignment change, which every topic allows.
-    private func refusal(ofConfigs type: Int8, _ name: String, onlyThrottles: Bool = false) -> (
-        code: ErrorCode, message: String
-    )? {
-        if let error = self.request.configDenial(type, name) { return (error, Self.refusal) }
-        let isRefused = type == ConfigResource.Kind.topic.rawValue && !onlyThrottles && self.isReserved(name)
+    private func refusal(ofConfigs resource: ConfigResource, onlyThrottles: Bool) -> (code: ErrorCode, message: String)?
+    {
+        if let error = self.request.configDenial(resource.kind.rawValue, resource.name) { return (error, Self.refusal) }
+        let isRefused = resource.kind == .topic && !onlyThrottles && self.isReserved(resource.name)
         return isRefused ? (.invalidTopicException, Self.reserved) : nil
     }
 
@@ -49,7 +43,7 @@ struct PermittedCommands {
         _ controller: inout Controller, _ given: CreateTopicsRequest, _ givenContext: ControllerContext
     ) -> CommandResult<MetadataRecord, CreateTopicsResponse> {
         var (message, context) = (given, givenContext)
-        let repeated = Self.repeated(given.topics.map(\.name))
+        let repeated = Controller.repeated(given.topics.map(\.name))
         var refused: [CreateTopicsResponse.CreatableTopicResult] = []
         message.topics.removeAll { topic in
             guard !repeated.contains(topic.name), let refusal = self.refusal(of: topic.name, message: Self.refusal)
@@ -77,7 +71,7 @@ struct PermittedCommands {
     ) -> CommandResult<MetadataRecord, CreatePartitionsResponse> {
         var (message, context) = (given, givenContext)
         context.client = self.request.quotaClient
-        let repeated = Self.repeated(given.topics.map(\.name))
+        let repeated = Controller.repeated(given.topics.map(\.name))
         var refused: [CreatePartitionsResponse.CreatePartitionsTopicResult] = []
         message.topics.removeAll { topic in
             guard !repeated.contains(topic.name), let refusal = self.refusal(of: topic.name, message: nil) else {
@@ -102,7 +96,7 @@ struct PermittedCommands {
         var (message, context) = (given, givenContext)
         context.client = self.request.quotaClient
         let image = controller.image
-        let repeated = Self.repeated(given.topicNames + given.topics.compactMap(\.name))
+        let repeated = Controller.repeated(given.topicNames + given.topics.compactMap(\.name))
         var refused: [DeleteTopicsResponse.DeletableTopicResult] = []
         message.topicNames.removeAll { name in
             guard !repeated.contains(name), !self.mayDelete(name, in: image) else { return false }
@@ -156,51 +150,22 @@ struct PermittedCommands {
 
     // MARK: - Configs
 
-    func alterConfigs(
-        _ controller: inout Controller, _ given: AlterConfigsRequest, _ context: ControllerContext
-    ) -> CommandResult<MetadataRecord, AlterConfigsResponse> {
+    func alterConfigs<Message: ConfigChangeRequest>(
+        _ controller: inout Controller, _ given: Message, _ context: ControllerContext
+    ) -> CommandResult<MetadataRecord, Message.Response> {
         var message = given
-        var refused: [AlterConfigsResponse.AlterConfigsResourceResponse] = []
-        message.resources.removeAll { resource in
-            guard let refusal = self.refusal(ofConfigs: resource.resourceType, resource.resourceName) else {
-                return false
-            }
-            var result = AlterConfigsResponse.AlterConfigsResourceResponse()
-            result.resourceType = resource.resourceType
-            result.resourceName = resource.resourceName
-            result.errorCode = refusal.code
-            result.errorMessage = refusal.message
-            refused.append(result)
+        var refused: [(ConfigResource, ErrorCode, String)] = []
+        message.resources.removeAll { target in
+            let resource = Message.resource(of: target)
+            let onlyThrottles = Message.changesOnlyThrottles(target)
+            guard let refusal = self.refusal(ofConfigs: resource, onlyThrottles: onlyThrottles) else { return false }
+            refused.append((resource, refusal.code, refusal.message))
             return true
         }
         var result = controller.alterConfigs(message, context: context)
-        result.response.responses += refused
-        return result
-    }
-
-    func incrementalAlterConfigs(
-        _ controller: inout Controller, _ given: IncrementalAlterConfigsRequest, _ context: ControllerContext
-    ) -> CommandResult<MetadataRecord, IncrementalAlterConfigsResponse> {
-        var message = given
-        var refused: [IncrementalAlterConfigsResponse.AlterConfigsResourceResponse] = []
-        message.resources.removeAll { resource in
-            let onlyThrottles = resource.configs.allSatisfy { $0.name.hasSuffix(".replication.throttled.replicas") }
-            guard
-                let refusal = self.refusal(
-                    ofConfigs: resource.resourceType, resource.resourceName, onlyThrottles: onlyThrottles)
-            else {
-                return false
-            }
-            var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
-            result.resourceType = resource.resourceType
-            result.resourceName = resource.resourceName
-            result.errorCode = refusal.code
-            result.errorMessage = refusal.message
-            refused.append(result)
-            return true
+        for (resource, code, text) in refused {
+            Message.answer(resource, with: code, message: text, in: &result.response)
         }
-        var result = controller.incrementalAlterConfigs(message, context: context)
-        result.response.responses += refused
         return result
     }
 }

@@ -63,8 +63,7 @@ struct ConsumerGroupHandler: Sendable {
     }
 
     private static func refuse(_ request: Request, _ error: ErrorCode, _ message: String? = nil) {
-        var response = ConsumerGroupHeartbeatResponse()
-        response.errorCode = error
+        var response = ConsumerGroupHeartbeatResponse(error: error)
         response.errorMessage = message
         request.respond(response)
     }

@@ -22,8 +22,7 @@ struct MembershipHandler: Sendable {
                 waiting.respond(response)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error):
-                var response = JoinGroupResponse()
-                response.errorCode = error
+                var response = JoinGroupResponse(error: error)
                 response.protocolName = nil
                 waiting.respond(response)
             }
@@ -33,9 +32,7 @@ struct MembershipHandler: Sendable {
     func sync(_ request: Request) throws {
         let message = try request.decode(SyncGroupRequest.self)
         guard request.apiVersion < 5 || (message.protocolType != nil && message.protocolName != nil) else {
-            var response = SyncGroupResponse()
-            response.errorCode = .inconsistentGroupProtocol
-            request.respond(response)
+            request.respond(SyncGroupResponse(error: .inconsistentGroupProtocol))
             return
         }
         let waiting = request.withoutBytes()
@@ -44,9 +41,7 @@ struct MembershipHandler: Sendable {
             case .answer(.sync(let response)): waiting.respond(response)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error):
-                var response = SyncGroupResponse()
-                response.errorCode = error
-                waiting.respond(response)
+                waiting.respond(SyncGroupResponse(error: error))
             }
         }
     }
@@ -85,9 +80,7 @@ struct MembershipHandler: Sendable {
                 waiting.respond(response)
             case .answer: preconditionFailure("the response of the coordinator has another type")
             case .refused(let error):
-                var response = LeaveGroupResponse()
-                response.errorCode = error
-                waiting.respond(response)
+                waiting.respond(LeaveGroupResponse(error: error))
             }
         }
     }

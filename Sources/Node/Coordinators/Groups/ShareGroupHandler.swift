@@ -80,8 +80,7 @@ struct ShareGroupHandler: Sendable {
     }
 
     private static func refuse(_ request: Request, _ error: ErrorCode, _ message: String?) {
-        var response = ShareGroupHeartbeatResponse()
-        response.errorCode = error
+        var response = ShareGroupHeartbeatResponse(error: error)
         response.errorMessage = message
         request.respond(response)
     }

@@ -28,8 +28,7 @@ struct ShareOffsetChangeHandler: Sendable {
             waiting.respond(response)
         }
         if let refusal = self.calls.shareRefusal(of: message.groupId, request) {
-            var response = AlterShareGroupOffsetsResponse()
-            response.errorCode = refusal.code
+            var response = AlterShareGroupOffsetsResponse(error: refusal.code)
             response.errorMessage = refusal.message
             return respond(response)
         }
@@ -111,8 +110,7 @@ struct ShareOffsetChangeHandler: Sendable {
         var message = try request.decode(DeleteShareGroupOffsetsRequest.self)
         let change = request.summary(of: message)
         if let refusal = self.calls.shareRefusal(of: message.groupId, request) {
-            var response = DeleteShareGroupOffsetsResponse()
-            response.errorCode = refusal.code
+            var response = DeleteShareGroupOffsetsResponse(error: refusal.code)
             response.errorMessage = refusal.message
             request.note(change, response: response)
             return request.respond(response)

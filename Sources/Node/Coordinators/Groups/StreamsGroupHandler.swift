@@ -90,8 +90,7 @@ struct StreamsGroupHandler: Sendable {
     }
 
     private static func refuse(_ request: Request, _ refusal: Refusal) {
-        var response = StreamsGroupHeartbeatResponse()
-        response.errorCode = refusal.code
+        var response = StreamsGroupHeartbeatResponse(error: refusal.code)
         response.errorMessage = refusal.message
         request.respond(response)
     }
@@ -120,8 +119,7 @@ struct StreamsGroupHandler: Sendable {
         let refusal =
             self.refusal(of: message.groupId, request)
             ?? (.unsupportedVersion, "This broker stores no descriptions of topologies. The application runs without.")
-        var response = StreamsGroupTopologyDescriptionUpdateResponse()
-        response.errorCode = refusal.code
+        var response = StreamsGroupTopologyDescriptionUpdateResponse(error: refusal.code)
         response.errorMessage = refusal.message
         request.respond(response)
     }

@@ -22,9 +22,7 @@ struct AddPartitionsToTxnHandler: Sendable {
     func handle(_ request: Request) throws {
         let message = try request.decode(AddPartitionsToTxnRequest.self)
         if request.apiVersion >= 4, let denial = request.clusterDenial() {
-            var response = AddPartitionsToTxnResponse()
-            response.errorCode = denial
-            request.respond(response)
+            request.respond(AddPartitionsToTxnResponse(error: denial))
             return
         }
         let wanted = request.apiVersion >= 4 ? message.transactions : [Wanted(message)]
@@ -135,9 +133,7 @@ struct AddOffsetsToTxnHandler: Sendable {
         if let denial = request.denial(.transactionalID, message.transactionalId)
             ?? request.denial(.group, message.groupId)
         {
-            var response = AddOffsetsToTxnResponse()
-            response.errorCode = denial
-            request.respond(response)
+            request.respond(AddOffsetsToTxnResponse(error: denial))
             return
         }
         let existing = self.services.metadata.current.image.topic(named: InternalTopic.offsets)?.partitions.count
@@ -170,9 +166,7 @@ struct EndTxnHandler: Sendable {
     func handle(_ request: Request) throws {
         let message = try request.decode(EndTxnRequest.self)
         if let denial = request.denial(.transactionalID, message.transactionalId) {
-            var response = EndTxnResponse()
-            response.errorCode = denial
-            request.respond(response)
+            request.respond(EndTxnResponse(error: denial))
             return
         }
         let version: Int16 = request.apiVersion >= 5 ? 2 : 0

@@ -25,8 +25,7 @@ extension CreateDelegationTokenRequest {
     /// A response without a token.
     package func refused(with error: ErrorCode, requester: Principal) -> CreateDelegationTokenResponse {
         let owner = self.owner(or: requester)
-        var response = CreateDelegationTokenResponse()
-        response.errorCode = error
+        var response = CreateDelegationTokenResponse(error: error)
         response.principalType = owner.type
         response.principalName = owner.name
         response.tokenRequesterPrincipalType = requester.type
@@ -42,8 +41,7 @@ extension CreateDelegationTokenRequest: RefusableRequest {}
 
 extension RenewDelegationTokenRequest: RefusableRequest {
     func refused(with error: ErrorCode) -> RenewDelegationTokenResponse {
-        var response = RenewDelegationTokenResponse()
-        response.errorCode = error
+        var response = RenewDelegationTokenResponse(error: error)
         response.expiryTimestampMs = -1
         return response
     }
@@ -51,8 +49,7 @@ extension RenewDelegationTokenRequest: RefusableRequest {
 
 extension ExpireDelegationTokenRequest: RefusableRequest {
     func refused(with error: ErrorCode) -> ExpireDelegationTokenResponse {
-        var response = ExpireDelegationTokenResponse()
-        response.errorCode = error
+        var response = ExpireDelegationTokenResponse(error: error)
         response.expiryTimestampMs = -1
         return response
     }

@@ -9,14 +9,11 @@ enum LateLoginHandlers {
         [
             ServedAPI(.saslHandshake, SaslHandshakeRequest.validVersions) { request in
                 _ = try request.decode(SaslHandshakeRequest.self)
-                var response = SaslHandshakeResponse()
-                response.errorCode = .illegalSASLState
-                request.respond(response)
+                request.respond(SaslHandshakeResponse(error: .illegalSASLState))
             },
             ServedAPI(.saslAuthenticate, SaslAuthenticateRequest.validVersions) { request in
                 _ = try request.decode(SaslAuthenticateRequest.self)
-                var response = SaslAuthenticateResponse()
-                response.errorCode = .illegalSASLState
+                var response = SaslAuthenticateResponse(error: .illegalSASLState)
                 response.errorMessage = "SaslAuthenticate request received after successful authentication"
                 request.respond(response)
             },

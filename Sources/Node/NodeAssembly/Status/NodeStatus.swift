@@ -11,11 +11,6 @@ package struct NodeStatus: Sendable {
         package var refusal: ErrorCode
         /// Whether it sends its clients to other brokers. With a disk that hangs, its metadata does not show why.
         package var standsAside = false
-
-        package init(epoch: BrokerEpoch, refusal: ErrorCode = .noError) {
-            self.epoch = epoch
-            self.refusal = refusal
-        }
     }
 
     package var nodeID: NodeID

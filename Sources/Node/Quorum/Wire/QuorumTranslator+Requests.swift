@@ -132,9 +132,9 @@ extension QuorumTranslator {
         }
     }
 
-    /// The error for a request of another cluster or for another partition.
-    private func refusal(clusterID: String?, isForMetadata: Bool) -> ErrorCode {
-        self.isOfOtherCluster(clusterID) ? .inconsistentClusterID : isForMetadata ? .noError : .invalidRequest
+    /// The response to a request of another cluster or for another partition.
+    private func refusal<Response: WholeErrorResponse>(clusterID: String?) -> Response {
+        Response(error: self.isOfOtherCluster(clusterID) ? .inconsistentClusterID : .invalidRequest)
     }
 
     /// The voter that a request contains; nil if there is none or if the version has no such field.
@@ -146,11 +146,10 @@ extension QuorumTranslator {
         let topic = wire.topics.first
         let isForMetadata =
             wire.topics.count == 1 && topic?.topicName == Self.topicName && topic?.partitions.count == 1
-        let error = self.refusal(clusterID: wire.clusterId, isForMetadata: isForMetadata)
-        guard error == .noError, let partition = topic?.partitions.first, partition.partitionIndex == 0 else {
-            var response = VoteResponse()
-            response.errorCode = error == .noError ? .invalidRequest : error
-            return .refused(.vote(response))
+        guard isForMetadata, !self.isOfOtherCluster(wire.clusterId),
+            let partition = topic?.partitions.first, partition.partitionIndex == 0
+        else {
+            return .refused(.vote(self.refusal(clusterID: wire.clusterId)))
         }
         let request = RaftRequest.Vote(
             epoch: partition.replicaEpoch,
@@ -165,11 +164,10 @@ extension QuorumTranslator {
         let topic = wire.topics.first
         let isForMetadata =
             wire.topics.count == 1 && topic?.topicName == Self.topicName && topic?.partitions.count == 1
-        let error = self.refusal(clusterID: wire.clusterId, isForMetadata: isForMetadata)
-        guard error == .noError, let partition = topic?.partitions.first, partition.partitionIndex == 0 else {
-            var response = BeginQuorumEpochResponse()
-            response.errorCode = error == .noError ? .invalidRequest : error
-            return .refused(.beginQuorumEpoch(response))
+        guard isForMetadata, !self.isOfOtherCluster(wire.clusterId),
+            let partition = topic?.partitions.first, partition.partitionIndex == 0
+        else {
+            return .refused(.beginQuorumEpoch(self.refusal(clusterID: wire.clusterId)))
         }
         let request = RaftRequest.BeginQuorumEpoch(
             epoch: partition.leaderEpoch, leaderID: partition.leaderId,
@@ -182,11 +180,10 @@ extension QuorumTranslator {
         let topic = wire.topics.first
         let isForMetadata =
             wire.topics.count == 1 && topic?.topicName == Self.topicName && topic?.partitions.count == 1
-        let error = self.refusal(clusterID: wire.clusterId, isForMetadata: isForMetadata)
-        guard error == .noError, let partition = topic?.partitions.first, partition.partitionIndex == 0 else {
-            var response = EndQuorumEpochResponse()
-            response.errorCode = error == .noError ? .invalidRequest : error
-            return .refused(.endQuorumEpoch(response))
+        guard isForMetadata, !self.isOfOtherCluster(wire.clusterId),
+            let partition = topic?.partitions.first, partition.partitionIndex == 0
+        else {
+            return .refused(.endQuorumEpoch(self.refusal(clusterID: wire.clusterId)))
         }
         // Version 0 contains only the node ids.
         let candidates =
@@ -205,11 +202,10 @@ extension QuorumTranslator {
         let topic = wire.topics.first
         let isNamed = topic?.topic == Self.topicName || topic?.topicId == TopicID(.clusterMetadata)
         let isForMetadata = wire.topics.count == 1 && isNamed && topic?.partitions.count == 1
-        let error = self.refusal(clusterID: wire.clusterId, isForMetadata: isForMetadata)
-        guard error == .noError, let partition = topic?.partitions.first, partition.partition == 0 else {
-            var response = FetchResponse()
-            response.errorCode = error == .noError ? .invalidRequest : error
-            return .refused(.fetch(response))
+        guard isForMetadata, !self.isOfOtherCluster(wire.clusterId),
+            let partition = topic?.partitions.first, partition.partition == 0
+        else {
+            return .refused(.fetch(self.refusal(clusterID: wire.clusterId)))
         }
         // Since version 15 the replica id is in the replica state.
         let id = wire.replicaState.replicaId >= 0 ? wire.replicaState.replicaId : wire.replicaId
@@ -225,13 +221,11 @@ extension QuorumTranslator {
     private func raft(_ wire: FetchSnapshotRequest) -> Incoming {
         let topic = wire.topics.first
         let isForMetadata = wire.topics.count == 1 && topic?.name == Self.topicName && topic?.partitions.count == 1
-        let error = self.refusal(clusterID: wire.clusterId, isForMetadata: isForMetadata)
-        guard error == .noError, let partition = topic?.partitions.first, partition.partition == 0,
+        guard isForMetadata, !self.isOfOtherCluster(wire.clusterId),
+            let partition = topic?.partitions.first, partition.partition == 0,
             partition.snapshotId.endOffset >= 0, partition.snapshotId.epoch >= 0
         else {
-            var response = FetchSnapshotResponse()
-            response.errorCode = error == .noError ? .invalidRequest : error
-            return .refused(.fetchSnapshot(response))
+            return .refused(.fetchSnapshot(self.refusal(clusterID: wire.clusterId)))
         }
         let request = RaftRequest.FetchSnapshot(
             epoch: partition.currentLeaderEpoch,

@@ -27,8 +27,7 @@ package struct ApiVersionsHandler: Sendable {
 
     func handle(_ request: Request, table: ServedAPITable) throws {
         guard Self.versions.contains(request.apiVersion) else {
-            var response = ApiVersionsResponse()
-            response.errorCode = .unsupportedVersion
+            var response = ApiVersionsResponse(error: .unsupportedVersion)
             response.apiKeys = [Self.entry(.apiVersions, Self.versions)]
             request.respond { response.encode(into: &$0, version: 0) }
             return

@@ -38,9 +38,7 @@ package final class Envelope: Sendable {
     }
 
     package func refuse(_ error: ErrorCode) {
-        var response = EnvelopeResponse()
-        response.errorCode = error
-        self.outer.respond(response)
+        self.outer.respond(EnvelopeResponse(error: error))
     }
 }
 

@@ -21,9 +21,7 @@ extension Request {
 
 extension RefusableRequest where Response: WholeErrorResponse {
     package func refused(with error: ErrorCode) -> Response {
-        var response = Response()
-        response.errorCode = error
-        return response
+        Response(error: error)
     }
 }
 
@@ -58,8 +56,7 @@ extension UnregisterControllerRequest: RefusableRequest {}
 
 extension FetchRequest: RefusableRequest {
     package func refused(with error: ErrorCode) -> FetchResponse {
-        var response = FetchResponse()
-        response.errorCode = error
+        var response = FetchResponse(error: error)
         response.responses = self.topics.map { topic in
             var answer = FetchResponse.FetchableTopicResponse()
             answer.topic = topic.topic
@@ -80,8 +77,7 @@ extension FetchRequest: RefusableRequest {
 
 extension ElectLeadersRequest: RefusableRequest {
     package func refused(with error: ErrorCode) -> ElectLeadersResponse {
-        var response = ElectLeadersResponse()
-        response.errorCode = error
+        var response = ElectLeadersResponse(error: error)
         response.replicaElectionResults = (self.topicPartitions ?? []).map { topic in
             var answer = ElectLeadersResponse.ReplicaElectionResult()
             answer.topic = topic.topic
@@ -99,8 +95,7 @@ extension ElectLeadersRequest: RefusableRequest {
 
 extension AlterPartitionReassignmentsRequest: RefusableRequest {
     package func refused(with error: ErrorCode) -> AlterPartitionReassignmentsResponse {
-        var response = AlterPartitionReassignmentsResponse()
-        response.errorCode = error
+        var response = AlterPartitionReassignmentsResponse(error: error)
         response.responses = self.topics.map { topic in
             var answer = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()
             answer.name = topic.name
@@ -118,8 +113,7 @@ extension AlterPartitionReassignmentsRequest: RefusableRequest {
 
 extension DescribeClientQuotasRequest: RefusableRequest {
     package func refused(with error: ErrorCode) -> DescribeClientQuotasResponse {
-        var response = DescribeClientQuotasResponse()
-        response.errorCode = error
+        var response = DescribeClientQuotasResponse(error: error)
         response.entries = nil
         return response
     }

@@ -65,7 +65,7 @@ struct ConfigurationTests {
         for (changes, records) in steps {
             let asked = self.request(2, "t", changes)
             #expect(
-                try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+                try test.run { $0.alterConfigs(asked, context: $1) }
                     == CommandResult(records: records, response: self.response(2, "t")))
         }
         #expect(test.image.configuration(of: .topic("t")) == ["segment.ms": "2", "cleanup.policy": "compact"])
@@ -102,7 +102,7 @@ struct ConfigurationTests {
         for (type, name, change, code, message) in cases {
             let asked = self.request(type, name, [change])
             #expect(
-                try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+                try test.run { $0.alterConfigs(asked, context: $1) }
                     == CommandResult(records: [], response: self.response(type, name, code, message)))
         }
     }
@@ -118,7 +118,7 @@ struct ConfigurationTests {
         for (topic, code) in [("t", ErrorCode.noError), ("x", .unknownTopicOrPartition)] {
             for operation in [Operation.append, .subtract] {
                 let asked = self.request(2, topic, [(operation, "cleanup.policy", list)])
-                let result = try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+                let result = try test.run { $0.alterConfigs(asked, context: $1) }
                 let expected = operation == .subtract ? code : .invalidConfig
                 #expect(result.response.responses.map(\.errorCode) == [expected])
             }
@@ -135,10 +135,10 @@ struct ConfigurationTests {
         clear.topicName = "t"
         let first = self.request(2, "t", [(.set, "min.insync.replicas", "1")])
         #expect(
-            try test.run { $0.incrementalAlterConfigs(first, context: $1) }.records
+            try test.run { $0.alterConfigs(first, context: $1) }.records
                 == [config(2, "t", "min.insync.replicas", "1"), .clearElr(clear)])
         let back = self.request(2, "t", [(.set, "min.insync.replicas", "2")])
-        try test.run { $0.incrementalAlterConfigs(back, context: $1) }
+        try test.run { $0.alterConfigs(back, context: $1) }
         try test.heartbeat(1)
         for (index, isr) in [(PartitionIndex(0), [NodeID(0), 1]), (1, [2, 1])] {
             let request = try test.alterPartition(topic, index, isr: isr)
@@ -149,7 +149,7 @@ struct ConfigurationTests {
         #expect(try test.partition(topic, 0).eligibleLeaders == [0, 1])
         #expect(try test.partition(topic, 1).eligibleLeaders == [1])
         #expect(
-            try test.run { $0.incrementalAlterConfigs(first, context: $1) }.records
+            try test.run { $0.alterConfigs(first, context: $1) }.records
                 == [config(2, "t", "min.insync.replicas", "1"), partitionChange(topic, 1, elr: [], lastKnownELR: [])])
         #expect(try test.partition(topic, 0).eligibleLeaders == [0, 1])
     }
@@ -180,7 +180,7 @@ struct ConfigurationTests {
             let asked = self.request(4, name, [(.set, key, "x")])
             for _ in 0..<2 {
                 #expect(
-                    try test.run { $0.incrementalAlterConfigs(asked, context: $1) }.records
+                    try test.run { $0.alterConfigs(asked, context: $1) }.records
                         == [config(4, name, key, "x")])
             }
         }

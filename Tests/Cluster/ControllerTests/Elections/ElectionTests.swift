@@ -137,7 +137,7 @@ struct ElectionTests {
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
         let asked = request
-        try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+        try test.run { $0.alterConfigs(asked, context: $1) }
         #expect(try test.tick() == [])
         #expect(
             try test.tick(after: .seconds(5)).first

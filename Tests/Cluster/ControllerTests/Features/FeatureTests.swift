@@ -106,7 +106,7 @@ struct FeatureTests {
             var request = IncrementalAlterConfigsRequest()
             request.resources = [resource]
             let asked = request
-            try test.run { $0.incrementalAlterConfigs(asked, context: $1) }
+            try test.run { $0.alterConfigs(asked, context: $1) }
         }
         let on = self.request("eligible.leader.replicas.version", 1)
         #expect(

@@ -211,7 +211,7 @@ struct KafkaShadow {
         }
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
-        return self.test.controller.incrementalAlterConfigs(request, context: context).records
+        return self.test.controller.alterConfigs(request, context: context).records
     }
 
     private mutating func change(

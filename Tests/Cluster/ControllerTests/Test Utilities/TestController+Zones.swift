@@ -31,7 +31,7 @@ extension TestController {
         resource.configs = [config]
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
-        let result = try self.run { $0.incrementalAlterConfigs(request, context: $1) }
+        let result = try self.run { $0.alterConfigs(request, context: $1) }
         #expect(result.response.responses.map(\.errorCode) == [.noError])
         return result.records
     }

@@ -47,7 +47,7 @@ extension TestController {
         (resource.resourceType, resource.resourceName, resource.configs) = (2, topic, [config])
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
-        return try self.run { $0.incrementalAlterConfigs(request, context: $1) }.response.responses.first?.errorCode
+        return try self.run { $0.alterConfigs(request, context: $1) }.response.responses.first?.errorCode
     }
 
     fileprivate mutating func refusal(toMove name: String, to replicas: [NodeID]) throws -> ErrorCode? {
