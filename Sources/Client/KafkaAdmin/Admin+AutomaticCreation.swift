@@ -7,11 +7,8 @@ extension Admin {
     ///
     /// - Returns: the number of its partitions; nil if it does not exist and is not created.
     package func partitionCount(creating topic: String) async throws(ClientError) -> Int? {
-        var entry = MetadataRequest.MetadataRequestTopic()
-        entry.name = topic
-        var message = MetadataRequest()
+        var message = MetadataRequest(describing: [topic])
         message.allowAutoTopicCreation = true
-        message.topics = [entry]
         let request = message
         // A broker gives the same answer while it creates the topic and if it never will.
         let deadline = self.cluster.now + min(.seconds(3), self.timeout)

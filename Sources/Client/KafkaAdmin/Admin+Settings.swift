@@ -71,18 +71,7 @@ extension Admin {
         return try await self.inBatches(changes.map(\.owner)) { (owners, target) async throws(ClientError) in
             var request = IncrementalAlterConfigsRequest()
             request.validateOnly = validateOnly
-            request.resources = owners.map { owner in
-                var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
-                (resource.resourceType, resource.resourceName) = (owner.resourceType, owner.resourceName)
-                resource.configs = byOwner[owner, default: []].map { change in
-                    var config = IncrementalAlterConfigsRequest.AlterableConfig()
-                    config.name = change.name
-                    config.configOperation = change.operation.rawValue
-                    config.value = change.value
-                    return config
-                }
-                return resource
-            }
+            request.resources = owners.map { .init(byOwner[$0, default: []], of: $0) }
             let response = try await self.askController(request, through: target) { $0.responses.map(\.errorCode) }
             let answers = Dictionary(response.responses.map { ($0.resourceName, $0) }, uniquingKeysWith: { $1 })
             return owners.map { owner in
@@ -162,5 +151,21 @@ extension Admin {
         }
         let byOwner = Dictionary(outcomes.map { ($0.subject, $0) }, uniquingKeysWith: { $1 })
         return owners.compactMap { byOwner[$0] }
+    }
+}
+
+extension IncrementalAlterConfigsRequest.AlterConfigsResource {
+    /// The part of a request that changes the configs of `owner`.
+    package init(_ changes: [SettingChange], of owner: SettingOwner) {
+        self.init()
+        self.resourceType = owner.resourceType
+        self.resourceName = owner.resourceName
+        self.configs = changes.map { change in
+            var config = IncrementalAlterConfigsRequest.AlterableConfig()
+            config.name = change.name
+            config.configOperation = change.operation.rawValue
+            config.value = change.value
+            return config
+        }
     }
 }

@@ -4,8 +4,6 @@ package import KafkaClient
 import KafkaProtocol
 
 extension Admin {
-    /// Kafka's resource type of a broker's configs.
-    private static let brokerResource: Int8 = 4
     private static let movePollPause = Interval.milliseconds(200)
 
     /// The log directories of a broker with all replicas.
@@ -91,13 +89,9 @@ extension Admin {
         if isCordoned { paths.append(directory.path) }
         // Kafka takes only the spelling of `log.dirs`.
         paths = paths.map { found.entries[$0] ?? $0 }
-        var config = IncrementalAlterConfigsRequest.AlterableConfig()
-        (config.name, config.value) = ("cordoned.log.dirs", paths.joined(separator: ","))
-        var resource = IncrementalAlterConfigsRequest.AlterConfigsResource()
-        (resource.resourceType, resource.resourceName) = (Self.brokerResource, "\(found.broker)")
-        resource.configs = [config]
+        let change = SettingChange(.set, "cordoned.log.dirs", paths.joined(separator: ","))
         var request = IncrementalAlterConfigsRequest()
-        request.resources = [resource]
+        request.resources = [.init([change], of: .broker(found.broker))]
         let final = request
         try await self.repeating("changing cordoned.log.dirs") { () async throws(ClientError) in
             let response = try await self.cluster.request(final, to: .broker(found.broker), timeout: self.timeout)

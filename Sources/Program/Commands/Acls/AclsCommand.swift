@@ -122,10 +122,8 @@ enum AclsCommand {
             operation, by: Authorizer.Subject(principal: principal, host: host), on: type, name,
             in: AccessControlList(entries))
         let outcome = decision.isAllowed ? "allowed" : "denied"
-        terminal.line(
-            parsed.has("--json")
-                ? JSONValue.object(["outcome": .string(outcome), "rule": .string("\(decision.reason)")]).text
-                : "\(outcome): \(decision.reason)")
+        let json = JSONValue.object(["outcome": .string(outcome), "rule": .string("\(decision.reason)")])
+        AdminOutput.show(json, or: ["\(outcome): \(decision.reason)"], parsed, terminal)
         return 0
     }
 

@@ -162,12 +162,8 @@ enum BalancerCommand {
         }
         let changes = values.map { SettingChange(.set, $0.name, $0.value) }
         try ClientSession.administer(parsed) { try await $0.alter(.allBrokers, changes) }
-        if parsed.has("--json") {
-            terminal.line(
-                JSONValue.object(values.map { JSONValue.Member(name: $0.name, value: .string($0.value)) }).text)
-        } else {
-            for (name, value) in values { terminal.line("\(name)=\(value)") }
-        }
+        let json = JSONValue.object(values.map { JSONValue.Member(name: $0.name, value: .string($0.value)) })
+        AdminOutput.show(json, or: values.map { "\($0.name)=\($0.value)" }, parsed, terminal)
         return 0
     }
 

@@ -198,9 +198,8 @@ enum TopicsCommand {
     private static func say(
         _ words: String, created: Bool, _ topic: String, _ parsed: ParsedCommand, _ terminal: Terminal
     ) -> Int32 {
-        terminal.line(
-            parsed.has("--json")
-                ? JSONValue.object(["topic": .string(topic), "created": .boolean(created)]).text : words)
+        AdminOutput.show(
+            .object(["topic": .string(topic), "created": .boolean(created)]), or: [words], parsed, terminal)
         return 0
     }
 
@@ -216,11 +215,7 @@ enum TopicsCommand {
         let selection = try TopicSelection("--topic", parsed)
         var topics = try ClientSession.administer(parsed) { try await selection.topics($0) }
         if parsed.has("--exclude-internal") { topics.removeAll { $0.isInternal } }
-        if parsed.has("--json") {
-            terminal.line(JSONValue.array(topics.map { .string($0.name) }).text)
-        } else {
-            for topic in topics { terminal.line(topic.name) }
-        }
+        AdminOutput.show(.array(topics.map { .string($0.name) }), or: topics.map(\.name), parsed, terminal)
         return 0
     }
 

@@ -13,13 +13,7 @@ package final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
     private let loop: EventLoop
     private var consumer: Consumer?
     private var left: Set<PartitionIndex>
-    private let measured = Mutex(Measured())
-
-    private struct Measured {
-        var report = PerfReport()
-        var began: Instant?
-        var last: Instant?
-    }
+    private let measured = Mutex(PerfMeasurement())
 
     package init(
         topic: String, partitionCount: Int, limit: Int?, _ configuration: ConsumerConfiguration, cluster: ClusterClient
@@ -42,15 +36,7 @@ package final class PerfConsumer: ConsumerHandler, @unchecked Sendable {
     }
 
     /// The results so far. May be called on any thread.
-    package func report() -> PerfReport {
-        self.measured.withLock { measured in
-            var report = measured.report
-            if let began = measured.began, let last = measured.last {
-                report.seconds = Double((last - began).nanoseconds) / 1e9
-            }
-            return report
-        }
-    }
+    package func report() -> PerfReport { self.measured.withLock { $0.timedReport } }
 
     package func received(_ batch: FetchedBatch) {
         let now = self.loop.now

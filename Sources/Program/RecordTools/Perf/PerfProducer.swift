@@ -36,13 +36,7 @@ package final class PerfProducer: ProducerHandler, @unchecked Sendable {
     private var began = Instant(nanoseconds: 0)
     private var isPumpScheduled = false
     private var isFlushing = false
-    private let measured: Mutex<Measured>
-
-    private struct Measured {
-        var report = PerfReport()
-        var began: Instant?
-        var last: Instant?
-    }
+    private let measured = Mutex(PerfMeasurement())
 
     /// The maximum bytes per iteration of the loop, so that connections are served.
     private static let sliceBytes = 256 << 10
@@ -54,7 +48,6 @@ package final class PerfProducer: ProducerHandler, @unchecked Sendable {
         self.batchBytesMax = configuration.batchBytesMax
         var random = SeededRandom(seed: 1)
         self.letters = (0..<Self.lettersCount + load.recordBytes).map { _ in UInt8.random(in: 65...90, using: &random) }
-        self.measured = Mutex(Measured())
         self.measured.withLock {
             $0.report.latency = LatencyHistogram()
             $0.report.pauses = PauseWatch()
@@ -77,15 +70,7 @@ package final class PerfProducer: ProducerHandler, @unchecked Sendable {
     }
 
     /// The results so far. May be called on any thread.
-    package func report() -> PerfReport {
-        self.measured.withLock { measured in
-            var report = measured.report
-            if let began = measured.began, let last = measured.last {
-                report.seconds = Double((last - began).nanoseconds) / 1e9
-            }
-            return report
-        }
-    }
+    package func report() -> PerfReport { self.measured.withLock { $0.timedReport } }
 
     package func producerHasRoom() { self.schedulePump() }
 

@@ -105,3 +105,19 @@ package struct PerfReport: Sendable {
         return .object(members)
     }
 }
+
+/// A measurement in progress.
+struct PerfMeasurement {
+    var report = PerfReport()
+    var began: Instant?
+    var last: Instant?
+
+    /// The report with the time from the start to the last record.
+    var timedReport: PerfReport {
+        var report = self.report
+        if let began = self.began, let last = self.last {
+            report.seconds = Double((last - began).nanoseconds) / 1e9
+        }
+        return report
+    }
+}

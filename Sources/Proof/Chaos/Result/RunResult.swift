@@ -160,17 +160,6 @@ package struct GroupTotals: Codable, Equatable, Sendable {
     package var rebalances: Int
     /// The longest time without a record of a partition, in seconds.
     package var longestPause: Double
-
-    package init(
-        members: Int, received: Int, skipped: Int, readAgain: Int, rebalances: Int, longestPause: Double
-    ) {
-        self.members = members
-        self.received = received
-        self.skipped = skipped
-        self.readAgain = readAgain
-        self.rebalances = rebalances
-        self.longestPause = longestPause
-    }
 }
 
 /// The state of the cluster at a point in time, and the traffic since the previous sample.

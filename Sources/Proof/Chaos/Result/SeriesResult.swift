@@ -3,22 +3,11 @@ package struct SeriesResult: Codable, Equatable, Sendable {
     package var formatVersion = 1
     package var scenario: String
     package var cluster: ClusterKind
-    package var runs: [RunOutline]
+    package var runs: [RunOutline] = []
     /// The recovery times of all partitions after all faults of all runs.
-    package var recovery: Percentiles
+    package var recovery = Percentiles()
     /// The times until all partitions were writable again, one for each fault.
-    package var recoveryOfAll: Percentiles
-
-    package init(
-        scenario: String, cluster: ClusterKind, runs: [RunOutline] = [], recovery: Percentiles = Percentiles(),
-        recoveryOfAll: Percentiles = Percentiles()
-    ) {
-        self.scenario = scenario
-        self.cluster = cluster
-        self.runs = runs
-        self.recovery = recovery
-        self.recoveryOfAll = recoveryOfAll
-    }
+    package var recoveryOfAll = Percentiles()
 }
 
 /// The summary of one run in a series.
@@ -36,19 +25,4 @@ package struct RunOutline: Codable, Equatable, Sendable {
     package var pauseMax: Double
     /// The longest time until all partitions were writable again after a fault; nil if this did not happen.
     package var recoveryMax: Double?
-
-    package init(
-        run: Int, isGood: Bool, acknowledged: Int, lost: Int?, duplicated: Int, reordered: Int, clientErrors: Int,
-        pauseMax: Double, recoveryMax: Double?
-    ) {
-        self.run = run
-        self.isGood = isGood
-        self.acknowledged = acknowledged
-        self.lost = lost
-        self.duplicated = duplicated
-        self.reordered = reordered
-        self.clientErrors = clientErrors
-        self.pauseMax = pauseMax
-        self.recoveryMax = recoveryMax
-    }
 }

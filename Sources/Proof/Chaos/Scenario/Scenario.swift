@@ -14,19 +14,6 @@ package struct Scenario: Equatable, Sendable {
     /// The checks of the cluster's inspection that must fire; empty if none may. Nil for a cluster without inspection.
     package var findings: [String]?
 
-    package init(
-        name: String, summary: String, cluster: ClusterPlan, topics: [TopicPlan], workload: WorkloadPlan,
-        faults: [FaultPlan], expectations: [Expectation]
-    ) {
-        self.name = name
-        self.summary = summary
-        self.cluster = cluster
-        self.topics = topics
-        self.workload = workload
-        self.faults = faults
-        self.expectations = expectations
-    }
-
     /// What the scenario needs and Apache Kafka lacks; nil if there is nothing.
     package var missingInKafka: String? {
         if self.cluster.hasStore { return "no object store without a plugin" }
@@ -95,13 +82,6 @@ package struct ClusterPlan: Equatable, Sendable {
         }
     }
 
-    package init(
-        nodes: [Node], settings: [Setting]
-    ) {
-        self.nodes = nodes
-        self.settings = settings
-    }
-
     package var hasStore: Bool { self.storage != .local || self.hasStoredTopic }
 
     package var zones: [String] { Set(self.nodes.map(\.zone)).sorted() }
@@ -160,20 +140,6 @@ package struct WorkloadPlan: Equatable, Sendable {
     package var duration: Interval
     /// The maximum recovery time of the cluster before the final reading.
     package var settle: Interval
-
-    package init(
-        producers: ProducerPlan, consumerCount: Int, copierCount: Int, groupMemberCount: Int, warmUp: Interval,
-        duration: Interval,
-        settle: Interval
-    ) {
-        self.producers = producers
-        self.consumerCount = consumerCount
-        self.copierCount = copierCount
-        self.groupMemberCount = groupMemberCount
-        self.warmUp = warmUp
-        self.duration = duration
-        self.settle = settle
-    }
 }
 
 /// The configuration of the producers.

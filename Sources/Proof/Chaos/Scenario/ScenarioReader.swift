@@ -64,11 +64,9 @@ package enum ScenarioReader {
                 .conflict, file: file, line: fault.line, "the fault begins after the workload's duration has passed")
         }
         let name = URL(fileURLWithPath: file).deletingPathExtension().lastPathComponent
-        var scenario = Scenario(
+        return Scenario(
             name: name, summary: summary, cluster: cluster, topics: topics, workload: workload, faults: faults,
-            expectations: expectations)
-        scenario.findings = findings
-        return scenario
+            expectations: expectations, findings: findings)
     }
 
     private static func topics(_ root: ScenarioSection, brokers: Int) throws(ScenarioError) -> [TopicPlan] {

@@ -55,53 +55,44 @@ struct ScenarioSection {
     // MARK: Values
 
     func string(_ key: String) throws(ScenarioError) -> String? {
-        guard let node = self.node(key) else { return nil }
-        guard case .scalar(let text) = node.content, !text.isEmpty else {
-            throw self.invalid(key, node, "a word or sentence")
-        }
-        return text
+        try self.scalar(key, expecting: "a word or sentence") { $0.isEmpty ? nil : $0 }
     }
 
     func integer(_ key: String, in range: ClosedRange<Int>) throws(ScenarioError) -> Int? {
-        guard let node = self.node(key) else { return nil }
-        guard case .scalar(let text) = node.content, let value = Int(text), range.contains(value) else {
-            throw self.invalid(key, node, "a whole number from \(range.lowerBound) to \(range.upperBound)")
+        try self.scalar(key, expecting: "a whole number from \(range.lowerBound) to \(range.upperBound)") { text in
+            Int(text).flatMap { range.contains($0) ? $0 : nil }
         }
-        return value
     }
 
     func boolean(_ key: String) throws(ScenarioError) -> Bool? {
-        guard let node = self.node(key) else { return nil }
-        switch node.content {
-        case .scalar("true"): return true
-        case .scalar("false"): return false
-        default: throw self.invalid(key, node, "true or false")
-        }
+        try self.scalar(key, expecting: "true or false") { Bool($0) }
     }
 
     func choice<Value: RawRepresentable & CaseIterable>(
         _ key: String, of type: Value.Type
     ) throws(ScenarioError) -> Value? where Value.RawValue == String {
-        guard let node = self.node(key) else { return nil }
-        if case .scalar(let text) = node.content, let value = Value(rawValue: text) { return value }
-        throw self.invalid(key, node, "one of " + Value.allCases.map(\.rawValue).joined(separator: ", "))
+        let names = Value.allCases.map(\.rawValue).joined(separator: ", ")
+        return try self.scalar(key, expecting: "one of \(names)") { Value(rawValue: $0) }
     }
 
     /// - Parameter isSigned: whether negative values are allowed.
     func interval(_ key: String, isSigned: Bool = false) throws(ScenarioError) -> Interval? {
-        guard let node = self.node(key) else { return nil }
-        guard case .scalar(let text) = node.content, let interval = Interval(scenario: text, isSigned: isSigned) else {
-            throw self.invalid(key, node, "a length of time such as 1500 ms or \(isSigned ? "-2 s" : "2 s")")
-        }
-        return interval
+        let form = "a length of time such as 1500 ms or \(isSigned ? "-2 s" : "2 s")"
+        return try self.scalar(key, expecting: form) { Interval(scenario: $0, isSigned: isSigned) }
     }
 
     func selector(_ key: String) throws(ScenarioError) -> NodeSelector? {
+        try self.scalar(key, expecting: NodeSelector.forms) { NodeSelector($0) }
+    }
+
+    private func scalar<Value>(
+        _ key: String, expecting form: String, parse: (String) -> Value?
+    ) throws(ScenarioError) -> Value? {
         guard let node = self.node(key) else { return nil }
-        guard case .scalar(let text) = node.content, let selector = NodeSelector(text) else {
-            throw self.invalid(key, node, NodeSelector.forms)
+        guard case .scalar(let text) = node.content, let value = parse(text) else {
+            throw self.invalid(key, node, form)
         }
-        return selector
+        return value
     }
 
     func settings(_ key: String) throws(ScenarioError) -> [ClusterPlan.Setting] {

@@ -59,13 +59,7 @@ final class ClusterSampler: @unchecked Sendable {
 
     private func askMetadata() {
         guard !self.isStopped else { return }
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.topics = Set(self.record.partitions.map(\.topic)).sorted().map { name in
-            var topic = MetadataRequest.MetadataRequestTopic()
-            topic.name = name
-            return topic
-        }
+        let request = MetadataRequest(describing: Set(self.record.partitions.map(\.topic)).sorted())
         self.cluster.ask(request, of: .anyBroker, deadline: self.loop.now + .seconds(2)) { [weak self] result in
             guard let self else { return }
             if case .success(let response) = result { self.take(response) }

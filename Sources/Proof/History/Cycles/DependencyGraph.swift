@@ -63,12 +63,6 @@ struct Adjacency {
     fileprivate(set) var targets: [Int32]
     fileprivate(set) var kinds: [Dependency]
 
-    fileprivate init(starts: [Int32], targets: [Int32], kinds: [Dependency]) {
-        self.starts = starts
-        self.targets = targets
-        self.kinds = kinds
-    }
-
     var vertexCount: Int { self.starts.count - 1 }
 
     func edges(of vertex: Int32) -> Range<Int> {

@@ -127,7 +127,7 @@ struct AdminClient {
         self.ask(DeleteAclsRequest([filter]), completion) { $0.filterResults.first?.errorCode }
     }
 
-    private func ask<Message: KafkaRequest>(
+    func ask<Message: KafkaRequest>(
         _ request: Message, to target: RequestTarget = .anyBroker, _ completion: @escaping Completion,
         code: @escaping (Message.Response) -> ErrorCode?
     ) {
@@ -142,17 +142,8 @@ struct AdminClient {
 
 extension IncrementalAlterConfigsRequest {
     init(_ changes: [SettingChange], of owner: SettingOwner) {
-        var resource = AlterConfigsResource()
-        (resource.resourceType, resource.resourceName) = (owner.resourceType, owner.resourceName)
-        resource.configs = changes.map { change in
-            var config = AlterableConfig()
-            config.name = change.name
-            config.configOperation = change.operation.rawValue
-            config.value = change.value
-            return config
-        }
         self.init()
-        self.resources = [resource]
+        self.resources = [AlterConfigsResource(changes, of: owner)]
     }
 }
 

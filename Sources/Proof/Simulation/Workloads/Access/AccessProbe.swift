@@ -40,13 +40,7 @@ final class AccessProbe: RequestChannelObserver, @unchecked Sendable {
     }
 
     private func ask() {
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.topics = AccessWorkload.topics.map { name in
-            var topic = MetadataRequest.MetadataRequestTopic()
-            topic.name = name
-            return topic
-        }
+        let request = MetadataRequest(describing: AccessWorkload.topics)
         self.channel?.send(request, timeout: .seconds(5)) { [weak self] result in
             // After a failure, the channel opens again.
             guard let self, case .success(let response) = result else { return }

@@ -1,7 +1,6 @@
 import ApusCore
 import Configuration
 import ControllerRole
-import EventLoop
 import KafkaAdmin
 import KafkaClient
 import KafkaProtocol
@@ -19,7 +18,7 @@ struct VoterRequests {
         update.maxVersionLevel = 1
         var request = UpdateFeaturesRequest()
         request.featureUpdates = [update]
-        self.send(request, admin, "upgrading kraft.version") { $0.errorCode }
+        admin.ask(request, self.requests.start("upgrading kraft.version")) { $0.errorCode }
     }
 
     func add(_ key: ReplicaKey, _ admin: AdminClient) {
@@ -48,7 +47,7 @@ struct VoterRequests {
         request.clusterId = nil
         request.voterId = key.id
         request.voterDirectoryId = key.directoryID
-        self.send(request, admin, "removing voter \(key)") { $0.errorCode }
+        admin.ask(request, self.requests.start("removing voter \(key)")) { $0.errorCode }
     }
 
     private func add(_ key: ReplicaKey, at address: HostPort, _ admin: AdminClient, _ what: String) {
@@ -63,18 +62,6 @@ struct VoterRequests {
         request.voterId = key.id
         request.voterDirectoryId = key.directoryID
         request.ackWhenCommitted = Bool.random(using: &self.requests.random)
-        self.send(request, admin, what) { $0.errorCode }
-    }
-
-    private func send<Message: KafkaRequest>(
-        _ request: Message, _ admin: AdminClient, _ what: String, code: @escaping (Message.Response) -> ErrorCode
-    ) {
-        let completion = self.requests.start(what)
-        admin.cluster.ask(request, of: .anyBroker, deadline: admin.cluster.loop.now + admin.timeout) { result in
-            switch result {
-            case .success(let response): completion(code(response))
-            case .failure: completion(.networkException)
-            }
-        }
+        admin.ask(request, self.requests.start(what)) { $0.errorCode }
     }
 }
