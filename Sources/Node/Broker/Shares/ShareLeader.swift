@@ -238,7 +238,7 @@ package final class ShareLeader: NodeComponent {
     /// Warns if the state that a queue has read counts new records as finished; see `CrashOverruns`.
     func checkOverrun(of queue: ShareQueue, _ stored: ShareState) {
         guard let start = queue.replica.recoveredEnd, queue.replica.storage != .cloud,
-            self.services.metadata.current.image.partition(queue.key.partition)?.replicas.count == 1,
+            self.source.metadata.current.image.partition(queue.key.partition)?.replicas.count == 1,
             let end = queue.replica.leaderBounds(.logEnd)?.log.endOffset, start <= end,
             let skipped = self.state.withLock({ $0.overruns.skipped(by: queue.key, stored, among: start..<end) })
         else { return }

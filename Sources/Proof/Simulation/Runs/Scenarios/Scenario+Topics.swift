@@ -115,6 +115,7 @@ extension Scenario {
     package func elect(_ leader: NodeID, for partition: TopicPartition) throws(Violation) {
         let memory = self.context.watch.memory
         var entry = AlterPartitionReassignmentsRequest.ReassignablePartition()
+        entry.partitionIndex = partition.partition
         entry.replicas = [leader] + (memory.metadata.partition(partition)?.replicas ?? []).filter { $0 != leader }
         var topic = AlterPartitionReassignmentsRequest.ReassignableTopic()
         (topic.name, topic.partitions) = (partition.topic, [entry])
