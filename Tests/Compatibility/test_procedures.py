@@ -10,7 +10,8 @@ from cluster import ROOT, wait_until
 from manual import KINDS, Procedure, Site, sections
 from tools import needs_kafka
 
-PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md"]
+PAGES = ["disks.md", "groups.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md",
+         "upgrading.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
 ELSEWHERE = {
     ("installing.md", "Installing"): "Compatibility/test_installation.py",
@@ -225,7 +226,7 @@ def test_replace_a_failed_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("installing.md", "Roll", KINDS)
+@follows("upgrading.md", "Restart the nodes", KINDS)
 def test_roll(procedure, site):
     site.found()
     fill(site)
@@ -354,7 +355,7 @@ def test_preferred_zones(procedure, site):
     wait_until(lambda: leaders() == {1}, 10, "the broker in zone-b leads", 0.1)
 
 
-@follows("operating.md", "Consumer groups")
+@follows("groups.md", "Reset or delete offsets")
 def test_consumer_groups(procedure, site):
     site.found()
     fill(site)
