@@ -87,7 +87,7 @@ def own_answers():
 
 
 def is_refused_by_apus_only(name, value):
-    """The differences in docs/dynamic-configs.md."""
+    """The differences in docs/differences.md."""
     needs_restart = name == "config.providers" or name.startswith("sasl.")
     return needs_restart or (name in ("ssl.cipher.suites", "ssl.enabled.protocols") and value in ("x", "x,x"))
 
