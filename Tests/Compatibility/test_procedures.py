@@ -10,7 +10,8 @@ from cluster import ROOT, wait_until
 from manual import KINDS, Procedure, Site, sections
 from tools import needs_kafka
 
-PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md"]
+PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md",
+         "repair-lost-disk.md", "repair-lost-quorum.md", "repair-node-start.md", "repair-store.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
 ELSEWHERE = {
     ("installing.md", "Installing"): "Compatibility/test_installation.py",
@@ -119,7 +120,7 @@ def test_add_and_remove_a_voter(procedure, site):
     assert_survives(site, 4)
 
 
-@follows("quorum.md", "Replace the disk of a voter", KINDS, quick=["dynamic"])
+@follows("repair-lost-disk.md", "Replace the disk of a voter", KINDS, quick=["dynamic"])
 def test_replace_the_disk_of_a_voter(procedure, site):
     site.found()
     fill(site)
@@ -135,7 +136,7 @@ def test_replace_the_disk_of_a_voter(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("quorum.md", "Recover from a lost majority", quick=BOTH)
+@follows("repair-lost-quorum.md", "Recover from a lost majority", quick=BOTH)
 def test_recover_from_a_lost_majority(procedure: Procedure, site: Site) -> None:
     def refusal(line: str) -> str:
         done = site.attempt(line)
@@ -214,7 +215,7 @@ def test_replace_a_healthy_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("disks.md", "Replace a failed disk", KINDS)
+@follows("repair-lost-disk.md", "Replace a failed disk", KINDS)
 def test_replace_a_failed_disk(procedure, site):
     site.found()
     fill(site)
@@ -262,7 +263,7 @@ def test_remove_a_broker(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("scaling.md", "Replace a dead broker")
+@follows("repair-lost-disk.md", "Replace a dead broker")
 def test_replace_a_dead_broker(procedure, site):
     add_filled_broker(site)
     site.end(3)
@@ -271,7 +272,7 @@ def test_replace_a_dead_broker(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("storage.md", "Restoring a cluster")
+@follows("repair-store.md", "Restore a cluster")
 def test_restore_a_cluster(procedure, site):
     store = site.folder / "store"
     store.mkdir()
@@ -315,7 +316,7 @@ def test_start_a_node(procedure, site):
     assert procedure.step(1).endswith("hello\n")
 
 
-@follows("operating.md", "Formatting", ["static"])
+@follows("operating.md", "Format the nodes of a cluster", ["static"])
 def test_formatting(procedure, site):
     site.prepare(1)
     assert str(site.disk(1, 2)) in procedure.step(1)
@@ -343,7 +344,7 @@ def test_replication_throttling(procedure, site):
     assert "follower.replication.throttled.replicas" in site.run("apus topics describe --topic orders")
 
 
-@follows("operating.md", "Zones")
+@follows("scaling.md", "Zones")
 def test_preferred_zones(procedure, site):
     def leaders():
         [topic] = json.loads(site.run("apus topics describe --topic orders --json"))
@@ -363,7 +364,7 @@ def test_consumer_groups(procedure, site):
     assert "billing" not in site.run("apus groups list")
 
 
-@follows("operating.md", "Inspecting log files", ["static"])
+@follows("repair-node-start.md", "Inspect log files", ["static"])
 def test_inspecting_log_files(procedure, site):
     site.found()
     site.run("apus topics create --topic orders --partitions 1 --replication-factor 3")
