@@ -10,7 +10,8 @@ from cluster import ROOT, wait_until
 from manual import KINDS, Procedure, Site, sections
 from tools import needs_kafka
 
-PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md"]
+PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md",
+         "tenants.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
 ELSEWHERE = {
     ("installing.md", "Installing"): "Compatibility/test_installation.py",
@@ -24,6 +25,7 @@ ELSEWHERE = {
     ("migrating.md", "With a mirror"): "Compatibility/test_mirror_sources.py",
     ("migrating.md", "With MirrorMaker 2"): "Compatibility/test_connect.py",
     ("migrating.md", "Kafka Connect"): "Compatibility/test_connect.py",
+    ("tenants.md", "Accounts for customers"): "Compatibility/test_accounts.py",
 }
 TESTED = set()
 BOTH = ("dynamic", "static")
@@ -329,7 +331,7 @@ def test_connection_limits(procedure, site):
     wait_until(lambda: site.run("apus quotas list").count("connection_creation_rate") == 2, 10, "both are listed", 0.1)
 
 
-@follows("operating.md", "Quotas")
+@follows("tenants.md", "Quotas")
 def test_quotas(procedure, site):
     site.found()
     assert "bob" in procedure.step(0)
