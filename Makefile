@@ -176,6 +176,7 @@ check: setup
 interfaces: setup
 	$(SWIFT) build --product apus
 	.local/venv/bin/python Tests/Compatibility/interfaces.py .build/debug/apus
+	scripts/commands.py .build/debug/apus
 
 ## make mutants  check that each deliberate bug in Tests/Mutants makes its test fail
 mutants:

@@ -38,6 +38,12 @@ def test_the_list_has_each_tool_of_the_manual():
     assert sorted(set(re.findall(r"`kafka-([a-z-]+)`", page))) == TOOLS
 
 
+def test_the_manual_lists_every_command(apus):
+    script = pathlib.Path(__file__).parents[2] / "scripts/commands.py"
+    done = subprocess.run([script, apus, "--check"], capture_output=True, text=True, check=False, timeout=120 * PATIENCE)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def names_in_help(tool, *subcommand):
     """The options and subcommands of a tool. Kafka has two formats of help."""
     # Some tools end their JVM after the help, so they cannot share one.

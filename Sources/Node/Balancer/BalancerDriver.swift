@@ -270,7 +270,7 @@ private final class BalancerMetrics: Sendable {
         gauge("apus_balancer_active", "1 while this broker runs the balancer.") { $0.isActing ? 1 : 0 }
         gauge("apus_balancer_moves_running", "Partitions that are being reassigned.") { Double($0.runningMoves) }
         gauge("apus_balancer_moves_waiting", "Planned moves that have not started.") { Double($0.waitingMoves) }
-        gauge("apus_balancer_moves_stalled", "Moves that do not gain on their leader.") { Double($0.stalledMoves) }
+        gauge("apus_balancer_moves_stalled", "Moves whose new replica is not catching up.") { Double($0.stalledMoves) }
         gauge("apus_balancer_remaining_bytes", "Bytes that running and waiting moves have to copy.") {
             $0.remainingBytes
         }

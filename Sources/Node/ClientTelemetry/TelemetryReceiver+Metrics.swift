@@ -10,7 +10,7 @@ extension TelemetryReceiver {
         ) { [weak self] in self?.samples(ofCounters: false) ?? [] }
         registry.counters(
             "apus_client_cumulative_total",
-            "The monotonic sums that clients push, with labels like those of the gauges."
+            "The counters that clients push, with the same labels as apus_client_value."
         ) { [weak self] in self?.samples(ofCounters: true) ?? [] }
         registry.gauge(
             "apus_telemetry_instances", "Clients of which this broker requests metrics.",

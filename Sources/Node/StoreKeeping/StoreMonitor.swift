@@ -116,7 +116,7 @@ package final class StoreMonitor: NodeComponent {
                 metrics.gauge(name, help, ["kind": kind.rawValue]) { Double(figure(self.totals(of: kind))) }
             }
             gauge("apus_cloud_replicas", "Replicas of tiered and cloud topics.") { $0.replicas }
-            gauge("apus_cloud_local_bytes", "Size of these replicas on the local disks.") { $0.localBytes }
+            gauge("apus_cloud_local_bytes", "Local size of the replicas of tiered and cloud topics.") { $0.localBytes }
             gauge("apus_cloud_remote_bytes", "Size of the uploaded segments of leader partitions.") { $0.remoteBytes }
             gauge("apus_cloud_upload_lag_bytes", "Bytes of leader partitions that are not in uploaded segments.") {
                 $0.lagBytes

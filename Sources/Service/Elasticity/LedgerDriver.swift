@@ -44,7 +44,7 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
         self.control = control
         self.ledger = Ledger(broker: broker.configuration.nodeID, process: process, start: loop.clock.wall)
         self.failures = metrics.counter(
-            "apus_usage_write_failures_total", "Writes of the ledger that failed. The next one repeats them.")
+            "apus_usage_write_failures_total", "Failed writes of usage counts. The next write includes those counts.")
         broker.usage.turnOn()
     }
 

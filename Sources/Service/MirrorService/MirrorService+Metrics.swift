@@ -21,7 +21,7 @@ extension MirrorService {
             "Offsets that the source had at its last answer, and that are not committed here.",
             samples: samples { _, lag in Double(lag.lastKnownRecords) })
         metrics.gauges(
-            "apus_mirror_lag_seconds", "The age of the newest state of the source that is here in full.",
+            "apus_mirror_lag_seconds", "How many seconds the mirror's complete copy is behind the source.",
             samples: samples { _, lag in Double(lag.behind.milliseconds) / 1000 })
         metrics.gauges(
             "apus_mirror_source_silence_seconds", "The longest time since the source has answered for a partition.",

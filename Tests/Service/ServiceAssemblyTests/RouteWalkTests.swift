@@ -166,7 +166,7 @@ struct RouteWalkTests {
         return "\(target) \(bodies.max { $0.key.count < $1.key.count }?.value ?? "")"
     }
 
-    /// Sets up two accounts as docs/security.md does, and gives `acme` one of each resource.
+    /// Sets up two accounts as docs/tenants.md does, and gives `acme` one of each resource.
     private func prepare(_ api: APICluster) throws {
         for user in ["acme", "bob"] {
             try api.allow(

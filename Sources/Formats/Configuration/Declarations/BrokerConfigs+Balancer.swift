@@ -18,15 +18,16 @@ extension BrokerConfigs {
             "How often the balancer plans."),
         ConfigKey(
             "apus.balancer.stable.ms", .long, "60000", valid: .atLeast(0), .low, update: .clusterWide,
-            "How long no broker must have joined, left or restarted before the balancer evens out the cluster."),
+            "How long the balancer waits after a broker joins, leaves or restarts before it evens out the "
+                + "cluster."),
         ConfigKey(
             "apus.balancer.dead.ms", .long, "1800000", valid: .atLeast(0), .low, update: .clusterWide,
             "How long a broker must be fenced before the balancer rebuilds its replicas on other brokers."),
         ConfigKey(
             "apus.balancer.rest.ms", .long, "3600000", valid: .atLeast(0), .low, update: .clusterWide,
-            "How long a moved replica is not moved again to correct an imbalance."),
+            "How long the balancer waits before it moves the same replica again to correct an imbalance."),
         ConfigKey(
             "apus.balancer.stalled.ms", .long, "300000", valid: .atLeast(1), .low, update: .clusterWide,
-            "How long a move may fail to gain on its leader before it is reported as stalled."),
+            "A move is reported as stalled if the new replica gets no closer to its leader for this time."),
     ]
 }

@@ -15,7 +15,8 @@ extension BrokerConfigs {
             "Whether the bucket is in the path or the host name; auto is host at AWS and Alibaba, and path elsewhere."),
         ConfigKey(
             "apus.cloud.s3.access.key.id", .string, nil, .medium,
-            "The access key; without it, the environment, web identity, profile, container and instance are asked."),
+            "The S3 access key. Without it, the node looks for AWS credentials in the environment, a web "
+                + "identity, a profile, the container and the instance."),
         ConfigKey("apus.cloud.s3.secret.access.key", .password, nil, .medium, "The secret of the access key."),
         ConfigKey(
             "apus.cloud.s3.ca.location", .string, nil, .low,
@@ -28,11 +29,12 @@ extension BrokerConfigs {
             "How far the store is read ahead of a consumer, at most half of the cache; 0 never reads ahead."),
         ConfigKey(
             "apus.cloud.linger.ms", .int, nil, valid: .between(0, 60_000), .medium,
-            "How long a broker collects the records of cloud topics for one put; by default 250 for S3 and 2 for a "
-                + "directory."),
+            "How long a broker collects records of cloud topics before it writes them to the store. The "
+                + "default is 250 for S3 and 2 for a directory."),
         ConfigKey(
             "apus.cloud.stream.bytes", .long, "1073741824", valid: .between(1024, 1 << 40), .low,
-            "The most write-ahead bytes of a broker in the store; less speeds up a failover and costs more requests."),
+            "The maximum size of a broker's write-ahead log in the store. A smaller log makes a failover "
+                + "faster, but needs more requests to the store."),
         ConfigKey(
             "apus.cloud.pending.bytes", .long, "268435456", valid: .between(1024, 1 << 40), .low,
             "The most bytes of cloud topics that wait for the store; further appends get NOT_ENOUGH_REPLICAS."),

@@ -15,13 +15,16 @@ extension BrokerConfigs {
             "Brokers that joined or left since the cluster was last evened out. The balancer sets and clears it."),
         ConfigKey(
             "apus.brokers.suspected", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
-            "Brokers that were silent or grey lately, and get no leaders back yet. The controller sets and clears it."),
+            "Brokers that recently stopped answering, or had a hanging disk or network. Leaders do not move "
+                + "back to them yet. The controller maintains this list."),
         ConfigKey(
             "apus.brokers.suspected.causes", .list, "", valid: .list(), .low, update: .clusterWide,
-            "Why these brokers are suspected, as entries like 2:hung_disk. The controller sets and clears it."),
+            "Why each broker is in apus.brokers.suspected, as entries like 2:hung_disk. The controller "
+                + "maintains this list."),
         ConfigKey(
             "apus.brokers.demoted", .list, "", valid: .brokerIDs, .low, update: .clusterWide,
-            "Grey brokers, which lead and are in sync only where they are needed. The controller sets and clears it."),
+            "Brokers with a hanging disk or network. They stay leaders or in-sync replicas only where a "
+                + "partition needs them. The controller maintains this list."),
         ConfigKey(
             "apus.cloud.identity", .string, nil, .low, update: .clusterWide,
             "The id of the cluster's object store. The brokers set it, and refuse a store that does not have it."),

@@ -3,21 +3,22 @@ extension BrokerConfigs {
     static let inspection: [ConfigKey] = [
         ConfigKey(
             "apus.inspection.enable", .boolean, nil, .medium,
-            "Whether the cluster probes and inspects itself, and keeps its state in the topics __apus_*. If it is not "
-                + "set, a management listener, an edition or a throughput in this file enables it."),
+            "Whether the cluster checks itself for problems. It is on by default if server.properties sets a "
+                + "management listener, an edition or a throughput rate."),
         ConfigKey(
             "apus.inspection.interval.ms", .long, "60000", valid: .between(200, 600_000), .low,
-            "How often the checks run. Below one minute, the times that checks wait shrink in proportion."),
+            "How often the checks run. With an interval below one minute, checks also report a lasting "
+                + "problem proportionally sooner."),
         ConfigKey(
             "apus.inspection.probe.interval.ms", .long, "10000", valid: .between(200, 60_000), .low,
-            "How often one broker of each zone writes, reads and commits through all brokers."),
+            "How often one broker in each zone tests all brokers by writing and reading a record."),
         ConfigKey(
             "apus.inspection.time.zone", .string, "UTC", valid: .nonEmptyString, .low,
             "The time zone of the days of reports and availability, such as Europe/Berlin."),
         ConfigKey(
             "apus.alert.allowed.urls", .list, "", valid: .list(), .medium,
-            "The origins to which alerts may be sent, such as https://hooks.slack.com. Without one, no alert leaves "
-                + "the cluster."),
+            "The servers to which alerts may be sent, such as https://hooks.slack.com. If the list is empty, "
+                + "no alert leaves the cluster."),
     ]
 
     /// The receivers of alerts, which can only be set dynamically.

@@ -15,7 +15,8 @@ extension BrokerConfigs {
         ),
         ConfigKey(
             "apus.rest.consumer.instances.max", .int, "1000", valid: .atLeast(0), .low,
-            "The most consumer instances of REST Proxy v2 on this broker. An account may have half of what the others leave."
+            "The most consumer instances of REST Proxy v2 on this broker. An account may use half of the "
+                + "instances that other accounts leave free."
         ),
         ConfigKey(
             "apus.rest.consumer.idle.ms", .int, "300000", valid: .atLeast(1000), .low,

@@ -33,8 +33,8 @@ extension BrokerConfigs {
             "The number of threads for background tasks."),
         ConfigKey(
             "num.network.threads", .int, "3", valid: .atLeast(1), .high, update: .clusterWide,
-            "With num.io.threads added, the number of event loops for connections; at most one for each usable "
-                + "processor, and that many if it is not set."),
+            "This number plus num.io.threads is the number of threads that serve connections, up to one per "
+                + "processor. If this config is not set, each processor gets a thread."),
         ConfigKey(
             "num.io.threads", .int, "8", valid: .atLeast(1), .high, update: .clusterWide,
             "The number of threads for blocking disk I/O, at most 256; also see num.network.threads."),

@@ -9,7 +9,8 @@ extension BrokerConfigs {
             "Controllers that a node asks for the leader of the quorum, as host:port entries."),
         ConfigKey(
             "controller.quorum.auto.join.enable", .boolean, "false", .low,
-            "Whether a controller adds itself to the voters, in place of a voter with its id and another directory."),
+            "Whether a controller adds itself to the voters. It replaces a voter that has the same node id "
+                + "and a different directory id."),
         ConfigKey(
             "controller.quorum.election.timeout.ms", .int, "1000", valid: .atLeast(0), .high,
             "How long a candidate waits for votes before a new election."),

@@ -100,7 +100,7 @@ extension BrokerConfigs {
             "The key that signs the assertion."),
         ConfigKey(
             "sasl.oauthbearer.assertion.private.key.passphrase", .password, nil, .medium,
-            "The passphrase of that key."),
+            "The passphrase of the key that signs the assertion."),
         ConfigKey(
             "sasl.oauthbearer.assertion.template.file", .string, nil, .medium,
             "A template with further claims of the assertion."),

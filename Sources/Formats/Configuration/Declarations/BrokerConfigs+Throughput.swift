@@ -4,16 +4,21 @@ extension BrokerConfigs {
         ConfigKey(
             "apus.edition", .string, nil, valid: .oneOf(Edition.allCases.map(\.rawValue)), .medium,
             update: .clusterWide,
-            "basic, standard or professional. It selects the availability target, and the ceilings that are not set."),
+            "A preset for the availability target and the default throughput ceilings: basic, standard or "
+                + "professional."),
         ConfigKey(
             "apus.throughput.produce.reserved.bytes.per.second", .long, nil, valid: Self.rate, .medium,
-            update: .clusterWide, "The reserved rate of all producers together. What exceeds it is metered as elastic."),
+            update: .clusterWide,
+            "The planned rate of all producers together. Usage reports list traffic above this rate as "
+                + "elastic."),
         ConfigKey(
             "apus.throughput.produce.ceiling.bytes.per.second", .long, nil, valid: Self.rate, .medium,
             update: .clusterWide, "The rate at which producers are throttled. It is never below the reserved rate."),
         ConfigKey(
             "apus.throughput.fetch.reserved.bytes.per.second", .long, nil, valid: Self.rate, .medium,
-            update: .clusterWide, "The reserved rate of all consumers together. What exceeds it is metered as elastic."),
+            update: .clusterWide,
+            "The planned rate of all consumers together. Usage reports list traffic above this rate as "
+                + "elastic."),
         ConfigKey(
             "apus.throughput.fetch.ceiling.bytes.per.second", .long, nil, valid: Self.rate, .medium,
             update: .clusterWide, "The rate at which consumers are throttled. It is never below the reserved rate."),

@@ -8,7 +8,8 @@ enum SubscriptionConfigs {
             "How often clients push their metrics, from 100 to 3600000."),
         ConfigKey(
             "match", .list, "", valid: .list(), .medium,
-            "Entries such as client_id=orders-.* that a client must all match; all clients if empty."),
+            "Conditions such as client_id=orders-.* that select clients. A client must meet every condition. "
+                + "An empty list selects all clients."),
         ConfigKey(
             "metrics", .list, "", valid: .list(), .medium,
             "The prefixes of the names of the metrics to push; * for all, none if empty."),

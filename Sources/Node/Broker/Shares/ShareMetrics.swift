@@ -26,7 +26,7 @@ final class ShareMetrics: Sendable {
         registry.counter("apus_share_deliveries_total", "Records that share consumers have acquired.") {
             Double(self.delivered.value)
         }
-        registry.counter("apus_share_redeliveries_total", "Those of them that had been delivered before.") {
+        registry.counter("apus_share_redeliveries_total", "Records that were delivered to share consumers again.") {
             Double(self.redelivered.value)
         }
         let outcomes = [

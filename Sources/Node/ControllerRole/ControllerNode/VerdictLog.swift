@@ -11,7 +11,8 @@ struct VerdictLog {
         self.log = log
         for cause in Verdict.Cause.allCases {
             self.counters[cause] = metrics.counter(
-                "apus_failover_verdicts_total", "Verdicts about brokers while this node was the active controller.",
+                "apus_failover_verdicts_total",
+                "Decisions of this controller about brokers that hang or do not answer.",
                 ["action": cause.action.rawValue, "cause": cause.rawValue])
         }
     }

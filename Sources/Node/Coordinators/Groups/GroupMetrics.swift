@@ -44,7 +44,9 @@ final class GroupMetrics: Sendable {
                     "apus_groups", "Groups that this broker coordinates.", ["protocol": type.rawValue, "state": state]
                 ) { Double(census.current.figures.groupCounts[GroupFigures.Kind(type, state)] ?? 0) }
             }
-            registry.gauge("apus_group_members", "Members of these groups.", ["protocol": type.rawValue]) {
+            registry.gauge(
+                "apus_group_members", "Members of the groups that this broker coordinates.", ["protocol": type.rawValue]
+            ) {
                 Double(census.current.figures.memberCounts[type] ?? 0)
             }
         }
@@ -62,13 +64,12 @@ final class GroupMetrics: Sendable {
                 )
             }
         }
-        registry.gauge("apus_group_lag_omitted", "Committed offsets and start offsets without apus_group_lag_records.")
-        {
+        registry.gauge("apus_group_lag_omitted", "Partitions of groups that are missing from apus_group_lag_records.") {
             Double(census.current.omittedLagCount)
         }
         for (kind, counter) in self.rebalances {
             registry.counter(
-                "apus_group_rebalances_total", "Rebalances of these groups.",
+                "apus_group_rebalances_total", "Rebalances of the groups that this broker coordinates.",
                 ["protocol": kind.type.rawValue, "cause": kind.cause.rawValue]
             ) { Double(counter.value) }
         }

@@ -55,7 +55,8 @@ package final class RegistryService: NodeComponent {
         metrics.gauge("apus_schema_registry_versions", "Versions and settings in this broker's copy of the registry.") {
             [follower] in Double(follower.registry.size.count)
         }
-        metrics.gauge("apus_schema_registry_bytes", "Bytes of the schemas in that copy.") { [follower] in
+        metrics.gauge("apus_schema_registry_bytes", "Bytes of the schemas in this broker's copy of the registry.") {
+            [follower] in
             Double(follower.registry.size.bytes)
         }
     }
