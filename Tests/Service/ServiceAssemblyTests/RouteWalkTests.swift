@@ -7,6 +7,8 @@ import KafkaProtocol
 import Testing
 
 /// Calls every route of the OpenAPI description on the resources of `acme`, and expects what docs/routes.md says.
+///
+/// With `APUS_WRITE_ROUTES=1`, it writes the table of that page instead. Review the difference: it shows who gains access.
 struct RouteWalkTests {
     /// Each may call the routes of those before it.
     private enum Caller: String, CaseIterable {
@@ -106,31 +108,27 @@ struct RouteWalkTests {
         "decommissionBrokers", "recommissionBroker", "deleteTopic", "deleteKafkaTopic", "unregisterBroker",
     ]
 
-    /// The least caller of each route in the tables of the page. A heading has the beginning of its table's paths.
-    private func documented() throws -> [(route: String, least: Caller)] {
-        let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        var routes: [(route: String, least: Caller)] = []
-        var prefix: String?
-        for line in try String(contentsOf: root.appending(path: "docs/routes.md"), encoding: .utf8).split(
-            separator: "\n")
-        {
-            if line.hasPrefix("## ") {
-                prefix = line == "## /" ? "" : line.hasPrefix("## /") ? String(line.dropFirst(3)) : nil
-            }
-            let cells = line.split(separator: "|").map { $0.split(whereSeparator: " ,`".contains) }
-            guard let prefix, cells.count == 3, let least = Caller(rawValue: cells[0].joined()) else { continue }
-            for method in cells[1] {
-                routes += cells[2].map { ("\(method) \(prefix)" + ($0 == "." ? "" : "/\($0)"), least) }
+    private static let methods = ["GET", "POST", "PUT", "PATCH", "DELETE"]
+    private static let tableHead = "| Path | Methods | Who |\n|---|---|---|\n"
+
+    /// The rows of the page's table, from the least callers that fit the responses of each route.
+    private static func rows(_ fitting: [String: [Caller]]) -> [String] {
+        let paths: [String] = fitting.keys.map { $0.components(separatedBy: " ")[1] }
+        var rows: [String] = []
+        for path in Array(Set(paths)).sorted() {
+            for caller in Caller.allCases {
+                let methods = Self.methods.filter { fitting["\($0) \(path)"]?.first == caller }.joined(separator: ", ")
+                if !methods.isEmpty { rows.append("| `\(path)` | \(methods) | \(caller.rawValue) |") }
             }
         }
-        return routes
+        return rows
     }
 
     /// A valid request for each route: the reads, the changes, and then the deletions.
     private func steps(_ api: APICluster) throws -> [Step] {
         guard case .object(let paths) = JSONValue(try api.send("GET openapi.json").body)?["paths"] else { return [] }
         var steps: [Step] = []
-        for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
+        for method in Self.methods {
             for path in paths {
                 guard let operation = path.value[method.lowercased()] else { continue }
                 let request = api.captures.reduce("\(method) \(self.request(operation, method, at: path.name))") {
@@ -220,29 +218,45 @@ struct RouteWalkTests {
         return Self.obstacles[step.id].map { response.status == $0 } ?? (response.status / 100 == 2 && !isDenied)
     }
 
-    @Test("each route serves the callers that docs/routes.md names, refuses the others, and tells a neighbour no name")
-    func walk() throws {
-        let documented = try self.documented()
+    /// For each route, the least callers that explain all its responses. A route without any is recorded as an issue.
+    private func fittingCallers() throws -> [String: [Caller]] {
+        var fitting: [String: [Caller]] = [:]
         // The owner deletes what the admin would need.
         for callers in [[Caller.stranger, .neighbour, .owner], [.admin]] {
             try APICluster.run(
                 APICluster.inspection.merging(["apus.schema.registry.enable": "true"]) { $1 }, hasSource: true
             ) { api in
                 try self.prepare(api)
-                let steps = try self.steps(api)
-                let changes = steps.map(\.route).sorted().difference(from: documented.map(\.route).sorted())
-                #expect(Array(changes) == [], "docs/routes.md needs these changes")
-                for step in steps.flatMap(Self.withShareGroup) {
-                    guard let least = documented.first(where: { $0.route == step.route })?.least else { continue }
+                for step in try self.steps(api).flatMap(Self.withShareGroup) {
                     for caller in callers {
                         let response = try api.send(step.request, caller.login)
-                        if self.isRight(response, to: step, of: caller, least: least) { continue }
-                        Issue.record(
-                            "\(step.route) is for '\(least.rawValue)', but \(caller) gets \(response.text.prefix(400))"
-                        )
+                        let before = fitting[step.route] ?? Caller.allCases
+                        let after = before.filter { self.isRight(response, to: step, of: caller, least: $0) }
+                        fitting[step.route] = after
+                        if after.isEmpty, !before.isEmpty {
+                            Issue.record("\(step.route): \(caller) must not get \(response.text.prefix(400))")
+                        }
                     }
                 }
             }
+        }
+        return fitting
+    }
+
+    @Test("each route serves the callers that docs/routes.md names, refuses the others, and tells a neighbour no name")
+    func walk() throws {
+        let rows = Self.rows(try self.fittingCallers())
+        let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+        let page = root.appending(path: "docs/routes.md")
+        let parts = try String(contentsOf: page, encoding: .utf8).components(separatedBy: Self.tableHead)
+        try #require(parts.count == 2)
+        if ProcessInfo.processInfo.environment["APUS_WRITE_ROUTES"] == "1" {
+            let table = rows.joined(separator: "\n")
+            try "\(parts[0])\(Self.tableHead)\(table)\n".write(to: page, atomically: true, encoding: .utf8)
+        } else {
+            let written: [String] = parts[1].split(separator: "\n").map { String($0) }
+            let changes = rows.difference(from: written)
+            #expect(Array(changes) == [], "if these changes of docs/routes.md are right, set APUS_WRITE_ROUTES=1")
         }
     }
 }
