@@ -10,7 +10,8 @@ from cluster import ROOT, wait_until
 from manual import KINDS, Procedure, Site, sections
 from tools import needs_kafka
 
-PAGES = ["disks.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "scaling.md", "storage.md"]
+PAGES = ["disks.md", "groups.md", "installing.md", "migrating.md", "operating.md", "quorum.md", "repair-lost-disk.md",
+         "repair-lost-quorum.md", "repair-node-start.md", "repair-store.md", "scaling.md", "storage.md", "tenants.md", "upgrading.md"]
 # Sections whose commands change the machine or need other software. These files test the same steps.
 ELSEWHERE = {
     ("installing.md", "Installing"): "Compatibility/test_installation.py",
@@ -24,6 +25,7 @@ ELSEWHERE = {
     ("migrating.md", "With a mirror"): "Compatibility/test_mirror_sources.py",
     ("migrating.md", "With MirrorMaker 2"): "Compatibility/test_connect.py",
     ("migrating.md", "Kafka Connect"): "Compatibility/test_connect.py",
+    ("tenants.md", "Accounts for customers"): "Compatibility/test_accounts.py",
 }
 TESTED = set()
 BOTH = ("dynamic", "static")
@@ -119,7 +121,7 @@ def test_add_and_remove_a_voter(procedure, site):
     assert_survives(site, 4)
 
 
-@follows("quorum.md", "Replace the disk of a voter", KINDS, quick=["dynamic"])
+@follows("repair-lost-disk.md", "Replace the disk of a voter", KINDS, quick=["dynamic"])
 def test_replace_the_disk_of_a_voter(procedure, site):
     site.found()
     fill(site)
@@ -135,7 +137,7 @@ def test_replace_the_disk_of_a_voter(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("quorum.md", "Recover from a lost majority", quick=BOTH)
+@follows("repair-lost-quorum.md", "Recover from a lost majority", quick=BOTH)
 def test_recover_from_a_lost_majority(procedure: Procedure, site: Site) -> None:
     def refusal(line: str) -> str:
         done = site.attempt(line)
@@ -214,7 +216,7 @@ def test_replace_a_healthy_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("disks.md", "Replace a failed disk", KINDS)
+@follows("repair-lost-disk.md", "Replace a failed disk", KINDS)
 def test_replace_a_failed_disk(procedure, site):
     site.found()
     fill(site)
@@ -225,7 +227,7 @@ def test_replace_a_failed_disk(procedure, site):
     assert_survives(site, 0)
 
 
-@follows("installing.md", "Roll", KINDS)
+@follows("upgrading.md", "Restart the nodes", KINDS)
 def test_roll(procedure, site):
     site.found()
     fill(site)
@@ -262,7 +264,7 @@ def test_remove_a_broker(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("scaling.md", "Replace a dead broker")
+@follows("repair-lost-disk.md", "Replace a dead broker")
 def test_replace_a_dead_broker(procedure, site):
     add_filled_broker(site)
     site.end(3)
@@ -271,7 +273,7 @@ def test_replace_a_dead_broker(procedure, site):
     assert_survives(site, 1)
 
 
-@follows("storage.md", "Restoring a cluster")
+@follows("repair-store.md", "Restore a cluster")
 def test_restore_a_cluster(procedure, site):
     store = site.folder / "store"
     store.mkdir()
@@ -315,7 +317,7 @@ def test_start_a_node(procedure, site):
     assert procedure.step(1).endswith("hello\n")
 
 
-@follows("operating.md", "Formatting", ["static"])
+@follows("operating.md", "Format the nodes of a cluster", ["static"])
 def test_formatting(procedure, site):
     site.prepare(1)
     assert str(site.disk(1, 2)) in procedure.step(1)
@@ -329,7 +331,7 @@ def test_connection_limits(procedure, site):
     wait_until(lambda: site.run("apus quotas list").count("connection_creation_rate") == 2, 10, "both are listed", 0.1)
 
 
-@follows("operating.md", "Quotas")
+@follows("tenants.md", "Quotas")
 def test_quotas(procedure, site):
     site.found()
     assert "bob" in procedure.step(0)
@@ -343,7 +345,7 @@ def test_replication_throttling(procedure, site):
     assert "follower.replication.throttled.replicas" in site.run("apus topics describe --topic orders")
 
 
-@follows("operating.md", "Zones")
+@follows("scaling.md", "Zones")
 def test_preferred_zones(procedure, site):
     def leaders():
         [topic] = json.loads(site.run("apus topics describe --topic orders --json"))
@@ -354,7 +356,7 @@ def test_preferred_zones(procedure, site):
     wait_until(lambda: leaders() == {1}, 10, "the broker in zone-b leads", 0.1)
 
 
-@follows("operating.md", "Consumer groups")
+@follows("groups.md", "Reset or delete offsets")
 def test_consumer_groups(procedure, site):
     site.found()
     fill(site)
@@ -363,7 +365,7 @@ def test_consumer_groups(procedure, site):
     assert "billing" not in site.run("apus groups list")
 
 
-@follows("operating.md", "Inspecting log files", ["static"])
+@follows("repair-node-start.md", "Inspect log files", ["static"])
 def test_inspecting_log_files(procedure, site):
     site.found()
     site.run("apus topics create --topic orders --partitions 1 --replication-factor 3")
