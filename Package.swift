@@ -216,7 +216,10 @@ let targets: [Target] =
                 ["ApusCore", "ClusterMetadata", "KafkaPrimitives"], exclude: ["Schemas"]),
             target(
                 "Controller",
-                ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine", "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "AccessRequests"]),
+                [
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
+                    "Authorization", "ClusterMetadata", "Liveness", "Quotas", "LossReports", "AccessRequests",
+                ]),
             target("Balancing", ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol"]),
             target("Replication", ["ApusCore"]),
             target(
@@ -246,7 +249,10 @@ let targets: [Target] =
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
             target(
                 "Mirroring",
-                ["SchemaFormats", "SchemaRegistry", "ApusCore", "ClusterMetadata", "Configuration", "Inspection", "KafkaPrimitives", "KafkaRecords", "Replication", "Authorization", "KafkaProtocol"], exclude: ["Schemas"]),
+                [
+                    "SchemaFormats", "SchemaRegistry", "ApusCore", "ClusterMetadata", "Configuration", "Inspection",
+                    "KafkaPrimitives", "KafkaRecords", "Replication", "Authorization", "KafkaProtocol",
+                ], exclude: ["Schemas"]),
             target(
                 "Alerts", ["ApusCore", "ClusterMetadata", "Inspection", "KafkaPrimitives", "StateMachine", "Lag"],
                 exclude: ["Schemas"]),
@@ -277,7 +283,11 @@ let targets: [Target] =
                 ]),
             target(
                 "RemoteTier",
-                ["ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol", "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering", "Replication"]),
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "KafkaPrimitives", "KafkaProtocol",
+                    "LogStorage", "ObjectStore", "Replicas", "RequestChannels", "StoredObjects", "Telemetry", "Tiering",
+                    "Replication",
+                ]),
             target(
                 "WriteAheadLog",
                 [
@@ -293,7 +303,12 @@ let targets: [Target] =
                 ]),
             target(
                 "Serving",
-                ["ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication", "RequestChannels", "SASL", "Telemetry", "ObjectStore", "AccessRequests"]),
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
+                    "Networking", "Quotas", "RegularExpressions", "Replicas", "Replication", "RequestChannels", "SASL",
+                    "Telemetry", "ObjectStore", "AccessRequests",
+                ]),
             target(
                 "Logins",
                 [
@@ -303,10 +318,19 @@ let targets: [Target] =
                 ]),
             target(
                 "NodeConfigs",
-                ["ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop", "KafkaPrimitives", "KafkaProtocol", "Logins", "Serving", "Telemetry"]),
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "EventLoop",
+                    "KafkaPrimitives", "KafkaProtocol", "Logins", "Serving", "Telemetry",
+                ]),
             target(
                 "ControllerRole",
-                ["ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage", "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL", "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "LossReports", "AccessRequests", "NodeConfigs"]),
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
+                    "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
+                    "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
+                    "Serving", "StateMachine", "StorageFormat", "Telemetry", "Liveness", "LossReports",
+                    "AccessRequests", "NodeConfigs",
+                ]),
             target(
                 "SchemaCatalog",
                 [
@@ -323,7 +347,14 @@ let targets: [Target] =
                 ]),
             target(
                 "Broker",
-                ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry", "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller", "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators", "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "RemoteTier", "WriteAheadLog", "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "NodeConfigs"]),
+                [
+                    "ApusCore", "KafkaPrimitives", "KafkaProtocol", "Configuration", "FileSystem", "Telemetry",
+                    "EventLoop", "KafkaRecords", "LogStorage", "ClusterMetadata", "Networking", "Controller",
+                    "StateMachine", "Replication", "Replicas", "Transactions", "Authorization", "Coordinators",
+                    "RequestChannels", "Serving", "Metering", "Throughput", "ColdReads", "RemoteTier", "WriteAheadLog",
+                    "PageCaching", "Shares", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
+                    "NodeConfigs",
+                ]),
             target(
                 "Balancer",
                 [
@@ -361,7 +392,13 @@ let targets: [Target] =
                 ]),
             target(
                 "NodeAssembly",
-                ["Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller", "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels", "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping", "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "ColdReads", "NodeConfigs"]),
+                [
+                    "Balancer", "ApusCore", "Broker", "ClusterMetadata", "Configuration", "Controller",
+                    "ControllerRole", "Coordinators", "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol",
+                    "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
+                    "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
+                    "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "ColdReads", "NodeConfigs",
+                ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
     + room(
@@ -469,7 +506,14 @@ let targets: [Target] =
                 ]),
             target(
                 "MirrorService",
-                ["SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ApusCore", "Authorization", "ClientFiles", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LogStorage", "Mirroring", "Networking", "RegistryClient", "RegularExpressions", "Replicas", "Replication", "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving", "Telemetry", "CommandLineArguments", "Logins"]),
+                [
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ApusCore", "Authorization", "ClientFiles",
+                    "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Inspection", "Inspector",
+                    "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LogStorage",
+                    "Mirroring", "Networking", "RegistryClient", "RegularExpressions", "Replicas", "Replication",
+                    "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving", "Telemetry",
+                    "CommandLineArguments", "Logins",
+                ]),
             target(
                 "MirrorAPI",
                 [
@@ -663,7 +707,10 @@ let targets: [Target] =
                 ["ApusCore", "ClusterMetadata", "Configuration", "KafkaProtocol", "KafkaStoredMessages", "TestSupport"]),
             tests(
                 "Mirroring",
-                ["ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage", "SchemaRegistry", "KafkaProtocol", "Replication"]),
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage",
+                    "SchemaRegistry", "KafkaProtocol", "Replication",
+                ]),
             tests("Replication", ["ApusCore"]),
             tests(
                 "Groups",
