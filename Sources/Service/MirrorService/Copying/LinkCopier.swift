@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import EventLoop
 import KafkaClient
 import KafkaPrimitives

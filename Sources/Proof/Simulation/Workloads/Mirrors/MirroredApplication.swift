@@ -38,10 +38,11 @@ final class MirroredApplication {
             guard let leader = metadata.topic(named: Self.partition.topic)?[0]?.leader else {
                 let factor = Int16(min(3, self.context.cluster.shape.brokers.count))
                 var draft = TopicDraft(Self.partition.topic, partitionCount: 1, replicationFactor: factor)
+                draft.settings = [.init(name: "min.insync.replicas", value: "\(min(2, factor))")]
                 // A cluster of cloud topics loses all its disks, and a loss excuses the failure of the topic's mirror.
-                var settings = self.context.cluster.shape.hasOnlyCloudTopics ? WorkloadTopic.cloud : [:]
-                settings["min.insync.replicas"] = "\(min(2, factor))"
-                draft.settings = settings.sorted { $0.key < $1.key }.map { .init(name: $0.key, value: $0.value) }
+                if self.context.cluster.shape.hasOnlyCloudTopics {
+                    draft.settings.append(.init(name: CloudConfigKey.storage, value: CloudConfigKey.cloud))
+                }
                 try await self.source.createTopic(draft)
                 return
             }
