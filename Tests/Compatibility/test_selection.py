@@ -13,17 +13,22 @@ from selection import COLLECTED, ENTRIES, FEATURES, arranged, read_features, use
 
 README = (ROOT / "README.md").read_text()
 
+
 def features_that_work():
-    """The items in the column "Works". A comma within parentheses does not end one."""
+    """The items in the column "Features". A comma within parentheses does not end one."""
     table = README.split("\n## What works\n")[1].split("\n## ")[0]
     cells = [line.split("|")[2] for line in table.splitlines() if line.startswith("|")][2:]
     return {item.strip() for cell in cells for item in re.split(r"[,;](?![^(]*\))", cell)}
+
 
 def test_every_feature_of_the_readme_has_an_entry():
     listed = {feature for feature, entries in read_features().items() if entries}
     assert "transactions" in features_that_work()
     assert {"make demo", *features_that_work()} - listed == set(), f"add these to {FEATURES.name}, each with a test"
-    assert [page for page in listed if page.endswith(".md") and not (ROOT / page).exists()] == [], "these pages are gone"
+    pages = {name for name in listed if name.endswith(".md")}
+    assert [feature for feature in listed - pages if feature not in README] == [], "the README does not name these"
+    assert [page for page in pages if not (ROOT / page).exists()] == [], "these pages are gone"
+
 
 def test_every_entry_selects_a_test(pytestconfig):
     items = pytestconfig.stash[COLLECTED]
@@ -32,9 +37,11 @@ def test_every_entry_selects_a_test(pytestconfig):
     unused = [entry for entry in ENTRIES if entry.file not in others and not any(map(entry.selects, items))]
     assert unused == [], "these match no test, or only tests that are marked long"
 
+
 def test_a_file_with_its_own_fixture_does_not_use_the_shared_cluster(pytestconfig):
     for item in pytestconfig.stash[COLLECTED]:
         assert uses_shared_cluster(item) == ("cluster" in item.fixturenames and not hasattr(item.module, "cluster")), item
+
 
 def test_every_order_keeps_the_tests_of_a_file_together():
     items = [SimpleNamespace(path=pathlib.Path(f"{file}.py"), name=file + case) for file in "abc" for case in "123"]
@@ -46,6 +53,7 @@ def test_every_order_keeps_the_tests_of_a_file_together():
     assert names("reversed") == "a3 a2 a1 b3 b2 b1 c3 c2 c1"
     assert names(1) == names(1) != names(2)
     assert re.fullmatch(r"((\w)\d \2\d \2\d ?){3}", names(1))
+
 
 @pytest.mark.parametrize("ci, selected, status, count", [("", "test_", 0, 1), ("true", "test_", 1, 0), ("", "kafka", 5, 1)])
 def test_a_missing_tool_is_reported_and_fails_in_ci(tmp_path, ci, selected, status, count):
