@@ -126,6 +126,23 @@ def test_recovery_warns_of_the_records_that_it_removes(node):
     assert "partition=__cluster_metadata-0" in of_metadata and "bytes=4" in of_metadata
 
 
+@pytest.mark.parametrize("stop, is_cut", [("terminate", False), ("kill", False), ("kill", True)])
+def test_a_voter_refuses_to_lose_flushed_metadata(node, stop, is_cut):
+    node.start()
+    node.create({})
+    getattr(node.process, stop)()
+    node.process.wait()
+    log = node.folder / "data" / "__cluster_metadata-0"
+    segment = log / f"{0:020}.log"
+    content = segment.read_bytes()
+    segment.write_bytes(content[:content.index(TOPIC.encode())] if is_cut else content.replace(TOPIC.encode(), b"fable"))
+    before = {file: file.read_bytes() for file in log.iterdir()}
+    refused = subprocess.run([node.apus, "server", node.properties], capture_output=True, text=True, timeout=10, check=False)
+    assert refused.returncode == 1 and f"{log} is damaged" in refused.stdout + refused.stderr
+    assert {file: file.read_bytes() for file in log.iterdir()} == before
+    subprocess.run([node.apus, "quorum", "inspect", "-c", node.properties, "-o", node.folder / "report"], check=True)
+
+
 def test_a_search_by_time_passes_deleted_records(node):
     node.start()
     node.create({"retention.ms": "-1"})

@@ -76,7 +76,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
             try Self.checkNotReplaced(disks.directory)
             self.metadataLog = try LogStorage.MetadataLog.open(
                 in: disks.directory, configuration: Self.logConfiguration(configuration),
-                now: loop.clock.wall, seed: 1,
+                now: loop.clock.wall, seed: 1, mayVote: configuration.roles.contains(.controller),
                 report: log.recoveryReporter(partition: LogStorage.MetadataLog.folderName))
             self.bootstrapRecords = try BootstrapRecords.read(disks.directory)
         } catch {

@@ -165,7 +165,7 @@ extension QuorumDriver {
     }
 
     private func truncate(to offset: Offset) throws(QuorumError) {
-        _ = try self.stored { () throws(LogError) in try self.log.log.truncate(to: offset) }
+        try self.stored { () throws(LogError) in try self.log.truncate(to: offset) }
         precondition(self.log.log.logEndOffset == offset, "the truncation offset is within a batch")
     }
 

@@ -33,6 +33,7 @@ extension QuorumDriver {
         try self.discardContradicted(log, wallClock)
         // If the process was killed, the page cache may contain records that were never flushed.
         try log.log.flush()
+        try log.noteFlushed()
         var history = EpochHistory(start: log.startSnapshot.map { OffsetAndEpoch($0) } ?? .zero)
         let entries = log.log.epochs.entries.map { EpochHistory.Entry(epoch: $0.epoch, startOffset: $0.startOffset) }
         if log.log.logEndOffset > history.endOffset {
@@ -52,6 +53,7 @@ extension QuorumDriver {
         guard let id = log.latestSnapshot, id.offset > log.log.logStartOffset else { return }
         let last = log.log.epochs.entries.last { $0.startOffset < id.offset }
         guard last?.epoch != id.epoch else { return }
+        try log.forgetFlushed()
         try log.log.restart(after: id, now: wallClock)
     }
 }

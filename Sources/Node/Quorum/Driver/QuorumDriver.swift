@@ -167,6 +167,7 @@ package final class QuorumDriver {
                 throw .storage(failure)
             }
             driver.log.log.completeFlush(flush.log)
+            try driver.stored { () throws(LogError) in try driver.log.noteFlushed() }
             driver.effects += driver.raft.flushed(flush.quorum, now: driver.port.now)
         }
     }

@@ -33,7 +33,7 @@ struct StoredFile {
         "gaps-recorded": .recoveryMarker, "compacted-gaps": .recoveryMarker, "copied-gaps": .recoveryMarker,
         "lowered-recovery-point": .recoveryMarker, "transaction-indexes": .recoveryMarker,
         "compacted-ranges": .recoveryMarker, "store-mark": .recoveryMarker, "restart-offset": .recoveryMarker,
-        "store-stamp": .recoveryMarker, "store-breaches": .recoveryMarker,
+        "store-stamp": .recoveryMarker, "store-breaches": .recoveryMarker, "flushed-offset": .recoveryMarker,
         LogDirectory.recreatedMarkName: .recoveryMarker, LogDirectory.cacheMarkName: .recoveryMarker,
     ]
 

@@ -30,6 +30,32 @@ extension LogOpener {
         }
     }
 
+    /// Where recovery would end a log without gaps, and why. Changes no file; the opener cannot open the log afterwards.
+    mutating func soundEnd(ofSegments bases: [Offset]) throws(LogError) -> (offset: Offset, cause: String) {
+        var end: Offset = bases.first ?? 0
+        for base in bases {
+            let name = SegmentFileName.name(base, .log)
+            if base != end, self.segments.last?.relative(base) != nil { return (end, "the next segment is \(name)") }
+            end = base
+            let segment = LogSegment.new(
+                folder: self.folder, baseOffset: base, configuration: self.origin.configuration, now: self.now,
+                random: &self.random, cache: self.cache)
+            self.segments = [segment]
+            let (path, fileSystem) = (segment.log.path, self.fileSystem)
+            let attributes = try LogError.storage { () throws(FileSystemError) in try fileSystem.attributes(path) }
+            guard let attributes, attributes.isRegularFile else { return (end, "\(name) is not a regular file") }
+            let file = try LogError.storage { () throws(FileSystemError) in try fileSystem.open(path, .readOnly) }
+            var cursor = StoredBatchCursor(file: file, from: 0, to: Int(attributes.size))
+            var fault = ""
+            while let batch = try self.nextSound(&cursor, expected: end, in: segment, file, fault: &fault) {
+                self.latestEpoch = max(self.latestEpoch, batch.leaderEpoch)
+                end = batch.lastOffset + 1
+            }
+            if !fault.isEmpty { return (end, "\(name): \(fault)") }
+        }
+        return (end, "the records are missing")
+    }
+
     /// Removes the segments from `index` on, durably. With `setsRecordsAside`, their records stay on the disk: they may be
     /// intact, and the only copy.
     mutating func removeSegments(from index: Int, _ kind: RecoveryNotice.Kind, cause: String) throws(LogError) {

@@ -12,6 +12,9 @@ package final class MetadataLog {
     /// The completed snapshots, ascending.
     package private(set) var snapshots: [SnapshotID]
     private let directory: LogDirectory
+    private var mayVote = false
+    /// The file of `FlushedOffset`. It stays open, so that a lack of descriptors cannot fail a flush.
+    private var flushedFile: OpenFile?
     /// The paths of the snapshots that were deleted since `takeDeletedSnapshots`.
     private var deletedSnapshots: [String] = []
 
@@ -31,8 +34,12 @@ package final class MetadataLog {
     /// The log starts at the offset of a snapshot or at 0. If a crash interrupted the replacement of the log by a
     /// snapshot, it is completed now. Blocks on the disk. Throws `corruptFile` if records are missing that no snapshot
     /// contains, or if the latest snapshot is damaged.
+    ///
+    /// - Parameter mayVote: whether the quorum may count on this log. If so, and flushed records are damaged or missing,
+    ///   throws `corruptFile` before any file changes.
     package static func open(
         in directory: LogDirectory, configuration: LogConfiguration, now: Timestamp, seed: UInt64,
+        mayVote: Bool = false,
         report: @escaping @Sendable (RecoveryNotice) -> Void = { _ in }
     ) throws(LogError) -> sending MetadataLog {
         let folder = "\(directory.path)/\(Self.folderName)"
@@ -44,13 +51,14 @@ package final class MetadataLog {
             }
             try directory.createFolder(name, topicID: TopicID(.clusterMetadata))
         }
-        let (snapshots, deleted) = try Self.snapshots(in: folder, fileSystem)
-        if let newest = snapshots.last { try Self.checkSnapshot("\(folder)/\(newest.fileName)", fileSystem) }
         // Its start is not in a checkpoint, but is set below from the snapshots.
         var origin = PartitionLog.Origin(
             folder: folder, configuration: configuration, seed: seed,
             report: { if $0.kind != .showsDeletedRecords { report($0) } })
         origin.mayHaveGaps = false
+        if mayVote { try Self.checkFlushedRecords(origin, in: directory, now: now) }
+        let (snapshots, deleted) = try Self.snapshots(in: folder, fileSystem)
+        if let newest = snapshots.last { try Self.checkSnapshot("\(folder)/\(newest.fileName)", fileSystem) }
         let log = try PartitionLog.open(origin, cache: directory.cache, now: now)
         if let newest = snapshots.last, newest.offset > log.logEndOffset {
             try log.restart(after: newest, now: now)
@@ -62,7 +70,28 @@ package final class MetadataLog {
         }
         let opened = MetadataLog(log: log, folder: folder, snapshots: snapshots, directory: directory)
         opened.deletedSnapshots = deleted
+        opened.mayVote = mayVote
+        if !mayVote { try opened.forgetFlushed() }
         return opened
+    }
+
+    /// A voter that forgets records which it has acknowledged can elect a leader that lacks committed metadata.
+    private static func checkFlushedRecords(
+        _ origin: PartitionLog.Origin, in directory: LogDirectory, now: Timestamp
+    ) throws(LogError) {
+        let flushed = try LogError.storage { () throws(FileSystemError) in
+            try FlushedOffset.read(folder: origin.folder, directory.fileSystem)
+        }
+        let files = try LogFiles(folder: origin.folder, fileSystem: directory.fileSystem)
+        guard let flushed, flushed.offset > (files.snapshots.last?.offset ?? 0) else { return }
+        var opener = LogOpener(origin: origin, cache: directory.cache, now: now)
+        let (end, cause) = try opener.soundEnd(ofSegments: files.segments)
+        guard end < flushed.offset else { return }
+        throw LogError(
+            .corruptFile,
+            "the metadata log \(origin.folder) is damaged: it was flushed up to offset \(flushed.offset), but cannot be "
+                + "read from offset \(end) on (\(cause)). If the other voters have a leader, replace the metadata "
+                + "directory like a lost disk; otherwise leave the files in place, and use 'apus quorum recover'")
     }
 
     /// The completed snapshots. Deletes incomplete ones, and returns their paths.
@@ -96,6 +125,34 @@ package final class MetadataLog {
         }
     }
 
+    // MARK: Flushed records
+
+    /// Records how far the log is flushed, for the next opening. The offset survives `kill -9`; a power loss may leave
+    /// an earlier offset or none.
+    package func noteFlushed() throws(LogError) {
+        let offset = self.log.recoveryPoint
+        guard self.mayVote, let last = self.log.epochs.entries.last(where: { $0.startOffset < offset }) else { return }
+        let path = "\(self.folder)/\(FlushedOffset.name)"
+        try LogError.storage { () throws(FileSystemError) in
+            if self.flushedFile == nil { self.flushedFile = try self.directory.fileSystem.open(path, .createIfAbsent) }
+            try self.flushedFile?.write(FlushedOffset(offset: offset, epoch: last.epoch).bytes, at: 0)
+        }
+    }
+
+    /// Must precede every removal of records from the end of `log`. It survives a power loss when this returns.
+    package func forgetFlushed() throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            try FlushedOffset.clear(folder: self.folder, self.directory.fileSystem)
+        }
+    }
+
+    /// Removes the records from `offset` on. The removal survives a power loss when this returns.
+    package func truncate(to offset: Offset) throws(LogError) {
+        try self.forgetFlushed()
+        _ = try self.log.truncate(to: offset)
+        try self.noteFlushed()
+    }
+
     // MARK: Snapshots
 
     package var latestSnapshot: SnapshotID? { self.snapshots.last }
@@ -124,6 +181,7 @@ package final class MetadataLog {
     /// start survives a power loss.
     package func install(_ id: SnapshotID, now: Timestamp) throws(LogError) {
         precondition(self.snapshots.contains(id), "the snapshot does not exist")
+        try self.forgetFlushed()
         try self.log.truncateFully(startingAt: id.offset, now: now)
     }
 

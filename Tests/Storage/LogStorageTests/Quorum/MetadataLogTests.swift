@@ -10,12 +10,12 @@ import Testing
 struct MetadataLogTests {
     private let fileSystem = SimulatedFileSystem()
 
-    private func open() throws -> MetadataLog {
+    private func open(mayVote: Bool = false) throws -> MetadataLog {
         let directory = try LogDirectory(
             path: "/data", cache: OpenFileCache(fileSystem: self.fileSystem, capacity: 4))
         var configuration = LogConfiguration()
         configuration.segmentBytes = 1000
-        return try MetadataLog.open(in: directory, configuration: configuration, now: 0, seed: 0)
+        return try MetadataLog.open(in: directory, configuration: configuration, now: 0, seed: 0, mayVote: mayVote)
     }
 
     /// A snapshot of a header and a footer.
@@ -47,6 +47,33 @@ struct MetadataLogTests {
         let file = try #require(piece.owner as? OpenFile)
         #expect(try file.readSlice(at: piece.offset, count: piece.count) == self.snapshotBytes[7..<27])
         #expect(try again.region(of: SnapshotID(offset: 9, epoch: 1), position: 0, maxBytes: 5)?.count == nil)
+    }
+
+    private func flushedLog() throws -> MetadataLog {
+        let log = try self.open(mayVote: true)
+        for _ in 0..<20 { try log.log.append(5, epoch: 1) }
+        try log.log.flush()
+        try log.noteFlushed()
+        return log
+    }
+
+    @Test("a voter refuses damage in flushed records, and a broker cuts it")
+    func flushedDamage() throws {
+        let folder = try self.flushedLog().folder
+        self.fileSystem.restartAfterKill()
+        self.fileSystem.corrupt("\(folder)/00000000000000000000.log", at: 65)
+        #expect(throws: LogError(.corruptFile, "")) { _ = try self.open(mayVote: true) }
+        self.fileSystem.restartAfterKill()
+        #expect(try self.open().log.logEndOffset == 0)
+    }
+
+    @Test("a voter starts after a truncation and a power loss", arguments: 0..<30)
+    func tornTail(seed: Int) throws {
+        let log = try self.flushedLog()
+        try log.truncate(to: 50)
+        for _ in 0..<5 { try log.log.append(5, epoch: 1) }
+        self.fileSystem.restartAfterPowerLoss(seed: UInt64(seed), misdirecting: true)
+        #expect(try self.open(mayVote: true).log.logEndOffset >= 50)
     }
 
     @Test("a corrupt snapshot is rejected, and an incomplete one is deleted")
