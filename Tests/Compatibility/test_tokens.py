@@ -45,6 +45,16 @@ def cluster(apus, request):
         shutil.rmtree(folder)
 
 
+def test_the_commands_name_the_config_that_turns_tokens_on(apus, tmp_path):
+    keyless = SecuredCluster(apus, tmp_path / "cluster", free_port())
+    keyless.start()
+    try:
+        for command in ("create", "list"):
+            assert "delegation.token.secret.key" in apus_tool(keyless, "tokens", command, code=1)
+    finally:
+        keyless.stop()
+
+
 def test_clients_of_all_kinds_use_a_token_as_user_and_password(cluster):
     """librdkafka and kafka-python cannot send tokenauth=true. Kafka rejects them for this reason."""
     token = create(cluster)

@@ -46,7 +46,7 @@ extension Admin {
         }
         request.maxLifetimeMs = lifetime ?? -1
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, "creating a token") }
+        try Self.checkTokenResponse(response.errorCode, "creating a token")
         return DescribedToken(
             id: response.tokenId, hmac: Self.text(response.hmac),
             owner: "\(response.principalType):\(response.principalName)",
@@ -70,7 +70,7 @@ extension Admin {
             }
         }
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, "listing tokens") }
+        try Self.checkTokenResponse(response.errorCode, "listing tokens")
         return response.tokens.map { token in
             DescribedToken(
                 id: token.tokenId, hmac: Self.text(token.hmac), owner: "\(token.principalType):\(token.principalName)",
@@ -91,7 +91,7 @@ extension Admin {
         request.hmac = ByteSlice(Base64.decode(Array(hmac.utf8)) ?? [])
         request.renewPeriodMs = period ?? -1
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, "renewing the token") }
+        try Self.checkTokenResponse(response.errorCode, "renewing the token")
         return Timestamp(response.expiryTimestampMs)
     }
 
@@ -105,8 +105,15 @@ extension Admin {
         request.hmac = ByteSlice(Base64.decode(Array(hmac.utf8)) ?? [])
         request.expiryTimePeriodMs = period ?? -1
         let response = try await self.cluster.request(request, timeout: self.timeout)
-        guard response.errorCode == .noError else { throw .refused(response.errorCode, nil, "expiring the token") }
+        try Self.checkTokenResponse(response.errorCode, "expiring the token")
         return Timestamp(response.expiryTimestampMs)
+    }
+
+    /// Responses about tokens have no error message.
+    private static func checkTokenResponse(_ code: ErrorCode, _ action: String) throws(ClientError) {
+        guard code != .noError else { return }
+        let remedy = "tokens are off; set the same delegation.token.secret.key on all nodes, and restart them"
+        throw .refused(code, code == .delegationTokenAuthDisabled ? remedy : nil, action)
     }
 
     private static func text(_ hmac: ByteSlice) -> String { String(decoding: Base64.encode(hmac.array), as: UTF8.self) }
