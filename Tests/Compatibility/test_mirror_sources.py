@@ -419,6 +419,40 @@ def test_a_failed_topic_is_a_finding_until_it_fails_over(source, target, mirror)
     assert target.values(topic) == [b"old"]
 
 
+def test_a_failed_topic_stays_behind_after_a_restart(source, target, mirror):
+    topic = mirror.topic()
+    mirror.create()
+    mirror.await_ends(topic)
+    source.shell.run(f"topics delete -t {topic}")
+    mirror.topic()
+    mirror.await_failure(topic)
+
+    target.node.stop()
+    target.node.start()
+
+    wait_until(lambda: mirror.status(topic).get("lag_seconds"), 20, "the leader reports", pause=0.2)
+    status = mirror.status(topic)
+    assert status["lag_seconds"] > status["silent_seconds"], "the silence counts from the restart"
+
+
+def test_the_reread_of_the_last_batch_is_no_usage(source, target, mirror):
+    topic = mirror.topic()
+    source.write(topic, [os.urandom(100_000)])
+    mirror.create()
+    mirror.await_ends(topic)
+    target.node.stop()
+    target.node.start()
+    source.write(topic, [b"small"])
+    mirror.await_ends(topic)
+
+    target.shell.run(f"consume --topic {topic} --partition 0 --offset 1 -n 1")
+
+    def bytes_out():
+        return sum(int(row["bytes_out"]) for row in Client(target).request("GET", "usage", topic=topic)[1].get("data", []))
+
+    assert wait_until(bytes_out, 30, "the consumer is in the ledger", pause=0.3) < 100_000
+
+
 # Kafka 0.10
 
 GZIP, SNAPPY, LZ4 = 1, 2, 3

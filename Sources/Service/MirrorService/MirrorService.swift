@@ -41,9 +41,11 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
 
     /// Nil without `apus.mirror.credentials.dir`.
     ///
-    /// - Parameter copying: makes the clients on the mirror's own loop.
+    /// - Parameters:
+    ///   - ownClientID: marks the reads of our own logs as the broker's, so that they are not metered.
+    ///   - copying: makes the clients on the mirror's own loop.
     package init?<Failure: Error>(
-        _ mirrors: Mirrors, replication: ReplicaServices, metrics: MetricRegistry,
+        _ mirrors: Mirrors, ownClientID: String, replication: ReplicaServices, metrics: MetricRegistry,
         copying: () throws(Failure) -> ServiceClients
     ) throws(Failure) {
         guard let files = mirrors.files else { return nil }
@@ -51,7 +53,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         self.mirrors = mirrors
         self.replicas = replication.replicas
         self.services = CopyServices(
-            localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: "apus-mirror"),
+            localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: ownClientID),
             files: files, mirrors: mirrors, storageWork: replication.storageWork, log: replication.log)
         mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in
             guard let self, self.loop.execute({ reply(self.answer(payload)) }) else {

@@ -154,8 +154,10 @@ package struct ServiceAssembly {
             await schemas.catchUp()
             return schemas.copy
         }
-        let service = try MirrorService(mirrors, replication: host.replication, metrics: host.metrics) {
-            () throws(StartError) in
+        let service = try MirrorService(
+            mirrors, ownClientID: InspectionWriter.clientID(of: host.incarnationID), replication: host.replication,
+            metrics: host.metrics
+        ) { () throws(StartError) in
             self.add(
                 ServiceClients(on: try self.addLoop("mirror"), configuration: host.configuration, peers: host.peers))
         }

@@ -29,7 +29,7 @@ struct PromotionCheckTests {
 
     @Test("records that only our leader has do not pass, nor does a silent source or an open transaction")
     func falseZero() {
-        #expect(self.reason { $0.highWatermark = 4 }.contains("its followers lack the rest"))
+        #expect(self.reason { $0.highWatermark = 4 }.contains("copied, but not committed here yet"))
         #expect(self.reason { $0.silentMilliseconds = 11_000 }.contains("not compared"))
         #expect(self.reason { $0.isVerified = false }.contains("not compared"))
         #expect(self.reason { $0.openTransaction = 2 }.contains("is open at the source"))

@@ -58,7 +58,7 @@ package struct PromotionCheck: Sendable {
         guard let source else { return "the source does not tell its end" }
         guard let ours else { return "its leader here does not answer" }
         guard ours.highWatermark == source.offset, ours.logEndOffset == source.offset else {
-            let cause = ours.logEndOffset == source.offset ? "; its followers lack the rest" : ""
+            let cause = ours.logEndOffset == source.offset ? "; the rest is copied, but not committed here yet" : ""
             return "the source ends at offset \(source.offset), and the copy at \(ours.highWatermark)"
                 + (ours.problem.map { "; \($0.text)" } ?? cause)
         }

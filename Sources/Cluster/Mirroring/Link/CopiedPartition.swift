@@ -244,7 +244,9 @@ struct CopiedPartition {
         progress.sourceEnd = self.copy.sourceEnd
         progress.isVerified = self.copy.phase == .copying
         progress.silentMilliseconds = max(0, time - self.answeredAt)
-        progress.behindMilliseconds = max(0, time - self.copy.currency.currentAt)
+        // A new leader knows only when its own copy began, but the metadata has the time of a failure.
+        let stoppedAt = self.mirror.state == .failed ? max(self.mirror.changedAt, 0) : time
+        progress.behindMilliseconds = max(0, time - min(self.copy.currency.currentAt, stoppedAt))
         progress.safeSince = self.copy.currency.safeSince
         progress.skippedCount = self.copy.skippedCount
         progress.problem = self.isWanted ? self.problem : self.failure.map { MirrorProblem($0) }

@@ -10,7 +10,7 @@ import Throughput
 
 /// Counts the records of a response: in the traffic of the broker and of their partitions, in the ledger, and against the
 /// throughput of the cluster. A follower's records are metered only if they leave the zone. The topics of the inspection are
-/// neither metered nor the traffic of consumers.
+/// neither metered nor the traffic of consumers. What a broker reads as `InspectionWriter` is not metered.
 struct FetchCharge {
     private let request: Request
     private let loop: EventLoop
@@ -36,8 +36,10 @@ struct FetchCharge {
         self.charged += count
         let ownZone = self.source.replication.configuration.rack
         let crossesZones = self.zone != nil && ownZone != nil && self.zone != ownZone
-        guard crossesZones || !self.isFollower else { return }
-        self.source.meters.usage.whereNeeded?.count(
+        guard crossesZones || !self.isFollower, let meter = self.source.meters.usage.whereNeeded,
+            !self.request.isFromInspection
+        else { return }
+        meter.count(
             Usage(bytesOut: self.isFollower ? 0 : Int64(count), bytesAcrossZones: crossesZones ? Int64(count) : 0),
             of: replica, user: self.isFollower ? nil : self.request.caller.principal.name,
             on: self.source.loops.servingLoop(of: self.loop))

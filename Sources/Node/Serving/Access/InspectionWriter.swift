@@ -1,7 +1,8 @@
 package import ApusCore
 package import ClusterMetadata
 
-/// The client id with which a broker writes to `__apus_history` and `__apus_probe`.
+/// The client id with which a broker writes to `__apus_history` and `__apus_probe`. A mirror rereads its last batch
+/// with this id too, so that no account pays for the read.
 ///
 /// Without an authorizer, every client has CLUSTER_ACTION, and often shares its listener with the brokers. The id therefore
 /// ends with the incarnation id of the broker's process, which is random, and known only to readers of the metadata log.
