@@ -97,12 +97,20 @@ def test_the_documented_commands_make_an_account_with_sub_accounts(documented):
         except Exception as error:
             return str(error)
 
-    assert wait_until(lambda: topics("acme", "acme-secret") == set(), 20, "the customer logs in")
+    assert wait_until(lambda: topics("acme", "acme-secret") == {"acme.orders"}, 20, "the customer logs in")
     producer = Producer(settings | {"sasl.username": "acme", "sasl.password": "acme-secret", "sasl.mechanism": "SCRAM-SHA-512",
-                                    "acks": "all", "allow.auto.create.topics": True})
+                                    "acks": "all"})
     producer.produce("acme.orders", b"record")
     assert producer.flush(30) == 0
     wait_until(lambda: topics(token, hmac) == {"acme.orders"}, 20, "the sub-account sees the topic of the customer")
+
+    # The customer can log in only under names that have a quota, and cannot add to its storage.
+    def attempt(line):
+        return subprocess.run(["bash", "-c", f"{printed[0]}\napus {line}"], cwd=folder, env=environment, capture_output=True, text=True)
+
+    assert {"acme", "acme.reports"} <= set(attempt("quotas list $ADMIN").stdout.split())
+    for line in ("tokens create --owner-principal User:acme.other", "topics create --topic acme.big"):
+        assert "AUTHORIZATION_FAILED" in attempt(f"{line} -b localhost:9101 --command-config acme.properties").stderr
 
     # Renewing needs the same right as ending the token.
     renewal = f"apus tokens renew {token} --bootstrap-server localhost:9101 --command-config acme.properties"
