@@ -233,6 +233,41 @@ def test_a_damaged_segment_is_named_and_never_served(apus, tmp_path, damage):
         wait_until(is_whole, 10, "the repaired segment is read", pause=0.5)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("damage", ["missing", "cut"])
+def test_an_unreadable_segment_fails_health_until_it_is_back_or_given_up(apus, tmp_path, damage):
+    with new_node(apus, tmp_path, None).start() as node:
+        topic = cold_topic(node, numbered(100))
+        segment = max(node.store.glob("topics/*/*/segments/*"))
+        whole = segment.read_bytes()
+        if damage == "missing":
+            segment.unlink()
+        else:
+            segment.write_bytes(whole[:-3])
+        with reader(node, topic):
+            wait_until(lambda: node.metric("apus_cloud_store_failing") == 1, 15, "the alarm is raised")
+        reason = node.run("health", f"127.0.0.1:{node.port + 250}", status=1).stdout
+        assert segment.name in reason and "delete the records before 100," in reason
+        if damage == "missing":
+            admin = AdminClient({"bootstrap.servers": node.address})
+            [deletion] = admin.delete_records([TopicPartition(topic, 0, 100)]).values()
+            deletion.result()
+        else:
+            segment.write_bytes(whole)
+        wait_until(lambda: node.metric("apus_cloud_store_failing") == 0, 15, "the alarm ends without a reader")
+
+
+@pytest.mark.long
+def test_consume_names_an_unreadable_segment_and_fails(apus, tmp_path):
+    with new_node(apus, tmp_path, None, "group.initial.rebalance.delay.ms=0").start() as node:
+        topic = cold_topic(node, numbered(10, size=1))
+        max(node.store.glob("topics/*/*/segments/*")).unlink()
+        for group in [], ["--group", "g"]:
+            said = node.run("consume", "-b", node.address, "--topic", topic, "--from-beginning", *group,
+                            "--timeout-ms", 1500 * PATIENCE, status=1).stderr
+            assert f"reading {topic}-0 at offset" in said and "KAFKA_STORAGE_ERROR" in said and said.count("trying again") == 1
+
+
 def test_status_check_and_export_show_what_is_stored(node, tmp_path):
     values = numbered(50)
     tiered, cloud = cold_topic(node, values), new_topic(node, CLOUD)

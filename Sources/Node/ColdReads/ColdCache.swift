@@ -208,7 +208,7 @@ final class ColdCache: Sendable {
             self.state.withLock { $0.failuresInRow = 0 }
             self.dependencies.services.storageWork.perform {
                 let checked = ColdBlock.checking(bytes, as: block, of: origin.segment, sliceBytes: self.sliceBytes)
-                self.arrived(block, checked.block, damage: checked.damage)
+                self.arrived(block, from: origin, checked.block, damage: checked.damage)
             }
         case .failure(let error) where error.code == .missing:
             // Retention or compaction has replaced the segment, unless the current manifest still names it.
@@ -217,7 +217,7 @@ final class ColdCache: Sendable {
                     return self.drop(block)
                 }
                 let damage = DamagedObject(key: block.key, reason: "it is missing, but the manifest names it")
-                self.arrived(block, .unusable(.kafkaStorageError), damage: damage)
+                self.arrived(block, from: origin, .unusable(.kafkaStorageError), damage: damage)
             }
         case .failure:
             let attempt = self.state.withLock { state in
@@ -228,11 +228,16 @@ final class ColdCache: Sendable {
         }
     }
 
-    private func arrived(_ block: SegmentBlock, _ content: ColdBlock, damage: DamagedObject?) {
+    private func arrived(_ block: SegmentBlock, from origin: Origin, _ content: ColdBlock, damage: DamagedObject?) {
         self.change { $0.cache.arrived(block, content: content, now: self.now, effects: &$1) }
         guard let damage else { return }
         self.dependencies.services.log.error(
             "cannot read from the store", ["error": LogValue(damage), "remedy": "run apus cloud check"])
+        let sliceBytes = self.sliceBytes
+        let range = UnreadableRange(block.range, of: origin.segment, in: origin.partition) { bytes in
+            ColdBlock.checking(bytes, as: block, of: origin.segment, sliceBytes: sliceBytes).damage
+        }
+        self.dependencies.tier.watch(range)
         self.after(Self.damageTime) {
             self.change { state, effects in
                 // It may have been evicted, and be on its way again.

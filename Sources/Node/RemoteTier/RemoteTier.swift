@@ -49,6 +49,8 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     var nextNumber: Int64 = 0
     /// What waits for the manifest that a follower is reading.
     var refreshes: [TopicIDPartition: (scope: CancellationScope, waiters: [@Sendable () -> Void])] = [:]
+    /// The partitions with a watched `UnreadableRange`.
+    var unreadable: Set<TopicIDPartition> = []
 
     /// - Parameter loop: the loop on which the tier works.
     package init(store: ObjectStore, loop: EventLoop, clusterID: String, services: ReplicaServices) {

@@ -17,6 +17,8 @@ package final class TierProblems: Sendable {
         case compaction(TopicIDPartition)
         case retrieval(TopicIDPartition)
         case cache(TopicIDPartition)
+        /// Consumers cannot read a segment.
+        case segment(TopicIDPartition)
     }
 
     private let texts = Mutex<[Subject: String]>([:])

@@ -274,6 +274,8 @@ extension Consumer {
     private func hand(over hauls: [Haul]) {
         for haul in hauls {
             let partition = haul.partition
+            // An empty answer before the end proves nothing: the broker may be waiting for its object store.
+            if partition.position > haul.from || partition.position >= haul.end { partition.readError = nil }
             for batch in haul.batches where !partition.hasFailed {
                 self.handler?.received(
                     FetchedBatch(

@@ -72,6 +72,12 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
         self.wake.cancel()
     }
 
+    /// The errors of the partitions whose next records a broker cannot read. The consumer keeps trying. Only on the loop.
+    package var readErrors: [ClientError] {
+        self.loop.assertInEventLoop()
+        return self.partitions.compactMap(\.readError)
+    }
+
     package func clusterChanged() {
         self.scheduleDrive()
     }
@@ -117,6 +123,11 @@ package final class Consumer: ClusterObserver, IterationEndHandler, @unchecked S
     ) -> Bool {
         let now = self.loop.now
         partition.retryAt = nil
+        if code == .kafkaStorageError || code == .corruptMessage || code == .unknownServerError {
+            let place = partition.start == nil ? " at offset \(partition.position)" : ""
+            partition.readError = ClientError.refused(
+                code, nil, "reading \(partition.topic)-\(partition.index)\(place)")
+        }
         let epoch = self.cluster.metadata.partition(partition.topic, partition.index)?.leaderEpoch
         switch FetchErrorAction(code, askedEpoch: epoch, hint: hint) {
         case .proceed:
@@ -166,6 +177,8 @@ final class ConsumerPartition {
     var isInFlight = false
     var isPaused = false
     var hasFailed = false
+    /// Why a broker could not read the records at the position.
+    var readError: ClientError?
     var retryAt: Instant?
     var refusedEpoch: LeaderEpoch?
     /// The follower that the leader recommended, and until when it is used.

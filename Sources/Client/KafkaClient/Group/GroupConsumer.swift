@@ -108,6 +108,9 @@ package final class GroupConsumer: ClusterObserver, ConsumerHandler, @unchecked 
         self.membership.consumed(partition, upTo: offset)
     }
 
+    /// See `Consumer.readErrors`. Only on the loop.
+    package var readErrors: [ClientError] { self.consumer?.readErrors ?? [] }
+
     /// What was consumed of a partition belongs to a deleted topic. Only on the loop.
     package func forgetOffsets(of partition: TopicPartition) { self.membership.forgetOffsets(of: partition) }
 

@@ -18,6 +18,8 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     private let wake: WakeTimer
     private weak var handler: (any ShareConsumerHandler)?
     private var links: [NodeID: ShareLink] = [:]
+    /// The last time that a broker could not read a partition.
+    private var failedReads: [TopicPartition: (error: ClientError, at: Instant)] = [:]
     private var linkCount = 0
     private var fetchCount = 0
     /// The brokers with a failed request. They may only be slow, and each further short timeout would cost a delivery.
@@ -33,6 +35,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
     /// When the leaders first and last said that the group has no state for a partition.
     private var stateless: [TopicPartition: (first: Instant, last: Instant)] = [:]
 
+    private static let readErrorTime = Interval.seconds(2)
     private static let retryPause = Interval.milliseconds(50)
     /// How long a broker without records keeps a part of `recordsLeft` from the others.
     private static let turnMax = Interval.milliseconds(50)
@@ -86,6 +89,13 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
 
     /// Why the group cannot work, if its coordinator has named a cause.
     package var obstacle: String? { self.member.obstacle }
+
+    /// See `Consumer.readErrors`. A response may leave out a partition that has recovered, so only recent errors count.
+    package var readErrors: [ClientError] {
+        let now = self.cluster.loop.now
+        let recent = self.failedReads.filter { now - $0.value.at < Self.readErrorTime }
+        return recent.sorted { $0.key < $1.key }.map { $0.value.error }
+    }
 
     /// Names all deliveries that the handler still works on, and sends the queued acknowledgements. While there are any,
     /// their sessions stay open and no fetch begins.
@@ -263,6 +273,7 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             if data.errorCode != .noError { self.note(data, of: name, at: node) }
             guard case .bytes(let bytes) = data.records, !data.acquiredRecords.isEmpty else { continue }
             self.stateless[name] = nil
+            self.failedReads[name] = nil
             let sequence = RecordBatchSequence(bytes)
             guard sequence.completeByteCount == bytes.count, sequence.allSatisfy(\.hasValidChecksum) else {
                 self.end(ClientError(.malformed, "\(name) has a batch that is damaged, or has a format before 2"))
@@ -297,6 +308,10 @@ package final class ShareConsumer: ClusterObserver, @unchecked Sendable {
             !self.hasLostState(data, of: name)
         else {
             return self.end(.refused(data.errorCode, data.errorMessage, "reading \(name)"))
+        }
+        if data.errorCode == .kafkaStorageError || data.errorCode == .unknownServerError {
+            let error = ClientError.refused(data.errorCode, data.errorMessage, "reading \(name)")
+            self.failedReads[name] = (error, self.cluster.loop.now)
         }
         let leader = data.currentLeader
         if data.errorCode == .notLeaderOrFollower, leader.leaderId != .none,

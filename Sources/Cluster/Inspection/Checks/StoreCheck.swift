@@ -28,7 +28,10 @@ package struct StoreCheck: Sendable {
                 remedy:
                     "See /health of each broker. If requests fail, check the store, its credentials and the network.",
                 after: self.pace.minutes(1))
-            seen.consequences = ["Cloud topics take no records, and tiered topics keep their segments on local disks"]
+            seen.consequences = [
+                "If requests fail, cloud topics take no records, and tiered topics keep their segments on local disks",
+                "Consumers stop at records that the store cannot deliver",
+            ]
             return [seen]
         }
         guard let low = self.low, uploadLag > low.bytes, now - low.at >= self.pace.minutes(10) else { return [] }

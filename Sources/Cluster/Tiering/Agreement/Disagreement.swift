@@ -74,7 +74,9 @@ package enum Disagreement: Error, Equatable {
             "\(damage). Restore it, or delete \(ObjectKeys.partition(id)) to give up all its records"
         case .laterOwner(let key, let epoch):
             "\(key) is not older than leader epoch \(epoch). This broker's "
-                + "metadata is behind, or another cluster uses the store"
+                + "metadata is behind, or another cluster uses the store. Stop any such cluster. If the controllers were "
+                + "started from an older copy of their disks, start them from the newest, or use 'apus cloud restore'. "
+                + "To go on with the older metadata, restart this broker, which raises the epoch"
         case .lostRecords(let cause):
             "\(cause). Copy the missing objects back into the store, or set "
                 + "unclean.leader.election.enable=true on the topic to give up the records from there on"

@@ -1,5 +1,7 @@
 package import ApusCore
 package import ClusterMetadata
+package import KafkaPrimitives
+package import StoredObjects
 
 /// What replicas need from the object store. `RemoteTier` implements it. Any thread may call it.
 package protocol ReplicaTier: AnyObject, Sendable {
@@ -12,4 +14,26 @@ package protocol ReplicaTier: AnyObject, Sendable {
     /// Completes with the end of the current manifest, which is 0 without a readable one; with nil if the store does
     /// not answer in time.
     func findEnd(of id: TopicIDPartition, completion: @escaping @Sendable (Offset?) -> Void)
+
+    /// Fails the health check while the range stays unreadable and the partition needs its segment.
+    func watch(_ range: UnreadableRange)
+}
+
+/// A part of a segment object that a reader has found missing or damaged.
+package struct UnreadableRange: Sendable {
+    package let partition: Partition
+    package let segment: RemoteSegment
+    package let positions: Range<Int>
+    /// Checks the bytes at the positions. It reads every byte, so it must not run on a loop.
+    package let damage: @Sendable (ByteSlice) -> DamagedObject?
+
+    package init(
+        _ positions: Range<Int>, of segment: RemoteSegment, in partition: Partition,
+        damage: @escaping @Sendable (ByteSlice) -> DamagedObject?
+    ) {
+        self.partition = partition
+        self.segment = segment
+        self.positions = positions
+        self.damage = damage
+    }
 }

@@ -41,11 +41,13 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private var mayRepeat = false
     private var hasTimedOut = false
     private var reportedObstacle: String?
+    private var reportedErrors: Set<ClientError> = []
 
     package var printedCount: Int { self.output.printedCount }
     /// Why the output could not be written. A member has then left its group without the records of that write.
     package var outputError: CInt? { self.output.error }
 
+    private static let errorCheckPause = Interval.milliseconds(500)
     private static let outputCheckPause = Interval.milliseconds(100)
     /// How long an iteration of a member's loop waits for the output.
     private static let turnMax = Interval.milliseconds(50)
@@ -55,6 +57,14 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         case partitions(Consumer)
         case group(GroupConsumer)
         case queue(ShareConsumer)
+
+        var readErrors: [ClientError] {
+            switch self {
+            case .partitions(let consumer): consumer.readErrors
+            case .group(let member): member.readErrors
+            case .queue(let member): member.readErrors
+            }
+        }
     }
 
     package init(
@@ -82,6 +92,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             self.lastArrival = self.loop.now
             consumer.assign(starts)
             self.watch()
+            self.watchErrors()
         }
         return self.waitForEnd()
     }
@@ -124,6 +135,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             }
             start()
             self.watch()
+            self.watchErrors()
             self.watchOutput()
         }
         return self.waitForEnd()
@@ -257,6 +269,16 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         _ = self.loop.schedule(after: Self.outputCheckPause) { [weak self] in self?.watchOutput() }
     }
 
+    /// Names each error that the reader retries, once.
+    private func watchErrors() {
+        guard self.outcome == nil, let errors = self.reader?.readErrors else { return }
+        for error in errors where !self.reportedErrors.contains(error) {
+            self.terminal.complain("\(error); trying again")
+        }
+        self.reportedErrors = Set(errors)
+        _ = self.loop.schedule(after: Self.errorCheckPause) { [weak self] in self?.watchErrors() }
+    }
+
     private func loseOutput(_ code: CInt) {
         self.output.error = code
         self.hasStopped = true
@@ -288,6 +310,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         if self.current != nil || !self.held.isEmpty { self.lastArrival = self.loop.now }
         let due = self.lastArrival + quiet
         self.hasTimedOut = due <= self.loop.now
+        if self.hasTimedOut, let error = self.reader?.readErrors.first { return self.end(.failure(error)) }
         if self.hasTimedOut { return self.end(.success(())) }
         _ = self.loop.schedule(at: due) { [weak self] in self?.watch() }
     }

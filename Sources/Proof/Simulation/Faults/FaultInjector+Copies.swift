@@ -93,7 +93,7 @@ extension FaultInjector {
     private static func asksForNewerObjects(_ subject: TierProblems.Subject) -> Bool {
         switch subject {
         case .missingLog, .partition, .takeover, .retrieval, .cache: true
-        case .identity, .contract, .olderStore, .notices, .compaction: false
+        case .identity, .contract, .olderStore, .notices, .compaction, .segment: false
         }
     }
 }

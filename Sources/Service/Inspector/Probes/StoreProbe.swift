@@ -44,7 +44,8 @@ package final class StoreProbe: Sendable {
         let (observations, isIdle) = self.state.withLock { state in
             let silence = state.began.flatMap { now - $0 > ProbeResult.timeout ? "a probe gets no answer" : nil }
             let failure =
-                silence ?? state.failure ?? (isFailing ? "requests fail, or the store contradicts a log" : nil)
+                silence ?? state.failure
+                ?? (isFailing ? "requests fail, an object is missing or damaged, or the store contradicts a log" : nil)
             defer { state.began = state.began ?? now }
             return (
                 state.check.take(store: self.store.name, failure: failure, uploadLag: lag, now: now), state.began == nil
