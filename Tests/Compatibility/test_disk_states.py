@@ -72,7 +72,8 @@ class Node:
 
     def failed_directories(self):
         with Wire(self.port) as wire:
-            return [one.log_dir for one in wire.ask(DescribeLogDirsRequest, 2, topics=None).results if one.error_code]
+            results = wire.ask(DescribeLogDirsRequest, 2, topics=None).results
+        return [os.path.basename(one.log_dir) for one in results if one.error_code]
 
 
 @pytest.fixture(scope="module")
