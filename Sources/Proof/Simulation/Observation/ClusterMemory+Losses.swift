@@ -45,6 +45,18 @@ extension ClusterMemory {
             && !(self.isRegistered(node) && self.metadata.partition(replica.id)?.isr.contains(node) == true)
     }
 
+    /// Tells the elections that a leader has missed what it has committed. A record counts against the first election that
+    /// gives it up, because later elections cannot lose it again.
+    func noteCommit(by leader: PartitionFigures, in epoch: LeaderEpoch) {
+        var keptEnd = leader.highWatermark
+        for (place, var fork) in (self.forks[leader.id] ?? []).enumerated()
+        where epoch < fork.epoch || fork.start == nil {
+            fork.noteCommit(by: leader, upTo: keptEnd)
+            self.forks[leader.id]?[place] = fork
+            if epoch < fork.epoch, let start = fork.start { keptEnd = min(keptEnd, start) }
+        }
+    }
+
     /// Cuts the committed log back to what the first leader after an unclean election has kept.
     func settleElections(by leader: PartitionFigures) {
         let id = leader.id
@@ -53,7 +65,7 @@ extension ClusterMemory {
             let storedEnd = self.metadata.needsObjectStore(topic: leader.name.topic) ? self.storedEnds[id] : nil
             fork.settle(by: leader, committed: committed, storedEnd: storedEnd ?? 0)
             // Its last records may not have been observed.
-            if let former = self.lastCommitters[id] { fork.noteCommit(by: former) }
+            if let former = self.lastCommitters[id] { fork.noteCommit(by: former, upTo: former.highWatermark) }
             self.forks[id]?[place] = fork
             guard let end = fork.start else { continue }
             self.committed[id]?.truncate(to: end)

@@ -119,9 +119,7 @@ package final class ClusterMemory {
             now.epochs = self.epochHistories[now.id, default: EpochHistory()].correct(now.epochs)
         }
         if now.role == .leader { self.settleElections(by: now) }
-        for (place, fork) in (self.forks[now.id] ?? []).enumerated() where epoch < fork.epoch || fork.start == nil {
-            self.forks[now.id]?[place].noteCommit(by: now)
-        }
+        self.noteCommit(by: now, in: epoch)
         let end = min(now.highWatermark, self.keptEnd(of: now.id, after: epoch) ?? now.highWatermark)
         if end > self.claimed[now.id] ?? 0, end == now.highWatermark { self.lastCommitters[now.id] = now }
         self.claimed[now.id] = max(self.claimed[now.id] ?? 0, end)

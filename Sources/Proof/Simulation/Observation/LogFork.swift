@@ -51,11 +51,11 @@ struct LogFork {
         self.keptEpoch = committed.batch(at: start - 1)?.epoch ?? leader.epoch(at: start - 1) ?? self.epoch
     }
 
-    /// Takes the high watermark of a leader from before the election.
-    mutating func noteCommit(by former: PartitionFigures) {
-        self.end = max(self.end, former.highWatermark)
+    /// Takes what a leader from before the election has committed.
+    mutating func noteCommit(by former: PartitionFigures, upTo committedEnd: Offset) {
+        self.end = max(self.end, committedEnd)
         guard let start = self.start, let own = former.epochs.first(where: { $0.epoch > self.keptEpoch }),
-            own.startOffset < former.highWatermark
+            own.startOffset < committedEnd
         else { return }
         self.start = min(start, own.startOffset)
     }

@@ -1,9 +1,11 @@
 import ApusCore
 import ClusterMetadata
+import LogStorage
 import NodeAssembly
 import Replicas
-import Simulation
 import Testing
+
+@testable import Simulation
 
 /// What counts as committed by the word of a leader.
 struct ClusterMemoryTests {
@@ -71,5 +73,20 @@ struct ClusterMemoryTests {
         #expect(self.claimed == nil)
         self.memory.claim(now, of: 1, after: was)
         #expect(self.claimed == 9)
+    }
+
+    @Test("A stale leader's commits count only against the first election that gives them up")
+    func staleCommitsAreLostOnce() {
+        self.memory.committed[self.partition] = BatchList()
+        for epoch: LeaderEpoch in [4, 6] {
+            self.memory.forks[self.partition, default: []].append(
+                LogFork(epoch: epoch, isAllowed: true, committedEnd: 0))
+            var leader = self.figures(.leader, epoch: epoch, highWatermark: 0)
+            leader.epochs = [.init(epoch: epoch, startOffset: epoch == 4 ? 5 : 3)]
+            self.memory.claim(leader, of: 2, after: nil)
+        }
+        self.memory.claim(self.figures(.leader, epoch: 2, highWatermark: 9), of: 1, after: nil)
+        let expected: [Range<Offset>] = [5..<9, 3..<5]
+        #expect(self.memory.losses(of: self.partition) == expected)
     }
 }
