@@ -269,7 +269,7 @@ package final class SimulationRun {
         let backlog = self.cluster.nodes.compactMap { $0.host?.backlog }.max() ?? .zero
         // Even the last change of a leader leaves garbage, which stays for the default time in topics that were local.
         let deletion = self.scenario.switchPause == nil ? .zero : LogConfiguration().fileDeleteDelay
-        let limit = Self.healingMax + backlog + deletion + self.throttledMirroring
+        let limit = Self.healingMax + backlog + deletion + self.throttledMirroring + self.throttledMoves
         func complaint() -> String { rest.complaint() ?? self.unfinished }
         func isHealed() -> Bool {
             self.workloads.allSatisfy(\.isQuiet) && rest.complaint() == nil && self.missingNode == nil
@@ -290,6 +290,14 @@ package final class SimulationRun {
         let logs = self.watch.memory.committed.filter { $0.key.topicID != excluded }.values
         let bytes = logs.lazy.flatMap(\.batches).reduce(0) { $0 + $1.size }
         return .seconds(Int64(2 * bytes * self.cluster.shape.brokers.count / CeilingCheck.ceiling))
+    }
+
+    /// The time in which a broker moves all committed records to other log directories, at its throttle.
+    private var throttledMoves: Interval {
+        let throttle = self.cluster.shape.properties["replica.alter.log.dirs.io.max.bytes.per.second"]
+        guard let throttle, let rate = Int(throttle) else { return .zero }
+        let bytes = self.watch.memory.committed.values.lazy.flatMap(\.batches).reduce(0) { $0 + $1.size }
+        return .seconds(Int64(bytes / rate))
     }
 
     /// A node that must come back, and does not run.
