@@ -1,11 +1,11 @@
 package import ApusCore
-import FileSystem
+package import FileSystem
 import KafkaPrimitives
 
 /// The log of a partition in Kafka's file format: segments with indexes, leader epochs and producer state.
 ///
-/// Not thread-safe: the owner holds a lock during every call. Calls write to the page cache and do not block on the
-/// disk unless documented. Blocking work is returned (`PartitionFlush`, `RemovableFiles`) to be done by an I/O thread
+/// Not thread-safe: the owner holds a lock during every call. With deferred `changes`, calls touch no file unless
+/// documented, and what they promise about a crash holds once the changes are settled. Longer work is returned (`PartitionFlush`, `RemovableFiles`) to be done by an I/O thread
 /// without the lock.
 ///
 /// Everything below the recovery point survives a power loss. The log start offset may be greater than the recovery
@@ -32,6 +32,9 @@ package final class PartitionLog {
     package internal(set) var compactedEnd: Offset = 0
     /// Nil unless the log relies on the object store.
     package internal(set) var storeMark: StoreMark?
+
+    /// Takes every change of the files. An owner that must not sleep replaces it, once, and has the changes performed.
+    package var changes = FileChanges.immediate
 
     let cache: OpenFileCache
     /// Ordered by base offset, never empty. The last one is the active segment.
@@ -150,6 +153,11 @@ package final class PartitionLog {
             if error.code == .storage { self.isFailed = true }
             throw error
         }
+    }
+
+    /// Changes files after all earlier changes; see `FileChanges.add`.
+    func changeFiles(_ slots: [FileSlot] = [], _ work: @escaping FileChanges.Work) throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in try self.changes.add(to: slots, work) }
     }
 
     /// The index of the segment that contains `offset` or would contain it.
