@@ -73,7 +73,7 @@ package final class ReplicaServices: Sendable {
             delayedRequests: delayedRequests, recordDeletions: self.recordDeletions,
             proposals: ISRProposalSender(
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
-            failures: storageWork.failures)
+            storageWork: storageWork)
         storageWork.pageCache.configure(self.dynamic.withLock { $0 })
     }
 
@@ -88,6 +88,7 @@ package final class ReplicaServices: Sendable {
     package func abandon() {
         self.recordDeletions.abandon()
         self.effects.proposals.abandon()
+        for disk in self.storageWork.disks { disk.writer.abandon() }
     }
 }
 
@@ -96,20 +97,22 @@ final class EffectExecutor: ReplicaEffectHandler {
     private let delayedRequests: any DelayedRequests
     private let recordDeletions: RecordDeletionWaits
     let proposals: ISRProposalSender
-    private let failures: LogFailures
+    private let storageWork: StorageWork
 
     init(
         delayedRequests: any DelayedRequests, recordDeletions: RecordDeletionWaits, proposals: ISRProposalSender,
-        failures: LogFailures
+        storageWork: StorageWork
     ) {
         self.delayedRequests = delayedRequests
         self.recordDeletions = recordDeletions
         self.proposals = proposals
-        self.failures = failures
+        self.storageWork = storageWork
     }
 
+    func writer(of partition: Partition) -> LogWriter? { self.storageWork.disk(of: partition).writer }
+
     func execute(_ effects: borrowing ReplicaEffects, of partition: Partition) {
-        if effects.hasLogFailed { self.failures.report(partition) }
+        if effects.hasLogFailed { self.storageWork.failures.report(partition) }
         if effects.lowWatermark != nil { self.recordDeletions.wake(partition.id) }
         if let proposal = effects.proposal { self.proposals.enqueue(proposal, of: partition) }
         self.delayedRequests.wake(effects)

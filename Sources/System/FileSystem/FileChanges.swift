@@ -32,13 +32,18 @@ public final class FileChanges: Sendable {
     /// The thread that holds `performing`, or 0.
     private let performer = Atomic<UInt>(0)
     private let performedCount = Atomic(0)
+    /// The queue's count, to be read without the lock.
+    private let addedCount = Atomic(0)
 
     public init(isDeferred: Bool = true) {
         self.isDeferred = isDeferred
     }
 
     /// The number of all changes so far, which is also the number of the latest change.
-    public var count: Int { self.queue.withLock { $0.addedCount } }
+    public var count: Int { self.addedCount.load(ordering: .relaxed) }
+
+    /// Whether all changes have been performed without an error.
+    public var isSettled: Bool { self.hasPerformed(self.count) }
 
     /// Whether the changes up to this number have been performed without an error.
     public func hasPerformed(_ number: Int) -> Bool { self.performedCount.load(ordering: .acquiring) >= number }
@@ -49,8 +54,13 @@ public final class FileChanges: Sendable {
     /// - Throws: the error of `work`, unless the changes are deferred.
     public func add(to slots: [FileSlot] = [], _ work: @escaping Work) throws(FileSystemError) {
         guard self.isDeferred else { return try work() }
-        let number = self.add(.other(work))
+        let number = self.add([.other(work)])
         for slot in slots { slot.awaits(number, of: self) }
+    }
+
+    /// Adds the creation of a file, unless it exists.
+    public func create(_ slot: FileSlot) throws(FileSystemError) {
+        try self.add(to: [slot]) { () throws(FileSystemError) in _ = try slot.create() }
     }
 
     /// Adds a write to an existing file. Adjoining writes share a system call.
@@ -62,16 +72,18 @@ public final class FileChanges: Sendable {
             return try slot.file().write(gathered, at: Int64(position))
         }
         var end = position
-        for piece in pieces {
-            slot.awaits(self.add(.write(piece, to: slot, position: end)), of: self)
-            end += piece.count
+        let writes = pieces.map { piece in
+            defer { end += piece.count }
+            return Change.write(piece, to: slot, position: end)
         }
+        slot.awaits(self.add(writes), of: self)
     }
 
-    private func add(_ change: Change) -> Int {
+    private func add(_ changes: [Change]) -> Int {
         self.queue.withLock { queue in
-            if queue.failure == nil { queue.changes.append(change) }
+            if queue.failure == nil { queue.changes += changes }
             queue.addedCount += 1
+            self.addedCount.store(queue.addedCount, ordering: .relaxed)
             return queue.addedCount
         }
     }

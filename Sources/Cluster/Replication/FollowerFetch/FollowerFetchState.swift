@@ -31,10 +31,16 @@ package struct FollowerFetchState: Sendable {
     private var pausedUntil: Instant?
     /// The number of partitions that wait for the driver before they are fetched again.
     private var unsettledCount = 0
-    /// How long the other partitions wait for those; `nil` if they do not wait.
+    /// The slots among them that have begun to wait since the last request.
+    private var awaited: Set<Int> = []
+    /// When a request last went without a partition for which it had waited.
+    private var gaveUpAt: Instant?
+    /// How long the next request waits for `awaited`; `nil` if it does not wait.
     private var heldUntil: Instant?
     /// The number of consecutive lost connections and failed requests.
     private var failures = 0
+
+    private static let returnDelayMax = Interval.milliseconds(40)
 
     package init(leader: NodeID, policy: FollowerFetchPolicy = FollowerFetchPolicy()) {
         self.leader = leader
@@ -96,6 +102,7 @@ package struct FollowerFetchState: Sendable {
             self.sessionCount -= 1
         }
         if self.slots[slot]?.state != .fetching { self.unsettledCount -= 1 }
+        self.awaited.remove(slot)
         self.order.remove(slot)
         self.slots[slot] = nil
         self.free.append(slot)
@@ -152,21 +159,26 @@ package struct FollowerFetchState: Sendable {
         return true
     }
 
-    /// Whether the next request waits for partitions that will soon be fetched again.
+    /// Whether the next request waits for partitions that will soon be fetched again. A slow partition delays one request.
     private mutating func holdsBack(now: Instant) -> Bool {
-        guard self.unsettledCount > 0 else {
-            self.heldUntil = nil
-            return false
+        let until = self.heldUntil.take() ?? now + self.policy.patience
+        guard !self.awaited.isEmpty else { return false }
+        if now < until {
+            self.heldUntil = until
+        } else {
+            self.awaited.removeAll(keepingCapacity: true)
+            self.gaveUpAt = now
         }
-        let until = self.heldUntil ?? now + self.policy.patience
-        self.heldUntil = now < until ? until : nil
         return now < until
     }
 
-    /// The maximum time for which the leader may delay the response to a request that is sent now.
+    /// The maximum time for which the leader may delay the response to a request that is sent now. A partition that is left
+    /// out can only return with the next request. The longer it has been away, the longer it can wait for that request.
     private func waitMax(now: Instant) -> Interval? {
         let delay = self.endOfFirstDelay.map { $0 - now }
-        return self.unsettledCount > 0 ? min(delay ?? self.policy.patience, self.policy.patience) : delay
+        guard self.unsettledCount > 0 else { return delay }
+        let wait = max(self.policy.patience, min(now - (self.gaveUpAt ?? now), Self.returnDelayMax))
+        return min(delay ?? wait, wait)
     }
 
     /// Handles the response to the request in flight.
@@ -261,7 +273,7 @@ package struct FollowerFetchState: Sendable {
         let slot = self.free.popLast() ?? self.slots.count
         if slot == self.slots.count { self.slots.append(nil) }
         self.slots[slot] = followed
-        if followed.state != .fetching { self.unsettledCount += 1 }
+        if followed.state != .fetching { self.unsettle(slot) }
         self.index[followed.partition] = slot
         self.order.append(slot)
         self.markDirty(slot)
@@ -349,13 +361,13 @@ extension FollowerFetchState {
         self.markDirty(slot)
     }
 
-    /// The log must be flushed before the next fetch acknowledges its records. `flushed` must follow.
+    /// The log must be written or flushed before the next fetch acknowledges its records. `flushed` must follow.
     package mutating func flushing(_ partition: TopicIDPartition, leaderEpoch: LeaderEpoch) {
         guard let slot = self.slot(of: partition, in: .fetching, leaderEpoch: leaderEpoch) else { return }
         self.setState(slot, .flushing)
     }
 
-    /// The log is flushed up to `endOffset`, and fetching continues from there.
+    /// The log is written or flushed up to `endOffset`, and fetching continues from there.
     package mutating func flushed(
         _ partition: TopicIDPartition, leaderEpoch: LeaderEpoch, endOffset: Offset, latestEpoch: LeaderEpoch?
     ) {
@@ -472,9 +484,14 @@ extension FollowerFetchState {
     private mutating func setState(_ slot: Int, _ state: FollowedPartitionState) {
         guard let before = self.slots[slot]?.state else { return }
         if before != .fetching { self.unsettledCount -= 1 }
-        if state != .fetching { self.unsettledCount += 1 }
+        if state == .fetching { self.awaited.remove(slot) } else { self.unsettle(slot) }
         self.slots[slot]?.state = state
         self.markDirty(slot)
+    }
+
+    private mutating func unsettle(_ slot: Int) {
+        self.unsettledCount += 1
+        self.awaited.insert(slot)
     }
 
     private mutating func setPosition(_ slot: Int, log: LogBounds, latestEpoch: LeaderEpoch?) {

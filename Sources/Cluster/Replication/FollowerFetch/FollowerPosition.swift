@@ -30,15 +30,15 @@ package struct FollowerFetchPolicy: Equatable, Sendable {
     /// followers often fetch before the new leader knows that it is leader, and `acks=all` requests wait for these
     /// fetches.
     package var firstBackoff: Interval
-    /// How long the other partitions wait for one that is being flushed. Without this wait, the next request would not
-    /// contain that partition, and the leader could delay its response much longer than the flush takes.
+    /// How long the other partitions wait for one that is being written. Without this wait, the next request would not
+    /// contain that partition, and the leader could delay its response much longer than the write takes.
     package var patience: Interval
     /// `replica.fetch.max.bytes`: the maximum number of bytes requested for a partition.
     package var partitionBytesMax: Int32
 
     package init(
         backoff: Interval = .milliseconds(1000), firstBackoff: Interval = .milliseconds(10),
-        patience: Interval = .milliseconds(20), partitionBytesMax: Int32 = 1_048_576
+        patience: Interval = .milliseconds(3), partitionBytesMax: Int32 = 1_048_576
     ) {
         self.backoff = backoff
         self.firstBackoff = firstBackoff

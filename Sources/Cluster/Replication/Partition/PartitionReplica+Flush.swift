@@ -15,6 +15,22 @@ package struct DueFlush: Equatable, Sendable {
 }
 
 extension PartitionReplica {
+    /// The end of the records that this replica may acknowledge: they are written, and flushed if the topic requires it.
+    package var storedEnd: Offset {
+        let end = self.log.endOffset
+        return min(end, self.unwrittenStart ?? end, self.dueFlush?.durableEnd ?? end)
+    }
+
+    /// The records of the next `appended` or `replicated` are only in memory until `written` is called.
+    package mutating func writeOwed() { self.unwrittenStart = self.unwrittenStart ?? self.log.endOffset }
+
+    /// The log survives `kill -9` up to `endOffset`. Completes the requests that waited for this.
+    package mutating func written(upTo endOffset: Offset, now: Instant, effects: inout ReplicaEffects) {
+        guard self.unwrittenStart != nil else { return }
+        self.unwrittenStart = endOffset < self.log.endOffset ? endOffset : nil
+        self.acknowledgeStored(now: now, effects: &effects)
+    }
+
     /// An append that ends at `endOffset` requires a flush. Must be called before `appended`.
     ///
     /// Until `flushed` is called with this offset, the leader does not count as a replica that has the records. They
@@ -31,8 +47,11 @@ extension PartitionReplica {
         self.dueFlush =
             endOffset >= due.endOffset
             ? nil : DueFlush(durableEnd: max(due.durableEnd, endOffset), endOffset: due.endOffset)
-        self.flushWaiters.complete(
-            upTo: self.dueFlush?.durableEnd ?? due.endOffset, error: .noError, into: &effects.completedProduces)
+        self.acknowledgeStored(now: now, effects: &effects)
+    }
+
+    private mutating func acknowledgeStored(now: Instant, effects: inout ReplicaEffects) {
+        self.flushWaiters.complete(upTo: self.storedEnd, error: .noError, into: &effects.completedProduces)
         if let leader = self.leaderRole { self.advanceHighWatermark(leader, now: now, effects: &effects) }
     }
 
@@ -41,12 +60,14 @@ extension PartitionReplica {
         self.dueFlush.map { endOffset > $0.durableEnd } ?? false
     }
 
-    /// Delays the response to an append with `acks=1` until the log is durable up to `requiredOffset`. As with
+    /// Delays the response to an append with `acks=1` until `storedEnd` reaches `requiredOffset`. As with
     /// `awaitReplication`, there is exactly one `ProduceCompletion`, possibly immediately.
     package mutating func awaitFlush(
         _ waiter: ProduceWaiterID, requiredOffset: Offset, deadline: Instant, effects: inout ReplicaEffects
     ) {
-        if self.isLeader, self.isFlushOwed(upTo: requiredOffset) {
+        if self.isLeader, requiredOffset > self.storedEnd {
+            // As in Kafka, the request's timeout does not limit the leader's own write.
+            let deadline = self.isFlushOwed(upTo: requiredOffset) ? deadline : .distantFuture
             self.flushWaiters.add(waiter, requiredOffset: requiredOffset, deadline: deadline)
             return
         }

@@ -28,11 +28,11 @@ extension PartitionReplica {
     /// These are the members of the maximal ISR and all replicas that are caught up and may be added to the ISR soon.
     /// Without the latter, they could never reach the high watermark of a busy partition. The high watermark does not
     /// advance while the ISR is smaller than `min.insync.replicas` (KIP-966), nor beyond records that this replica must
-    /// still flush.
+    /// still write or flush.
     mutating func advanceHighWatermark(_ leader: LeaderRole, now: Instant, effects: inout ReplicaEffects) {
         if leader.isUnderMinISR(self.policy) { return }
         let logEndOffset = self.log.endOffset
-        var candidate = min(logEndOffset, self.dueFlush?.durableEnd ?? logEndOffset)
+        var candidate = self.storedEnd
         for index in leader.replicas.indices where leader.replicas[index].logEndOffset < candidate {
             if leader.replicas[index].isInMaximalISR
                 || leader.replicas[index].isISREligible && !leader.replicas[index].status.isDemoted

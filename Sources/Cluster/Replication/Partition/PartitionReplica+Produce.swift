@@ -16,7 +16,9 @@ extension PartitionReplica {
         case .follower:
             return .notLeaderOrFollower
         case .leader(let leader):
-            guard requiredAcks == -1 else { return .noError }
+            guard requiredAcks == -1 else {
+                return self.flushWaiters.count < ProduceWaiters.capacity ? .noError : .notEnoughReplicas
+            }
             return leader.isUnderMinISR(self.policy) || self.produceWaiters.count >= ProduceWaiters.capacity
                 ? .notEnoughReplicas : .noError
         }
@@ -40,7 +42,9 @@ extension PartitionReplica {
         }
         precondition(requiredOffset <= self.log.endOffset, "the required offset is above the log end offset")
         if requiredOffset > self.highWatermark {
-            self.produceWaiters.add(waiter, requiredOffset: requiredOffset, deadline: deadline)
+            let awaitsOnlyWrite = leader.replicas.isEmpty && !self.isFlushOwed(upTo: requiredOffset)
+            self.produceWaiters.add(
+                waiter, requiredOffset: requiredOffset, deadline: awaitsOnlyWrite ? .distantFuture : deadline)
             return
         }
         let error: ErrorCode = leader.isUnderMinISR(self.policy) ? .notEnoughReplicasAfterAppend : .noError

@@ -44,7 +44,9 @@ package struct PartitionReplica: Equatable, Sendable {
     package internal(set) var fetchWaiters = FetchWaiters()
     /// Records that must be flushed before they are acknowledged; nil if there are none.
     package internal(set) var dueFlush: DueFlush?
-    /// Produce requests with `acks=1` that wait for a flush.
+    /// The first record that is only in the memory of this process; nil if all records are written.
+    var unwrittenStart: Offset?
+    /// Produce requests without `acks=all` that wait for a write or a flush.
     var flushWaiters = ProduceWaiters()
 
     /// Creates a replica without a role.
@@ -134,6 +136,7 @@ package struct PartitionReplica: Equatable, Sendable {
     package mutating func truncated(to log: LogBounds, effects: inout ReplicaEffects) {
         precondition(!self.isLeader, "a leader must not truncate its log")
         self.log = log
+        self.unwrittenStart = nil
         self.forgetDueFlush(beyond: log.endOffset)
         let highWatermark = log.clamped(self.highWatermark)
         if highWatermark != self.highWatermark {

@@ -56,12 +56,17 @@ extension ProduceCall {
             connection.holdForDisk()
             batch.partition.afterWriteOut { connection.releaseFromDisk() }
         }
+        if writes.isWriterBehind {
+            connection.holdForDisk()
+            batch.partition.afterWrite { _ in connection.releaseFromDisk() }
+        }
         if writes.isWrittenAhead, batch.header.hasProducerID { self.results.hurryIfBlocked(batch.partition) }
     }
 
-    /// With `acks=1`, makes the response wait for a flush that the topic requires. Returns nil if it need not wait.
+    /// Without `acks=all`, makes the request wait for the write, and for a flush that the topic requires. Returns nil if it
+    /// need not wait.
     func awaitFlush(of batch: ProducedBatch, _ reply: AppendReply) -> ProduceWaiterID? {
-        guard self.message.acks == 1, let end = reply.writes.unflushedEnd else { return nil }
+        guard self.message.acks != -1, let end = reply.writes.unflushedEnd else { return nil }
         let waiter = self.waiter(for: batch)
         batch.partition.awaitFlush(waiter, requiredOffset: end, appendEpoch: reply.leader?.epoch ?? .unknown)
         return waiter.id

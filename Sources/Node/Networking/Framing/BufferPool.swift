@@ -14,9 +14,12 @@ final class BufferPool {
     private static let smallest = ReceiveSize.smallest
     /// Sizes are powers of two from 16 KiB to 16 MiB. Larger buffers are used once.
     private static let classCount = 11
+    private static let sharedCountMax = 16
 
     private let loop: EventLoop
     private var free: [[ByteStorage]] = Array(repeating: [], count: BufferPool.classCount)
+    /// Returned buffers to which slices still referred, such as records that waited for their write. Oldest first.
+    private var shared: [ByteStorage?] = []
     private var wasUsed = Array(repeating: false, count: BufferPool.classCount)
     private(set) var retainedBytes = 0
     private var isTrimScheduled = false
@@ -29,6 +32,7 @@ final class BufferPool {
     func lend(_ capacity: Int) -> ByteStorage {
         guard let index = Self.classIndex(capacity) else { return ByteStorage(capacity: capacity) }
         self.wasUsed[index] = true
+        if self.free[index].isEmpty { self.reclaimShared() }
         if let storage = self.free[index].popLast() {
             self.retainedBytes -= storage.capacity
             return storage
@@ -36,18 +40,27 @@ final class BufferPool {
         return ByteStorage(capacity: Self.smallest << index)
     }
 
-    /// Clears `slot`, and keeps the buffer for reuse if there are no other references to it.
+    /// Clears `slot`, and keeps the buffer for reuse once there are no other references to it.
     func takeBack(_ slot: inout ByteStorage?) {
         let isUnique = isKnownUniquelyReferenced(&slot)
-        guard let storage = slot else { return }
-        slot = nil
-        guard isUnique, let index = Self.classIndex(storage.capacity), storage.capacity == Self.smallest << index,
-            self.retainedBytes + storage.capacity <= Self.retainedBytesMax
+        guard let storage = slot.take(), let index = Self.classIndex(storage.capacity),
+            storage.capacity == Self.smallest << index, self.retainedBytes + storage.capacity <= Self.retainedBytesMax
         else { return }
-        self.free[index].append(storage)
+        if isUnique { self.free[index].append(storage) } else { self.shared.append(storage) }
         self.retainedBytes += storage.capacity
+        if self.shared.count > Self.sharedCountMax { self.forgetOldestShared() }
         self.scheduleTrim()
     }
+
+    private func reclaimShared() {
+        for index in self.shared.indices.reversed() where isKnownUniquelyReferenced(&self.shared[index]) {
+            var storage = self.shared.remove(at: index)
+            self.retainedBytes -= storage?.capacity ?? 0
+            self.takeBack(&storage)
+        }
+    }
+
+    private func forgetOldestShared() { self.retainedBytes -= self.shared.removeFirst()?.capacity ?? 0 }
 
     private static func classIndex(_ capacity: Int) -> Int? {
         var index = 0
@@ -67,6 +80,7 @@ final class BufferPool {
     /// Releases unused buffers. The timer runs only while there are any, so that an idle loop is not woken up.
     private func trim() {
         self.isTrimScheduled = false
+        while !self.shared.isEmpty { self.forgetOldestShared() }
         for index in 0..<Self.classCount {
             if !self.wasUsed[index] {
                 self.retainedBytes -= self.free[index].reduce(0) { $0 + $1.capacity }

@@ -85,9 +85,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             self.holdIfIncomplete(partition, standing: standing)
             // Otherwise small partitions would be copied by their first fetch, at any rate.
             self.turns[partition.id] = self.services.moveThrottle.copied(0, of: partition.id, now: self.loop.now)
-            if truncation == .none, progress.isFlushOwed {
-                self.flush(partition, progress, leaderEpoch: leaderEpoch)
-            }
+            if truncation == .none { self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch) }
             self.truncate(partition, truncation, leaderEpoch: leaderEpoch)
             self.fetchNext()
         }
@@ -272,6 +270,13 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     ) {
         var records = ByteSlice.empty
         if case .bytes(let slice) = data.records { records = slice }
+        if !records.isEmpty, let writer = partition.writer, !writer.hasRoom(for: records.count) {
+            // Keeping the records would take memory for each partition of a slow disk, so they are fetched again.
+            self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
+            return writer.awaitRoom(for: records.count) {
+                self.resume(partition, at: offset, latestEpoch: nil, leaderEpoch: leaderEpoch)
+            }
+        }
         let fetched = FetchedRecords(
             leaderEpoch: leaderEpoch, fetchOffset: offset, records: records, highWatermark: data.highWatermark,
             logStartOffset: data.logStartOffset)
@@ -308,13 +313,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         if progress.mustWriteOut { storageWork.writeOut(partition) }
         // The leader responds to DeleteRecords when its followers have advanced their log start offsets.
         self.state.logStartAdvanced(partition.id, to: progress.log.startOffset)
-        if progress.error == .noError, progress.isFlushOwed {
-            self.flush(partition, progress, leaderEpoch: leaderEpoch)
-        } else if progress.error == .noError, storageWork.isDiskBehind(progress.cachedByteCount) {
-            // Other partitions are still fetched. The leader delays the producers of this one.
-            self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
-            partition.afterWriteOut { self.flushed(partition, progress, leaderEpoch: leaderEpoch) }
-        } else if progress.error == .noError {
+        if progress.error == .noError {
+            guard !self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch) else { return }
             self.state.appended(
                 partition.id, leaderEpoch: leaderEpoch, endOffset: progress.log.endOffset,
                 latestEpoch: progress.latestEpoch)
@@ -325,6 +325,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             self.state.appendFailed(
                 partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch,
                 now: self.loop.now)
+            self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch)
         }
     }
 
@@ -376,20 +377,40 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         }
     }
 
-    /// Flushes the appended records on a thread that may block, before the next fetch acknowledges them.
-    private func flush(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) {
+    // MARK: - Waiting for the disk
+
+    /// Leaves the partition out of the fetches until its records may be acknowledged and its disk can take more. The leader
+    /// delays its producers meanwhile. After an I/O error, the partition stays out.
+    ///
+    /// - Returns: false if there is nothing to wait for.
+    @discardableResult
+    private func awaitDisk(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) -> Bool {
+        let storageWork = self.services.storageWork
+        let isDiskBehind = storageWork.isDiskBehind(progress.cachedByteCount)
+        guard progress.isWriteOwed || progress.isFlushOwed || isDiskBehind else { return false }
         self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
-        self.services.storageWork.performDueFlush(of: partition) {
-            self.flushed(partition, progress, leaderEpoch: leaderEpoch)
+        let resume: @Sendable () -> Void = {
+            self.resume(
+                partition, at: progress.log.endOffset, latestEpoch: progress.latestEpoch, leaderEpoch: leaderEpoch)
         }
+        partition.afterWrite { isWritten in
+            guard isWritten else { return }
+            if progress.isFlushOwed {
+                storageWork.performDueFlush(of: partition, completion: resume)
+            } else if isDiskBehind {
+                partition.afterWriteOut(resume)
+            } else {
+                resume()
+            }
+        }
+        return true
     }
 
     /// Continues to fetch the partition. From any thread.
-    private func flushed(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) {
+    private func resume(_ partition: Partition, at offset: Offset, latestEpoch: LeaderEpoch?, leaderEpoch: LeaderEpoch)
+    {
         self.loop.execute {
-            self.state.flushed(
-                partition.id, leaderEpoch: leaderEpoch, endOffset: progress.log.endOffset,
-                latestEpoch: progress.latestEpoch)
+            self.state.flushed(partition.id, leaderEpoch: leaderEpoch, endOffset: offset, latestEpoch: latestEpoch)
             self.fetchNext()
         }
     }
@@ -425,7 +446,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                 self.warn(of: progress.tail, in: partition)
                 self.state.truncated(
                     partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)
-                if progress.isFlushOwed { self.flush(partition, progress, leaderEpoch: leaderEpoch) }
+                self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch)
             } else if let failure = progress.failure {
                 self.log.error(
                     "cannot truncate log",

@@ -41,6 +41,9 @@ package final class Housekeeping: Sendable {
         self.repeating(every: min(log.flushCheckInterval, Self.flushCheckIntervalMax)) { self.flushByTime() }
         self.repeating(every: log.producerExpirationCheckInterval) { self.expireProducers() }
         self.repeating(every: PageCache.divisionInterval) { self.services.storageWork.pageCache.divideSoon() }
+        self.repeating(every: LogWriter.releaseInterval) {
+            for disk in self.services.storageWork.disks { disk.writer.releaseWrittenBatches() }
+        }
         self.cleaner.start(self)
     }
 

@@ -191,6 +191,7 @@ package final class LogStore: Sendable {
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean && !isPromoted,
             isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
         if isKnown, let end = place.compactedEnds[name] { log.compacted(to: end) }
+        try log.deferChanges()
         self.setPlace(index, of: id)
         self.forget(name, in: index)
         if isPromoted { self.promoted.withLock { $0[id] = nil } }

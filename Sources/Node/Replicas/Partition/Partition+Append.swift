@@ -49,7 +49,9 @@ package struct PendingWrites: Sendable {
     package var mustWriteOut = false
     /// The size of the partition's records that are only in the page cache.
     package var cachedByteCount = 0
-    /// With `acks=1`, the response must wait until the log is durable up to this offset (`awaitFlush`).
+    /// So many records are only in memory that their sender must wait for `afterWrite`.
+    package var isWriterBehind = false
+    /// Without `acks=all`, the request must wait until the log is written or flushed up to this offset (`awaitFlush`).
     package var unflushedEnd: Offset?
     /// The batch waits for the object store.
     package var isWrittenAhead = false
@@ -88,9 +90,9 @@ package struct CoordinatorAppend {
 extension Partition {
     /// Appends a validated batch on the leader.
     ///
-    /// When this returns without an error, the batch is in the page cache and survives kill -9 of this process. If
-    /// `flush.messages` requires a flush, the batch survives a power loss when the waiter is completed, or without a
-    /// waiter, when `awaitFlush` is completed. With a waiter and without an error, there is exactly one completion,
+    /// The batch survives kill -9 of this process when the waiter is completed, or without a waiter, when `awaitFlush` is
+    /// completed. If `flush.messages` requires a flush, it then also survives a power loss.
+    /// With a waiter and without an error, there is exactly one completion,
     /// immediately or later. For a cloud partition, the flush is a write to the object store.
     ///
     /// - Parameter transaction: the result of the verification by the transaction coordinator, for a client's batch
@@ -99,13 +101,15 @@ extension Partition {
         _ batch: LeaderBatch, requiredAcks: Int16, waiter: AppendWaiter?, coordinator: CoordinatorAppend? = nil,
         transaction: ConfirmedTransaction? = nil, urgency: AppendUrgency = .immediate, now: Instant, time: Timestamp
     ) -> AppendReply {
-        self.change { state, effects in
+        let writer = self.writer
+        return self.change { state, effects in
             var reply = state.reply()
             if state.policy.writers != .clients, state.replica.isLeader {
                 reply.error = state.refuseInMirror(batch.header, waiter: waiter, time: time, effects: &effects)
                 return reply
             }
-            reply.error = state.admit(batch.header, requiredAcks: requiredAcks, coordinator: coordinator, time: time)
+            reply.error = state.admit(
+                batch.header, requiredAcks: requiredAcks, coordinator: coordinator, writer: writer, time: time)
             guard reply.error == .noError else { return reply }
             let producerCount = state.log.trackedProducerCount
             do throws(LogError) {
@@ -135,8 +139,13 @@ extension Partition {
                 state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
                 effects.urgency = urgency
-                state.appended(result, byteCount: batch.header.sizeInBytes, reply: &reply, now: now, effects: &effects)
-                if state.replica.isFlushOwed(upTo: requiredOffset) { reply.writes.unflushedEnd = requiredOffset }
+                state.appended(
+                    result, byteCount: batch.header.sizeInBytes, writer: writer, reply: &reply, now: now,
+                    effects: &effects)
+                // With `acks=0`, later requests of the connection must find the batch, but nobody asks for its flush.
+                if requiredOffset > state.replica.storedEnd, requiredAcks != 0 || state.replica.dueFlush == nil {
+                    reply.writes.unflushedEnd = requiredOffset
+                }
                 if let waiter {
                     state.replica.awaitReplication(
                         waiter.id, requiredOffset: requiredOffset, appendEpoch: state.replica.leaderEpoch,
@@ -168,9 +177,10 @@ extension Partition {
 extension Partition.State {
     /// The reason why a batch is not passed to the log, or `noError`.
     fileprivate func admit(
-        _ header: RecordBatchHeader, requiredAcks: Int16, coordinator: CoordinatorAppend?, time: Timestamp
+        _ header: RecordBatchHeader, requiredAcks: Int16, coordinator: CoordinatorAppend?, writer: LogWriter?,
+        time: Timestamp
     ) -> ErrorCode {
-        let error = self.admission(requiredAcks: requiredAcks, isMarker: coordinator != nil)
+        let error = self.admission(requiredAcks: requiredAcks, isMarker: coordinator != nil, writer: writer)
         if let coordinator {
             if let idleSince = coordinator.idleSince,
                 self.log.producerStates[header.producerID]?.lastTimestamp != idleSince
@@ -188,11 +198,11 @@ extension Partition.State {
     }
 
     /// Why this replica appends nothing now, or `noError`.
-    func admission(requiredAcks: Int16, isMarker: Bool) -> ErrorCode {
+    func admission(requiredAcks: Int16, isMarker: Bool, writer: LogWriter?) -> ErrorCode {
         var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
         if error == .noError, self.policy.log.storage == .cloud { error = self.writeAheadAdmission(isMarker: isMarker) }
         let isDisputed = self.agreement.comparison == .disputed(self.replica.leaderEpoch)
-        return error == .noError && isDisputed ? .notEnoughReplicas : error
+        return error == .noError && (isDisputed || writer?.isFull == true) ? .notEnoughReplicas : error
     }
 
     /// The answer of a mirror, in which any other batch than the source's would shift the offsets.
@@ -214,7 +224,8 @@ extension Partition.State {
 
     /// Tells replication of an append on the leader, and notes in `reply` what must be written.
     mutating func appended(
-        _ result: AppendResult, byteCount: Int, reply: inout AppendReply, now: Instant, effects: inout ReplicaEffects
+        _ result: AppendResult, byteCount: Int, writer: LogWriter?, reply: inout AppendReply, now: Instant,
+        effects: inout ReplicaEffects
     ) {
         if self.writeAhead == nil {
             reply.writes.mustStartDueFlush = self.noteDueFlush()
@@ -224,6 +235,8 @@ extension Partition.State {
         }
         reply.writes.mustFlush = result.rolled
         (reply.writes.mustWriteOut, reply.writes.cachedByteCount) = self.noteCachedBytes()
+        reply.writes.isWriterBehind = writer?.isBehind(unwrittenByteCount: self.log.unwrittenByteCount) == true
+        self.noteUnwritten()
         self.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
     }
 

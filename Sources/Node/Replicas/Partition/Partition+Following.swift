@@ -1,4 +1,5 @@
 package import ApusCore
+import FileSystem
 import KafkaPrimitives
 import LogStorage
 package import Replication
@@ -14,6 +15,8 @@ package struct FollowerProgress: Sendable {
     /// As in `PendingWrites`.
     var mustWriteOut = false
     var cachedByteCount = 0
+    /// The next fetch must wait for `afterWrite`, because it acknowledges the records.
+    var isWriteOwed = false
     /// `flush.messages` requires a flush before the next fetch acknowledges the records.
     var isFlushOwed = false
     /// Nothing was appended, because the log must restart at this offset first.
@@ -45,8 +48,7 @@ extension Partition {
 
     /// Appends fetched records and takes over the leader's high watermark and log start offset.
     ///
-    /// When this returns without an error, the records are in the page cache and survive kill -9 of this process. The
-    /// next fetch acknowledges them. If `isFlushOwed` is true, the log must be flushed before that fetch.
+    /// The next fetch acknowledges the records. It must wait for the write and the flush that the result says are owed.
     func append(_ data: FetchedRecords, time: Timestamp) -> FollowerProgress {
         self.change { state, effects in
             // During a truncation, the fetch offset is about to become invalid.
@@ -68,6 +70,7 @@ extension Partition {
                         mustFlush = try state.log.appendAsFollower(
                             data.records, leaderEpoch: data.leaderEpoch, now: time
                         ).rolled
+                        state.noteUnwritten()
                         _ = state.noteDueFlush()
                         cached = state.noteCachedBytes()
                     }
@@ -137,7 +140,7 @@ extension Partition.State {
     var progress: FollowerProgress {
         FollowerProgress(
             log: self.bounds, latestEpoch: self.log.epochs.latest, highWatermark: self.replica.highWatermark,
-            isFlushOwed: self.replica.dueFlush != nil)
+            isWriteOwed: !self.log.changes.isSettled, isFlushOwed: self.replica.dueFlush != nil)
     }
 
     /// Where the log must restart before it takes a response: at its end if it may diverge unnoticed, or at the first

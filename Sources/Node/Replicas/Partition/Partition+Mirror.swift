@@ -13,7 +13,8 @@ extension Partition {
             guard state.leadsMirror(in: epoch) else { return nil }
             return MirroredLog(
                 bounds: state.bounds, highWatermark: state.replica.highWatermark,
-                openTransaction: state.log.producerStates.firstUndecidedOffset, refusal: state.mirrorAdmission)
+                openTransaction: state.log.producerStates.firstUndecidedOffset,
+                refusal: state.mirrorAdmission(self.writer))
         }
     }
 
@@ -25,12 +26,13 @@ extension Partition {
         self.change { state, effects in
             var reply = state.reply()
             let isCurrent = state.leadsMirror(in: epoch) && state.log.logEndOffset == endOffset
-            reply.error = isCurrent ? state.mirrorAdmission : .notLeaderOrFollower
+            reply.error = isCurrent ? state.mirrorAdmission(self.writer) : .notLeaderOrFollower
             guard reply.error == .noError else { return reply }
             do throws(LogError) {
                 let result = try state.log.appendAsFollower(batches, now: time)
                 effects.urgency = .immediate
-                state.appended(result, byteCount: batches.count, reply: &reply, now: now, effects: &effects)
+                state.appended(
+                    result, byteCount: batches.count, writer: self.writer, reply: &reply, now: now, effects: &effects)
             } catch {
                 reply.error = state.fail(error, effects: &effects)
             }
@@ -53,9 +55,9 @@ extension Partition {
 }
 
 extension Partition.State {
-    fileprivate var mirrorAdmission: ErrorCode {
+    fileprivate func mirrorAdmission(_ writer: LogWriter?) -> ErrorCode {
         let isFull = self.policy.log.storage != .local && self.log.trackedProducerCount >= ObjectLimits.producerCountMax
-        return isFull ? .throttlingQuotaExceeded : self.admission(requiredAcks: -1, isMarker: false)
+        return isFull ? .throttlingQuotaExceeded : self.admission(requiredAcks: -1, isMarker: false, writer: writer)
     }
 
     fileprivate func leadsMirror(in epoch: LeaderEpoch) -> Bool {

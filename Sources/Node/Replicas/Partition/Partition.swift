@@ -1,5 +1,6 @@
 package import ApusCore
 import ClusterMetadata
+import FileSystem
 package import LogStorage
 import PageCaching
 import Quotas
@@ -14,6 +15,13 @@ package protocol ReplicaEffectHandler: AnyObject, Sendable {
     /// Called after each change with effects, by the thread that made the change, and without the partition's lock. Must
     /// not block.
     func execute(_ effects: borrowing ReplicaEffects, of partition: Partition)
+
+    /// The writer of the partition's disk; nil if the owner of the partition calls `write` itself.
+    func writer(of partition: Partition) -> LogWriter?
+}
+
+extension ReplicaEffectHandler {
+    package func writer(of partition: Partition) -> LogWriter? { nil }
 }
 
 /// A replica on this broker: its replication state (`PartitionReplica`) and its log, protected by one lock.
@@ -35,6 +43,10 @@ package final class Partition: Sendable {
     package let localID: NodeID
     /// What clients have written to this replica and read from it.
     package let traffic = PartitionTraffic()
+    /// The index of the log directory that has the replica.
+    let directoryIndex = Atomic(0)
+    /// The queued changes of the log's files.
+    let changes: FileChanges
     private let state: Mutex<State>
     private let effectHandler: any ReplicaEffectHandler
     /// The running compaction of the log. Its lock must be acquired before that of the state.
@@ -57,6 +69,7 @@ package final class Partition: Sendable {
         var guards = TransactionGuards()
         /// Whether a flush required by `flush.messages` is in progress.
         var isFlushInProgress = false
+        var announced = AnnouncedWrites()
         var writeOut = WriteOut()
         var cache: CachedLog
         var agreement: StoreAgreement
@@ -84,6 +97,7 @@ package final class Partition: Sendable {
         self.isNew = isNew
         self.recoveredEnd = hasCrashed ? log.logEndOffset : nil
         self.localID = localID
+        self.changes = log.changes
         self.effectHandler = effectHandler
         let replica = PartitionReplica(
             localID: localID, policy: policy.replica,
@@ -94,12 +108,21 @@ package final class Partition: Sendable {
         self.state = Mutex(State(replica: replica, log: log, policy: policy, cache: cache, agreement: agreement))
     }
 
-    /// Calls `body` with the lock held. `body` must not call callbacks, write log lines, or acquire other locks.
+    var writer: LogWriter? { self.effectHandler.writer(of: self) }
+
+    /// Calls `body` with the lock held. `body` must not use files, call callbacks, write log lines, or acquire other locks.
     func withState<Result: Sendable, Failure: Error>(
         _ body: (inout sending State) throws(Failure) -> Result
     ) throws(Failure) -> Result {
-        try self.state.withLock { (state) throws(Failure) in
-            defer { state.noteHighWatermark() }
+        var queuedByteCount: Int?
+        defer {
+            if let queuedByteCount { self.writer?.add(self, byteCount: queuedByteCount) }
+        }
+        return try self.state.withLock { (state) throws(Failure) in
+            defer {
+                state.noteHighWatermark()
+                queuedByteCount = state.takeQueuedWrites()
+            }
             return try body(&state)
         }
     }
@@ -144,6 +167,12 @@ package final class Partition: Sendable {
         }
         self.effectHandler.execute(effects, of: self)
     }
+}
+
+extension Partition: Hashable {
+    package static func == (left: Partition, right: Partition) -> Bool { left === right }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }
 
 extension Partition {

@@ -169,41 +169,42 @@ extension SegmentIndex {
     /// Adds an entry, which must follow the last one.
     ///
     /// The entry is only in memory when this returns. Entries are written to the page cache in groups.
-    mutating func append(_ entry: Entry) throws(FileSystemError) {
+    mutating func append(_ entry: Entry, through changes: FileChanges = .immediate) throws(FileSystemError) {
         precondition(!self.isClosed, "the index is closed")
         precondition(
             self.last.map { entry.follows($0) } ?? entry.mayBeFirst, "index entries must be in ascending order")
         self.entries.append(entry)
         self.count += 1
         self.last = entry
-        if self.count - self.writtenCount >= Self.unwrittenMax { try self.write() }
+        if self.count - self.writtenCount >= Self.unwrittenMax { try self.write(through: changes) }
         if self.entries.count >= 2 * Self.inMemoryMin {
             self.entries.removeFirst(Self.inMemoryMin)
             self.memoryStart += Self.inMemoryMin
         }
     }
 
-    /// Writes all entries to the page cache. They survive `kill -9` when this returns, and a power loss after the file
+    /// Writes all entries to the page cache. They survive `kill -9` once `changes` are settled, and a power loss after the file
     /// was synchronized.
-    mutating func write() throws(FileSystemError) {
+    mutating func write(through changes: FileChanges = .immediate) throws(FileSystemError) {
         guard !self.isClosed else { return }
-        let file = try self.slot.create()
+        try changes.create(self.slot)
         guard self.writtenCount < self.count else { return }
         let bytes = ByteStorage(capacity: (self.count - self.writtenCount) * Entry.size)
         for index in self.writtenCount..<self.count {
             self.entries[index - self.memoryStart].write(to: bytes.base + (index - self.writtenCount) * Entry.size)
         }
-        try file.write(
-            UnsafeRawBufferPointer(start: bytes.base, count: bytes.capacity),
-            at: Int64(self.writtenCount * Entry.size))
+        try changes.write(
+            [ByteSlice(storage: bytes, start: 0, count: bytes.capacity)], to: self.slot,
+            at: self.writtenCount * Entry.size)
         self.writtenCount = self.count
     }
 
     /// Writes all entries, truncates the file to them and releases the memory. Has the same durability as `write`.
-    mutating func close() throws(FileSystemError) {
+    mutating func close(through changes: FileChanges = .immediate) throws(FileSystemError) {
         guard !self.isClosed else { return }
-        try self.write()
-        try self.slot.file().truncate(to: Int64(self.count * Entry.size))
+        try self.write(through: changes)
+        let (slot, size) = (self.slot, Int64(self.count * Entry.size))
+        try changes.add(to: [slot]) { () throws(FileSystemError) in try slot.file().truncate(to: size) }
         self.entries = []
         self.memoryStart = self.count
         self.isClosed = true

@@ -86,18 +86,17 @@ struct TransactionIndex: Sendable {
         }
     }
 
-    /// Adds a transaction. Its entry is in the page cache when this returns.
-    mutating func append(_ transaction: AbortedTransaction) throws(FileSystemError) {
+    /// Adds a transaction. Its entry is in the page cache once `changes` are settled.
+    mutating func append(_ transaction: AbortedTransaction, through changes: FileChanges = .immediate)
+        throws(FileSystemError)
+    {
         precondition(
             transaction.lastOffset > self.entries.last?.lastOffset ?? .unknown,
             "aborted transactions must be in ascending order")
         var writer = ByteWriter(capacity: AbortedTransaction.size)
         transaction.write(to: &writer)
-        let bytes = writer.finish()
-        let file = try self.slot.create()
-        try file.write(
-            UnsafeRawBufferPointer(start: bytes.pointer, count: bytes.count),
-            at: Int64(self.entries.count * AbortedTransaction.size))
+        try changes.create(self.slot)
+        try changes.write([writer.finish()], to: self.slot, at: self.entries.count * AbortedTransaction.size)
         self.entries.append(transaction)
     }
 

@@ -91,8 +91,8 @@ extension PartitionLog {
 
     private func writeCopiedGaps(end: Offset) throws(LogError) {
         let extent = CompactionGaps.Extent(end: end, spareHeadersEnd: self.spareHeadersEnd)
-        try LogError.storage { () throws(FileSystemError) in
-            try CompactionGaps.copied.write(extent, folder: self.folder, self.fileSystem, durable: false)
+        try self.changeFiles { [folder, fileSystem] () throws(FileSystemError) in
+            try CompactionGaps.copied.write(extent, folder: folder, fileSystem, durable: false)
         }
         self.copiedGapsEnd = end
         self.areCopiedGapsChanged = true

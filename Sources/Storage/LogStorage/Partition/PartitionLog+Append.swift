@@ -37,9 +37,9 @@ package struct AppendResult: Hashable, Sendable {
 }
 
 extension PartitionLog {
-    /// Appends batches of producers or coordinators, with a single write to the page cache unless a segment is rolled.
+    /// Appends batches of producers or coordinators.
     ///
-    /// When it returns, the batches are in the page cache and can be read. They survive `kill -9`, and a power loss
+    /// When it returns, the batches can be read. They survive `kill -9` once `changes` are settled, and a power loss
     /// after a later flush was completed. If it throws `storage`, any prefix of the batches may have been written, and
     /// recovery decides when the log is opened again. Throws `batchTooLarge` without appending anything if a batch is
     /// larger than a segment.
@@ -55,13 +55,10 @@ extension PartitionLog {
             throw LogError(.batchTooLarge, "a batch of \(batch.header.sizeInBytes) bytes exceeds segment.bytes")
         }
         return try self.changing { () throws(LogError) in
-            let needed = batches.count * RecordBatchHeader.size
-            if self.headers.capacity < needed { self.headers = ByteStorage(capacity: needed) }
             var result = AppendResult(
                 outcomes: [], previousEndOffset: self.logEndOffset, logEndOffset: self.logEndOffset, rolled: false)
             result.outcomes.reserveCapacity(batches.count)
-            var start = self.active.size
-            for (index, batch) in batches.enumerated() {
+            for batch in batches {
                 var header = batch.header
                 header.baseOffset = result.logEndOffset
                 header.leaderEpoch = leaderEpoch
@@ -75,20 +72,14 @@ extension PartitionLog {
                 if try self.active.mustRoll(
                     before: header, size: header.sizeInBytes, now: now, configuration: self.configuration)
                 {
-                    try self.writeGathered(at: start)
                     try self.roll(at: header.baseOffset, now: now)
-                    start = 0
                     result.rolled = true
                 }
-                let place = self.headers.base + index * RecordBatchHeader.size
-                header.write(to: place)
-                self.gathered.append(UnsafeRawBufferPointer(start: place, count: RecordBatchHeader.size))
-                self.gathered.append(batch.records)
                 try self.note(header, records: batch.records, after: result.logEndOffset, now: now)
+                try self.write(header, records: batch.records)
                 result.logEndOffset = header.nextOffset
                 result.outcomes.append(.appended(baseOffset: header.baseOffset, lastOffset: header.lastOffset))
             }
-            try withExtendedLifetime(batches) { () throws(LogError) in try self.writeGathered(at: start) }
             self.advance(to: result.logEndOffset)
             return result
         }
@@ -144,8 +135,7 @@ extension PartitionLog {
             try self.noteCopiedGaps(gaps)
             var result = AppendResult(
                 outcomes: [], previousEndOffset: self.logEndOffset, logEndOffset: self.logEndOffset, rolled: false)
-            var start = self.active.size
-            // The first byte that was not added to `gathered`.
+            // The first byte that was not passed to `write`.
             var pending = 0
             var position = 0
             while position < count {
@@ -153,13 +143,11 @@ extension PartitionLog {
                 if try self.active.mustRoll(
                     before: header, size: header.sizeInBytes, now: now, configuration: self.configuration)
                 {
-                    self.gathered.append(bytes[pending..<position])
-                    try self.writeGathered(at: start)
+                    try self.write(replicated: bytes[pending..<position])
                     // If there is a gap before the batch, which compaction has left, the new segment begins at the log
                     // end offset if possible.
                     let isNear = header.lastOffset - result.logEndOffset <= Int64(Int32.max)
                     try self.roll(at: isNear ? result.logEndOffset : header.baseOffset, now: now)
-                    start = 0
                     pending = position
                     result.rolled = true
                 }
@@ -170,8 +158,7 @@ extension PartitionLog {
                 result.logEndOffset = header.nextOffset
                 position = end
             }
-            self.gathered.append(bytes[pending..<count])
-            try withExtendedLifetime(bytes) { () throws(LogError) in try self.writeGathered(at: start) }
+            try self.write(replicated: bytes[pending..<count])
             self.advance(to: result.logEndOffset)
             return result
         }
@@ -255,24 +242,28 @@ extension PartitionLog {
     ) throws(LogError) {
         if self.epochs.noteBatch(of: header.leaderEpoch, after: endOffset) { try self.writeEpochs() }
         if self.isLatestEpochUnwritten { try self.writeEpochs() }
-        try self.producers.append(header, records: records, to: self.active)
+        try self.producers.append(header, records: records, to: self.active, through: self.changes)
         try LogError.storage { () throws(FileSystemError) in
-            try self.active.appended(header, configuration: self.configuration)
+            try self.active.appended(header, configuration: self.configuration, through: self.changes)
         }
         self.active.modified = now
     }
 
-    /// Writes the gathered bytes at `position` of the active segment.
-    private func writeGathered(at position: Int) throws(LogError) {
-        defer { self.gathered.removeAll() }
-        guard self.gathered.count > 0 else { return }
-        precondition(
-            position + self.gathered.count == self.active.size,
-            "the size of the segment differs from the gathered bytes")
-        let file = try self.active.openFile()
-        try LogError.storage { () throws(FileSystemError) in
-            try file.write(self.gathered, at: Int64(position))
+    /// The header gets memory of its own, because the buffer of a request is never changed.
+    private func write(_ header: RecordBatchHeader, records: ByteSlice) throws(LogError) {
+        let isCopied = header.sizeInBytes <= HeldBatches.copiedBytesMax
+        let storage = ByteStorage(capacity: isCopied ? header.sizeInBytes : RecordBatchHeader.size)
+        header.write(to: storage.base)
+        if isCopied {
+            (storage.base + RecordBatchHeader.size).copyMemory(from: records.pointer, byteCount: records.count)
         }
+        let own = ByteSlice(storage: storage, start: 0, count: storage.capacity)
+        try self.write(isCopied ? [own] : [own, records], isKept: isCopied)
+    }
+
+    private func write(replicated bytes: ByteSlice) throws(LogError) {
+        let isCopied = bytes.count <= HeldBatches.copiedBytesMax
+        try self.write([isCopied ? bytes.withUnsafeBytes { ByteSlice(copying: $0) } : bytes], isKept: false)
     }
 
     private func advance(to endOffset: Offset) {
@@ -297,21 +288,21 @@ extension PartitionLog {
         self.isLatestEpochUnwritten = false
         self.areEpochsChanged = true
         self.isFolderChanged = true
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.replaceContents(
-                of: "\(self.folder)/\(LeaderEpochCheckpoint.name)",
-                with: LeaderEpochCheckpoint.encode(self.rankingEpochs),
-                durable: false)
+        let (path, bytes) = (
+            "\(self.folder)/\(LeaderEpochCheckpoint.name)", LeaderEpochCheckpoint.encode(self.rankingEpochs)
+        )
+        try self.changeFiles { [fileSystem] () throws(FileSystemError) in
+            try fileSystem.replaceContents(of: path, with: bytes, durable: false)
         }
     }
 
     /// Closes the active segment and creates a new one at `offset`.
     ///
-    /// Both are in the page cache when this returns, and survive kill -9. A later flush makes them durable, and writes the
+    /// Both survive kill -9 once `changes` are settled. A later flush makes them durable, and writes the
     /// snapshot of the producer states. A crash before it loses none of them; see `ProducerStates.snapshotDue`.
     func roll(at offset: Offset, now: Timestamp) throws(LogError) {
         precondition(offset >= self.logEndOffset && offset > self.active.baseOffset)
-        try LogError.storage { () throws(FileSystemError) in try self.active.close() }
+        try LogError.storage { () throws(FileSystemError) in try self.active.close(through: self.changes) }
         self.producers.snapshotDue(at: offset)
         try self.beginSegment(at: offset, now: now)
     }
@@ -322,7 +313,7 @@ extension PartitionLog {
             folder: self.folder, baseOffset: offset, configuration: self.configuration, now: now,
             random: &self.random, cache: self.cache)
         self.isFolderChanged = true
-        _ = try LogError.storage { () throws(FileSystemError) in try segment.log.create() }
+        try LogError.storage { () throws(FileSystemError) in try self.changes.create(segment.log) }
         self.segments.append(segment)
     }
 }

@@ -1,6 +1,5 @@
 package import ApusCore
 package import FileSystem
-import KafkaPrimitives
 
 /// The log of a partition in Kafka's file format: segments with indexes, leader epochs and producer state.
 ///
@@ -33,8 +32,8 @@ package final class PartitionLog {
     /// Nil unless the log relies on the object store.
     package internal(set) var storeMark: StoreMark?
 
-    /// Takes every change of the files. An owner that must not sleep replaces it, once, and has the changes performed.
-    package var changes = FileChanges.immediate
+    /// Takes every change of the files. After `deferChanges`, the owner has them performed.
+    package internal(set) var changes = FileChanges.immediate
 
     let cache: OpenFileCache
     /// Ordered by base offset, never empty. The last one is the active segment.
@@ -59,9 +58,10 @@ package final class PartitionLog {
     var truncations = 0
     /// The number of changes to closed segments other than by compaction, to cancel a concurrent compaction.
     var closedSegmentChanges = 0
-    /// The changed headers of the batches in an append.
-    var headers = ByteStorage(capacity: 0)
-    var gathered = GatheredBytes()
+    var unwritten: [UnwrittenBatches] = []
+    /// The size of all batches that were ever added to deferred `changes`, and of the written batches among them.
+    package internal(set) var queuedByteCount = 0
+    var writtenByteCount = 0
     var producers: ProducerStates
     /// The last known high watermark, at most the log end offset.
     var highWatermark: Offset = 0

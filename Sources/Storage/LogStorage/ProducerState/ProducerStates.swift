@@ -77,7 +77,8 @@ struct ProducerStates: Sendable {
 
     /// Adds a batch that is being appended. An aborted transaction is added to the transaction index of the segment.
     mutating func append(
-        _ header: RecordBatchHeader, records: ByteSlice, to segment: LogSegment
+        _ header: RecordBatchHeader, records: ByteSlice, to segment: LogSegment,
+        through changes: FileChanges = .immediate
     ) throws(LogError) {
         guard header.hasProducerID else { return }
         let end: TransactionEnd?
@@ -88,7 +89,9 @@ struct ProducerStates: Sendable {
         }
         self.expected.remove(header.producerID)
         guard let aborted = self.table.update(header, end: end) else { return }
-        try LogError.storage { () throws(FileSystemError) in try segment.abortedTransactions.append(aborted) }
+        try LogError.storage { () throws(FileSystemError) in
+            try segment.abortedTransactions.append(aborted, through: changes)
+        }
     }
 
     // MARK: Snapshots

@@ -16,6 +16,9 @@ final class LogSegment {
     var abortedTransactions: TransactionIndex
     /// The size of the batches in bytes.
     var size: Int
+    /// The size of the last batches, which are not known to be in the file yet.
+    var unwrittenByteCount = 0
+    var held = HeldBatches()
     /// The part of the log file that has been written to the disk or is being written (`WriteOutTicket`).
     var writtenOutSize: Int
     /// The largest timestamp, and the last offset of its batch; `none` if no batch has one.
@@ -110,6 +113,9 @@ final class LogSegment {
         self.isLink = image.isLink
     }
 
+    /// The size of the batches that can be read from the file.
+    var writtenSize: Int { self.size - self.unwrittenByteCount }
+
     var image: Image {
         Image(
             closed: ClosedSegment(self, endOffset: .unknown), writtenOutSize: self.writtenOutSize,
@@ -135,28 +141,32 @@ final class LogSegment {
     // MARK: Appending
 
     /// Updates the segment for a batch that was written at its end, and adds index entries if they are due.
-    func appended(_ header: RecordBatchHeader, configuration: LogConfiguration) throws(FileSystemError) {
-        try self.appended(StoredBatch(header, position: self.size), configuration: configuration)
+    func appended(
+        _ header: RecordBatchHeader, configuration: LogConfiguration, through changes: FileChanges = .immediate
+    ) throws(FileSystemError) {
+        try self.appended(StoredBatch(header, position: self.size), configuration: configuration, through: changes)
     }
 
     /// Updates the segment for a batch at its end. Also used by recovery.
     ///
     /// The batches on both sides of a gap always get index entries. No checksum covers their base offsets, and nothing else
     /// would show that one has moved within the gap.
-    func appended(_ batch: StoredBatch, configuration: LogConfiguration) throws(FileSystemError) {
+    func appended(_ batch: StoredBatch, configuration: LogConfiguration, through changes: FileChanges = .immediate)
+        throws(FileSystemError)
+    {
         precondition(batch.position == self.size, "the batch is not at the end of the segment")
         guard let relativeOffset = self.relative(batch.lastOffset), let position = Int32(exactly: self.size),
             let size = Int32(exactly: batch.size)
         else { preconditionFailure("the segment should have been rolled") }
         // A compressed message of an old format does not tell its first offset.
         let followsGap = batch.header != nil && self.endsBefore(batch.baseOffset)
-        if followsGap { try self.indexLastBatch() }
+        if followsGap { try self.indexLastBatch(through: changes) }
         if batch.maxTimestamp > self.maxTimestamp.timestamp {
             self.maxTimestamp = MaxTimestamp(timestamp: batch.maxTimestamp, offset: batch.lastOffset)
         }
         self.lastBatch = OffsetIndexEntry(relativeOffset: relativeOffset, position: position)
         if followsGap || self.bytesSinceIndexEntry > configuration.indexIntervalBytes && self.size > 0 {
-            try self.indexLastBatch()
+            try self.indexLastBatch(through: changes)
             self.bytesSinceIndexEntry = 0
         }
         if self.size == 0 { self.firstTimestamp = batch.maxTimestamp }
@@ -174,20 +184,22 @@ final class LogSegment {
     }
 
     /// Adds index entries for the last batch unless it has them. The first batch can only have one in the time index.
-    func indexLastBatch() throws(FileSystemError) {
+    func indexLastBatch(through changes: FileChanges = .immediate) throws(FileSystemError) {
         guard let entry = self.lastBatch else { return }
-        if self.offsetIndex.last.map({ entry.follows($0) }) ?? entry.mayBeFirst { try self.offsetIndex.append(entry) }
-        try self.indexMaxTimestamp()
+        if self.offsetIndex.last.map({ entry.follows($0) }) ?? entry.mayBeFirst {
+            try self.offsetIndex.append(entry, through: changes)
+        }
+        try self.indexMaxTimestamp(through: changes)
     }
 
     /// Adds the largest timestamp to the time index unless it is already there.
-    func indexMaxTimestamp() throws(FileSystemError) {
+    func indexMaxTimestamp(through changes: FileChanges = .immediate) throws(FileSystemError) {
         guard self.maxTimestamp.timestamp > self.timeIndex.last?.timestamp ?? .none,
             let relativeOffset = self.relative(self.maxTimestamp.offset)
         else { return }
         let entry = TimeIndexEntry(timestamp: self.maxTimestamp.timestamp, relativeOffset: relativeOffset)
         guard self.timeIndex.last.map({ entry.follows($0) }) ?? entry.mayBeFirst else { return }
-        try self.timeIndex.append(entry)
+        try self.timeIndex.append(entry, through: changes)
     }
 
     /// Whether the segment must be rolled before a batch is appended.
@@ -227,6 +239,16 @@ final class LogSegment {
         return timestamp
     }
 
+    /// Reads what `mustRoll` needs from the file. With a damaged first batch, the segment rolls by the broker's clock.
+    func prepareAppends() throws(LogError) {
+        do {
+            _ = try self.timestampOfFirstBatch()
+        } catch {
+            guard error.code == .corruptBatch else { throw error }
+            self.firstTimestamp = Timestamp.none
+        }
+    }
+
     func openFile() throws(LogError) -> OpenFile {
         try LogError.storage { () throws(FileSystemError) in try self.log.file() }
     }
@@ -245,12 +267,13 @@ final class LogSegment {
 
     /// Closes the segment: completes and truncates the indexes, and releases their memory.
     ///
-    /// Everything is in the page cache when this returns. It survives a power loss after the files were synchronized.
-    func close() throws(FileSystemError) {
-        try self.indexMaxTimestamp()
-        try self.offsetIndex.close()
-        try self.timeIndex.close()
+    /// Everything is in the page cache once `changes` are settled. It survives a power loss after the files were synchronized.
+    func close(through changes: FileChanges = .immediate) throws(FileSystemError) {
+        try self.indexMaxTimestamp(through: changes)
+        try self.offsetIndex.close(through: changes)
+        try self.timeIndex.close(through: changes)
         self.tail.removeAll()
+        self.held.release(below: self.writtenSize, keepsLatest: false)
     }
 
     /// The slots of all files that may exist.

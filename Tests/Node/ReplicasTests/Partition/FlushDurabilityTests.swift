@@ -8,7 +8,7 @@ import Replication
 import SimulatedStorage
 import Testing
 
-@Suite("Flush before acknowledgement")
+@Suite("Write and flush before acknowledgement")
 struct FlushDurabilityTests {
     private static let folder = "/data/t-0"
     private static let time: Timestamp = 1_700_000_000_000
@@ -32,16 +32,22 @@ struct FlushDurabilityTests {
             cache: OpenFileCache(fileSystem: self.fileSystem, capacity: 8), now: Self.time)
     }
 
-    /// The only in-sync replica of a partition whose topic has `flush.messages=1`.
-    private func leader() throws -> Partition {
+    /// The only in-sync replica of a partition whose topic has `flush.messages=1`, or whose log only defers its writes.
+    private func leader(defersWrites: Bool = false) throws -> Partition {
         try self.fileSystem.createDirectory("/data")
         try self.fileSystem.createDirectory(Self.folder)
         try self.fileSystem.synchronizeDirectory("/")
         try self.fileSystem.synchronizeDirectory("/data")
+        let log = try self.open()
+        if defersWrites {
+            log.configuration = LogConfiguration()
+            log.configuration.segmentBytes = 200
+            try log.deferChanges()
+        }
         let partition = Partition(
             id: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0),
             topicPartition: TopicPartition(topic: "t", partition: 0), localID: 1, policy: Self.policy,
-            highWatermark: 0, log: try self.open(), effectHandler: self.effects)
+            highWatermark: 0, log: log, effectHandler: self.effects)
         let assignment = PartitionAssignment(
             leader: 1, leaderEpoch: 1, partitionEpoch: 1, replicas: [1], isr: [1])
         #expect(
@@ -73,6 +79,43 @@ struct FlushDurabilityTests {
 
     private static func completions(_ numbers: UInt64...) -> [ProduceCompletion] {
         numbers.map { ProduceCompletion(waiter: ProduceWaiterID(rawValue: $0), error: .noError) }
+    }
+
+    @Test("An append uses no file, and is acknowledged by its write")
+    func acknowledgedByWrite() throws {
+        let partition = try self.leader(defersWrites: true)
+        let names = try self.fileSystem.list(Self.folder)
+        for (number, acks) in [(1, -1), (2, 1), (3, -1)] as [(UInt64, Int16)] {
+            #expect(try self.append(to: partition, acks: acks, waiter: number).error == .noError)
+        }
+        let early = self.effects.take()
+        #expect(early.completedProduces == [] && early.highWatermark == nil)
+        #expect(try self.fileSystem.list(Self.folder) == names)
+        try partition.write(now: self.now)
+        #expect(self.effects.take().completedProduces == Self.completions(2, 1, 3))
+        self.fileSystem.restartAfterKill()
+        #expect(try self.open().segmentBaseOffsets == [0, 2])
+        #expect(try self.open().logEndOffset == 3)
+    }
+
+    @Test("Acknowledged records survive a kill at any time during the write", arguments: [Int16(-1), 1], 0..<30)
+    func killDuringWrite(acks: Int16, operations: Int) throws {
+        let partition = try self.leader(defersWrites: true)
+        self.fileSystem.crash(afterOperations: operations)
+        var accepted = 0
+        for number in 1...6 as ClosedRange<UInt64> {
+            if try self.append(to: partition, acks: acks, waiter: number).error == .noError { accepted += 1 }
+            guard number % 2 == 0 else { continue }
+            do {
+                try partition.write(now: self.now)
+            } catch {
+                #expect(self.fileSystem.isCrashed)
+            }
+        }
+        let answers = self.effects.take().completedProduces
+        #expect(answers.count == accepted, "a failed write answers its producers too")
+        self.fileSystem.restartAfterKill()
+        #expect(try self.open().logEndOffset.rawValue >= answers.count { $0.error == .noError })
     }
 
     @Test("Nothing is acknowledged before the flush, and one flush acknowledges all earlier appends")
