@@ -38,7 +38,9 @@ extension Partition {
 
     /// Calls `body` on any thread when the changes so far are performed, or with false when one of them has failed.
     package func afterWrite(_ body: @escaping @Sendable (_ isWritten: Bool) -> Void) {
-        guard !self.changes.isSettled, let writer = self.writer else { return body(self.changes.isSettled) }
+        // Read once, because another thread may queue a change at any time.
+        let isSettled = self.changes.isSettled
+        guard !isSettled, let writer = self.writer else { return body(isSettled) }
         writer.add(self, byteCount: 0, then: body)
     }
 
