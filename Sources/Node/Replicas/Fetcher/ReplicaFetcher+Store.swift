@@ -151,6 +151,7 @@ extension ReplicaFetcher {
         self.state.appendFailed(
             partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch,
             now: self.loop.now)
+        self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch)
         self.fetchNext()
     }
 }

@@ -384,7 +384,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     ///
     /// - Returns: false if there is nothing to wait for.
     @discardableResult
-    private func awaitDisk(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) -> Bool {
+    func awaitDisk(_ partition: Partition, _ progress: FollowerProgress, leaderEpoch: LeaderEpoch) -> Bool {
         let storageWork = self.services.storageWork
         let isDiskBehind = storageWork.isDiskBehind(progress.cachedByteCount)
         guard progress.isWriteOwed || progress.isFlushOwed || isDiskBehind else { return false }
@@ -488,6 +488,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             let truncation = self.state.leaderOffsetsReceived(
                 partition.id, leaderEpoch: leaderEpoch, earliest: earliest, latest: latest, log: progress.log,
                 latestEpoch: progress.latestEpoch)
+            if truncation == .none { self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch) }
             self.truncate(partition, truncation, leaderEpoch: leaderEpoch)
             self.fetchNext()
         } failed: { error in
