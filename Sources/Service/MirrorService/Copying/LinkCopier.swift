@@ -245,10 +245,15 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
             mirrored: batches.bytes, after: endOffset, in: id.leaderEpoch, now: self.now, time: self.time)
         self.services.storageWork.follow(reply, of: partition)
         let isDiskBehind = self.services.storageWork.isDiskBehind(reply.writes.cachedByteCount)
-        self.input { $0.appended(batches, to: id, error: reply.error, isDiskBehind: isDiskBehind, self) }
+        let mustWait = isDiskBehind || reply.writes.isWriterBehind
+        self.input { $0.appended(batches, to: id, error: reply.error, isDiskBehind: mustWait, self) }
         guard reply.error == .noError else { return }
         partition.traffic.produced(bytes: batches.bytes.count, records: batches.recordCount)
-        if isDiskBehind { partition.afterWriteOut { self.post { $0.diskCaughtUp(with: id) } } }
+        guard mustWait else { return }
+        let resume: @Sendable () -> Void = { self.post { $0.diskCaughtUp(with: id) } }
+        partition.afterWrite { _ in
+            if isDiskBehind { partition.afterWriteOut(resume) } else { resume() }
+        }
     }
 
     // MARK: - Work outside of the loop
