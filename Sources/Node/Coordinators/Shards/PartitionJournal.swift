@@ -23,7 +23,7 @@ struct TransactionMarker: Hashable, Sendable {
 
 /// A partition of an internal topic, used as the log of its coordinator. Runs on one data loop.
 ///
-/// Appended records survive kill -9 of this process. Each append waits for the in-sync replicas like a produce request
+/// Appended records are only in memory at first. Each append waits for the in-sync replicas like a produce request
 /// with `acks=all`, and committed records have the same durability as those of such a request.
 final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     private let partition: Partition

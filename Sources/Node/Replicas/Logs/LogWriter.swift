@@ -15,7 +15,7 @@ package final class LogWriter: Sendable {
         var holding: Set<Partition> = []
     }
 
-    /// Above these sizes of unwritten records, in a log or on the disk, whoever appends must wait for the write.
+    /// Above these sizes of unwritten records, in a log or on the disk, the sender must wait for the write.
     private static let logBytesMax = 2 << 20
     private static let diskBytesMax = 16 << 20
     /// Each new connection may append once more, so leaders refuse records above this size.
@@ -57,7 +57,8 @@ package final class LogWriter: Sendable {
     }
 
     private func write(_ turn: Queue.Turn) {
-        var (isWritten, holdsBatches) = (true, false)
+        var isWritten = true
+        var holdsBatches = false
         do {
             holdsBatches = try turn.log.write(now: self.clock.monotonic)
         } catch {
