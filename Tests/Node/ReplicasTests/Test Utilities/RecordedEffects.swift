@@ -5,6 +5,11 @@ import Synchronization
 /// Records the effects of partitions instead of executing them.
 final class RecordedEffects: ReplicaEffectHandler {
     private let recorded = Mutex(ReplicaEffects())
+    private let logWriter: LogWriter?
+
+    init(writer: LogWriter? = nil) { self.logWriter = writer }
+
+    func writer(of partition: Partition) -> LogWriter? { self.logWriter }
 
     /// The effects since the last call.
     func take() -> ReplicaEffects {
