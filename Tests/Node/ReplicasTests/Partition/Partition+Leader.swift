@@ -7,7 +7,9 @@ import Replication
 
 extension Partition {
     /// An empty partition whose leader is broker 1. No follower has fetched yet.
-    static func leader(on fileSystem: FileSystemPort, time: Timestamp, replicas: [NodeID] = [1]) throws -> Partition {
+    static func leader(
+        on fileSystem: FileSystemPort, time: Timestamp, replicas: [NodeID] = [1], writer: LogWriter? = nil
+    ) throws -> Partition {
         try fileSystem.createDirectory("/data")
         try fileSystem.createDirectory("/data/t-0")
         let policy = TopicPolicy(
@@ -16,10 +18,11 @@ extension Partition {
         let log = try PartitionLog.open(
             PartitionLog.Origin(folder: "/data/t-0", configuration: policy.log),
             cache: OpenFileCache(fileSystem: fileSystem, capacity: 8), now: time)
+        if writer != nil { try log.deferChanges() }
         let partition = Partition(
             id: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0),
             topicPartition: TopicPartition(topic: "t", partition: 0), localID: 1, policy: policy, highWatermark: 0,
-            log: log, effectHandler: RecordedEffects())
+            log: log, effectHandler: RecordedEffects(writer: writer))
         let assignment = PartitionAssignment(
             leader: 1, leaderEpoch: 1, partitionEpoch: 1, replicas: replicas, isr: replicas)
         _ = partition.apply(
