@@ -43,7 +43,7 @@ package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable 
     }
 
     package mutating func workerBegan() {
-        precondition(self.isWorkerComing, "nobody has asked for this worker")
+        precondition(self.isWorkerComing, "no worker was requested")
         self.isWorkerComing = false
     }
 

@@ -142,7 +142,7 @@ extension Partition {
                 state.appended(
                     result, byteCount: batch.header.sizeInBytes, writer: writer, reply: &reply, now: now,
                     effects: &effects)
-                // With `acks=0`, later requests of the connection must find the batch, but nobody asks for its flush.
+                // With `acks=0`, later requests of the connection must find the batch, but they do not wait for a flush.
                 if requiredOffset > state.replica.storedEnd, requiredAcks != 0 || state.replica.dueFlush == nil {
                     reply.writes.unflushedEnd = requiredOffset
                 }
