@@ -1,0 +1,119 @@
+import ApusCore
+import EventLoop
+import FileSystem
+import Glibc
+import KafkaPrimitives
+import KafkaRecords
+import LogStorage
+import SimulatedStorage
+import Synchronization
+import Testing
+
+@testable import Replicas
+
+@Suite("The writer of a disk")
+struct LogWriterTests {
+    /// Keeps the work of a pool until `run`.
+    private final class Host: VirtualHost {
+        private struct Job { let work: @Sendable () -> Void }
+
+        let now = Instant(nanoseconds: 0)
+        let wallClock: Timestamp = 1_700_000_000_000
+        private let jobs = Mutex<[Job]>([])
+
+        func wake(_ loop: EventLoop) {}
+        func nextSeed() -> UInt64 { 1 }
+
+        func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
+            self.jobs.withLock { $0.append(Job(work: work)) }
+            return true
+        }
+
+        func run() {
+            while let job = self.jobs.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) { job.work() }
+        }
+    }
+
+    private let host = Host()
+    private let writer: LogWriter
+
+    init() { self.writer = LogWriter(pool: BlockingPool(host: self.host), clock: NodeClock(self.host)) }
+
+    private func leader(on fileSystem: SimulatedFileSystem = SimulatedFileSystem()) throws -> Partition {
+        try Partition.leader(on: fileSystem, time: self.host.wallClock, writer: self.writer)
+    }
+
+    private func append(_ byteCount: Int, to partition: Partition) throws -> AppendReply {
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        let value = ByteSlice([UInt8](repeating: 1, count: byteCount))
+        builder.append(timestamp: self.host.wallClock, key: nil, value: value)
+        let bytes = try #require(try builder.finish(scratch: CompressionScratch()))
+        let view = try RecordBatchView(at: bytes)
+        return partition.append(
+            LeaderBatch(header: view.header, records: view.records), requiredAcks: 1, waiter: nil, now: self.host.now,
+            time: self.host.wallClock)
+    }
+
+    @Test("a producer waits when its log has more than 2 MiB to write")
+    func logLimit() throws {
+        let partition = try self.leader()
+        let waits = try (1...2).map { _ in try self.append(1 << 20, to: partition).writes.isWriterBehind }
+        #expect(waits == [false, true])
+        self.host.run()
+        #expect(try self.append(1, to: partition).writes.isWriterBehind == false)
+        self.host.run()
+    }
+
+    @Test("large appends wait above 16 MiB on the disk, and all appends are refused above 256 MiB")
+    func diskLimits() throws {
+        let partition = try self.leader()
+        self.writer.add(partition, byteCount: 16 << 20)
+        #expect(self.writer.hasRoom(for: 100_000))
+        #expect(try self.append(1, to: partition).writes.isWriterBehind == false)
+        #expect(self.writer.hasRoom(for: 100) && !self.writer.hasRoom(for: 100_000))
+        #expect(try self.append(100_000, to: partition).writes.isWriterBehind)
+        self.writer.add(partition, byteCount: 240 << 20)
+        #expect(try self.append(1, to: partition).error == .notEnoughReplicas)
+        self.host.run()
+        #expect(self.writer.hasRoom(for: 100_000))
+    }
+
+    @Test("followers resume in their order as far as there is room, and all of them after the last write")
+    func followers() throws {
+        let events = Mutex<[String]>([])
+        for name in ["first write", "last write"] {
+            self.writer.add(try self.leader(), byteCount: 10 << 20) { _ in events.withLock { $0.append(name) } }
+        }
+        for name in ["a", "b", "c", "d"] {
+            self.writer.awaitRoom(for: 10 << 20) { events.withLock { $0.append(name) } }
+        }
+        self.host.run()
+        #expect(events.withLock(\.self) == ["first write", "a", "last write", "b", "c", "d"])
+    }
+
+    @Test("waiters learn the result of a write, also if they come after it", arguments: [true, false])
+    func waiters(isWritten: Bool) throws {
+        let fileSystem = SimulatedFileSystem()
+        let partition = try self.leader(on: fileSystem)
+        let results = Mutex<[Bool]>([])
+        if !isWritten { fileSystem.fail(.write, errno: EIO) }
+        #expect(try self.append(1, to: partition).error == .noError)
+        for _ in 1...2 {
+            partition.afterWrite { result in results.withLock { $0.append(result) } }
+            self.host.run()
+        }
+        #expect(results.withLock(\.self) == [isWritten, isWritten])
+    }
+
+    @Test("at most 256 logs hold written batches")
+    func holding() throws {
+        let partitions = try (0...256).map { _ in try self.leader() }
+        var holds: [Bool] = []
+        for partition in partitions {
+            _ = try self.append(1, to: partition)
+            self.host.run()
+            holds.append(partitions[0].withState { $0.log.holdsBatches })
+        }
+        #expect(holds.firstIndex(of: false) == 256)
+    }
+}
