@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 package import KafkaProtocol
 import Networking
+import Synchronization
 package import Telemetry
 
 /// Request metrics of a listener: requests, errors and durations by API, and connections and bytes.
@@ -9,10 +10,10 @@ package import Telemetry
 /// `RequestDurations` defines the phases of a request. Handlers are called as soon as a frame is complete, so the queue
 /// time is the time for the other frames that were received together with it. Requests without a response (acks=0) and
 /// forwarded requests have only a total duration. All counters are atomic. No counter takes a lock or allocates, except
-/// that the first error of each kind registers its time series.
+/// that the first error of each kind registers its time series, and the first value of a histogram allocates its buckets.
 package final class RequestMetrics: Sendable {
-    /// The metrics of one API.
-    private struct Figures {
+    /// The metrics of one API. A class, so that a request retains one object instead of each metric.
+    private final class Figures: Sendable {
         let requests: Counter
         let errors: ErrorCounts
         let total: Histogram
@@ -20,6 +21,25 @@ package final class RequestMetrics: Sendable {
         let local: Histogram
         let remote: Histogram
         let send: Histogram
+
+        init(registry: MetricRegistry, listener: String, api: String) {
+            func phase(_ name: String) -> Histogram {
+                registry.histogram(
+                    "apus_request_phase_seconds",
+                    "Request duration by phase: queue, local (handler), remote (waiting for other nodes or data), send.",
+                    unit: .seconds, ["listener": listener, "api": api, "phase": name])
+            }
+            let labels: MetricLabels = ["listener": listener, "api": api]
+            self.requests = registry.counter("apus_requests_total", "Completed requests.", labels)
+            self.errors = ErrorCounts(registry: registry, listener: listener, api: api)
+            self.total = registry.histogram(
+                "apus_request_seconds", "Time from receiving a request until its response was sent.", unit: .seconds,
+                labels)
+            self.queue = phase("queue")
+            self.local = phase("local")
+            self.remote = phase("remote")
+            self.send = phase("send")
+        }
     }
 
     private let byKey: [Figures?]
@@ -33,7 +53,9 @@ package final class RequestMetrics: Sendable {
 
     package init(registry: MetricRegistry, listener: String, keys: [APIKey]) {
         var byKey = [Figures?](repeating: nil, count: 128)
-        for key in keys { byKey[Int(key.rawValue)] = Self.figures(registry, listener, key) }
+        for key in keys {
+            byKey[Int(key.rawValue)] = Figures(registry: registry, listener: listener, api: key.description)
+        }
         self.byKey = byKey
         let labels: MetricLabels = ["listener": listener]
         self.connections = registry.gauge("apus_connections", "Open connections.", labels)
@@ -43,24 +65,6 @@ package final class RequestMetrics: Sendable {
             "apus_network_sent_bytes_total", "Sent response bytes, without TLS overhead.", labels)
         self.refused = registry.counter(
             "apus_connections_refused_total", "Connections closed because of invalid requests.", labels)
-    }
-
-    private static func figures(_ registry: MetricRegistry, _ listener: String, _ key: APIKey) -> Figures {
-        let api = key.description
-        func phase(_ name: String) -> Histogram {
-            registry.histogram(
-                "apus_request_phase_seconds",
-                "Request duration by phase: queue, local (handler), remote (waiting for other nodes or data), send.",
-                unit: .seconds, ["listener": listener, "api": api, "phase": name])
-        }
-        let labels: MetricLabels = ["listener": listener, "api": api]
-        return Figures(
-            requests: registry.counter("apus_requests_total", "Completed requests.", labels),
-            errors: ErrorCounts(registry: registry, listener: listener, api: api),
-            total: registry.histogram(
-                "apus_request_seconds", "Time from receiving a request until its response was sent.", unit: .seconds,
-                labels),
-            queue: phase("queue"), local: phase("local"), remote: phase("remote"), send: phase("send"))
     }
 
     private func figures(_ key: APIKey) -> Figures? {
@@ -126,8 +130,13 @@ final class ErrorCounts: Sendable {
     private let registry: MetricRegistry
     private let listener: String
     private let api: String
-    /// The counters by error code, starting with -1.
-    private let counters: [Counter]
+    /// Created by the first error, because most APIs of a listener never have an error.
+    private let table = AtomicLazyReference<Table>()
+
+    private final class Table: Sendable {
+        /// The counters by error code, starting with -1.
+        let counters: [Counter] = (-1...ErrorCounts.codeMax).map { _ in Counter() }
+    }
 
     private static let codeMax = 160
 
@@ -135,7 +144,6 @@ final class ErrorCounts: Sendable {
         self.registry = registry
         self.listener = listener
         self.api = api
-        self.counters = (-1...Self.codeMax).map { _ in Counter() }
     }
 
     func add(_ error: ErrorCode) {
@@ -143,7 +151,8 @@ final class ErrorCounts: Sendable {
         // A forwarded response may have an error code of a newer Kafka version.
         let isKnown = (-1...Self.codeMax).contains(Int(error.rawValue))
         let error = isKnown ? error : .unknownServerError
-        let counter = self.counters[Int(error.rawValue) + 1]
+        let table = self.table.load() ?? self.table.storeIfNil(Table())
+        let counter = table.counters[Int(error.rawValue) + 1]
         // Registering twice has no effect, so two loops can do it concurrently.
         if counter.value == 0 {
             self.registry.counter(

@@ -1,7 +1,9 @@
 package import ApusCore
 import Synchronization
 
-/// The distribution of values. Any thread may record values; this takes no lock and allocates no memory.
+/// The distribution of values. Any thread may record values; this takes no lock.
+///
+/// The first value allocates the buckets, 8 KiB: a node has about a thousand histograms, and most of them stay empty.
 ///
 /// Values are integers: nanoseconds if the unit is seconds, otherwise bytes or records.
 package final class Histogram: Sendable {
@@ -12,29 +14,24 @@ package final class Histogram: Sendable {
         case count
     }
 
+    private typealias Buckets = UnsafeMutablePointer<Atomic<UInt64>>
+
     package let unit: Unit
     private let sum = Atomic<UInt64>(0)
-    // Unsafe: allocated in `init`, freed in `deinit`, never moved, and accessed only with atomic operations.
-    private nonisolated(unsafe) let buckets: UnsafeMutablePointer<Atomic<UInt64>>
+    // Unsafe: set once, freed in `deinit`, never moved, and accessed only with atomic operations.
+    private nonisolated(unsafe) let buckets = Atomic<Buckets?>(nil)
 
     package init(unit: Unit) {
         self.unit = unit
-        self.buckets = .allocate(capacity: HistogramScale.bucketCount)
-        // A node creates hundreds of histograms at its start, and a loop over a range is slow without the optimizer.
-        var index = 0
-        while index < HistogramScale.bucketCount {
-            (self.buckets + index).initialize(to: Atomic<UInt64>(0))
-            index += 1
-        }
     }
 
     deinit {
-        self.buckets.deinitialize(count: HistogramScale.bucketCount)
-        self.buckets.deallocate()
+        self.buckets.load(ordering: .acquiring)?.deallocate()
     }
 
     package func record(_ value: UInt64) {
-        self.buckets[HistogramScale.bucket(of: value)].wrappingAdd(1, ordering: .relaxed)
+        let buckets = self.buckets.load(ordering: .acquiring) ?? self.allocateBuckets()
+        buckets[HistogramScale.bucket(of: value)].wrappingAdd(1, ordering: .relaxed)
         self.sum.wrappingAdd(value, ordering: .relaxed)
     }
 
@@ -51,8 +48,22 @@ package final class Histogram: Sendable {
 
     /// The values recorded so far. Concurrently recorded values may be missing from the sum or from the buckets.
     package var snapshot: HistogramSnapshot {
-        let counts = (0..<HistogramScale.bucketCount).map { self.buckets[$0].load(ordering: .relaxed) }
+        var counts = [UInt64](repeating: 0, count: HistogramScale.bucketCount)
+        if let buckets = self.buckets.load(ordering: .acquiring) {
+            for index in counts.indices { counts[index] = buckets[index].load(ordering: .relaxed) }
+        }
         return HistogramSnapshot(unit: self.unit, counts: counts, sum: self.sum.load(ordering: .relaxed))
+    }
+
+    /// Threads that call this at the same time all get the buckets of the fastest thread.
+    @inline(never)
+    private func allocateBuckets() -> Buckets {
+        let new = Buckets.allocate(capacity: HistogramScale.bucketCount)
+        for index in 0..<HistogramScale.bucketCount { (new + index).initialize(to: Atomic<UInt64>(0)) }
+        let exchange = self.buckets.compareExchange(expected: nil, desired: new, ordering: .acquiringAndReleasing)
+        guard let existing = exchange.original else { return new }
+        new.deallocate()
+        return existing
     }
 }
 

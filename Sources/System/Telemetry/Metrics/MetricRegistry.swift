@@ -42,7 +42,7 @@ package final class MetricRegistry: Sendable {
         return gauge
     }
 
-    /// The histogram with this name and these labels. Created if it does not exist. It takes 8 KiB of memory.
+    /// The histogram with this name and these labels. Created if it does not exist.
     package func histogram(
         _ name: MetricName, _ help: String, unit: Histogram.Unit, _ labels: MetricLabels = [:]
     ) -> Histogram {
