@@ -7,18 +7,20 @@ import Replication
 
 extension Partition {
     /// An empty partition whose leader is broker 1. No follower has fetched yet.
-    static func leader(on fileSystem: FileSystemPort, time: Timestamp, replicas: [NodeID] = [1]) throws -> Partition {
+    static func leader(
+        on fileSystem: FileSystemPort, time: Timestamp, replicas: [NodeID] = [1], index: PartitionIndex = 0
+    ) throws -> Partition {
         try fileSystem.createDirectory("/data")
-        try fileSystem.createDirectory("/data/t-0")
+        try fileSystem.createDirectory("/data/t-\(index)")
         let policy = TopicPolicy(
             log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
             validation: BatchValidator(rules: TopicRecordRules()))
         let log = try PartitionLog.open(
-            PartitionLog.Origin(folder: "/data/t-0", configuration: policy.log),
+            PartitionLog.Origin(folder: "/data/t-\(index)", configuration: policy.log),
             cache: OpenFileCache(fileSystem: fileSystem, capacity: 8), now: time)
         let partition = Partition(
-            id: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0),
-            topicPartition: TopicPartition(topic: "t", partition: 0), localID: 1, policy: policy, highWatermark: 0,
+            id: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: index),
+            topicPartition: TopicPartition(topic: "t", partition: index), localID: 1, policy: policy, highWatermark: 0,
             log: log, effectHandler: RecordedEffects())
         let assignment = PartitionAssignment(
             leader: 1, leaderEpoch: 1, partitionEpoch: 1, replicas: replicas, isr: replicas)
