@@ -8,12 +8,14 @@ package final class ReplicaRegistry: Sendable {
         var byID: [TopicIDPartition: Partition] = [:]
         var byName: [TopicPartition: Partition] = [:]
         var byTopic: [TopicID: Set<PartitionIndex>] = [:]
-        /// All replicas in order; created on demand.
-        var inOrder: [Partition]?
+        /// The replicas in order when `all` was last read, which every checkpoint does.
+        var inOrder: [Partition] = []
+        /// The replicas that were added or removed since `inOrder` was stored.
+        var changedIDs: Set<TopicIDPartition> = []
         var changes = 0
 
-        mutating func changed() {
-            self.inOrder = nil
+        mutating func changed(_ id: TopicIDPartition) {
+            self.changedIDs.insert(id)
             self.changes += 1
         }
     }
@@ -30,14 +32,18 @@ package final class ReplicaRegistry: Sendable {
 
     /// All replicas in the order of their topics' names.
     package var all: [Partition] {
-        let (known, partitions, changes) = self.index.withLock { index in
-            (index.inOrder, index.inOrder == nil ? Array(index.byID.values) : [], index.changes)
+        let (known, changedIDs, added, changes) = self.index.withLock { index in
+            let byID = index.byID
+            return (index.inOrder, index.changedIDs, index.changedIDs.compactMap { byID[$0] }, index.changes)
         }
-        if let known { return known }
-        // Sorted without the lock, because there may be many replicas.
-        let sorted = partitions.sorted { ($0.topicPartition, $0.id) < ($1.topicPartition, $1.id) }
+        guard !changedIDs.isEmpty else { return known }
+        // Without the lock, because there may be many replicas. The sort takes linear time for the part that is in order.
+        let kept = known.filter { !changedIDs.contains($0.id) }
+        let sorted = added.isEmpty ? kept : Self.sorted(kept + added)
         self.index.withLock { index in
-            if index.changes == changes { index.inOrder = sorted }
+            guard index.changes == changes else { return }
+            index.inOrder = sorted
+            index.changedIDs = []
         }
         return sorted
     }
@@ -50,7 +56,11 @@ package final class ReplicaRegistry: Sendable {
                 index.byTopic[topic, default: []].compactMap { index.byID[.init(topicID: topic, partition: $0)] }
             }
         }
-        return partitions.sorted { ($0.topicPartition, $0.id) < ($1.topicPartition, $1.id) }
+        return Self.sorted(partitions)
+    }
+
+    private static func sorted(_ partitions: [Partition]) -> [Partition] {
+        partitions.sorted { ($0.topicPartition, $0.id) < ($1.topicPartition, $1.id) }
     }
 
     /// The number of added and removed replicas.
@@ -61,7 +71,7 @@ package final class ReplicaRegistry: Sendable {
             index.byID[partition.id] = partition
             index.byName[partition.topicPartition] = partition
             index.byTopic[partition.id.topicID, default: []].insert(partition.id.partition)
-            index.changed()
+            index.changed(partition.id)
         }
     }
 
@@ -85,7 +95,7 @@ package final class ReplicaRegistry: Sendable {
             index.byID[partition.id] = nil
             index.byTopic[partition.id.topicID]?.remove(partition.id.partition)
             if index.byTopic[partition.id.topicID]?.isEmpty == true { index.byTopic[partition.id.topicID] = nil }
-            index.changed()
+            index.changed(partition.id)
             // A new topic with the same name may have replaced the entry.
             if index.byName[partition.topicPartition] === partition { index.byName[partition.topicPartition] = nil }
         }
