@@ -81,7 +81,8 @@ package final class CoordinatorShards<Machine: CoordinatorMachine>: LeadershipOb
 
     /// Changes volatile state of all state machines. Thread-safe.
     func updateAll(_ change: @escaping @Sendable (inout Machine) -> Void) {
-        for shard in self.shards.withLock({ $0.sorted { $0.key < $1.key }.map(\.value) }) {
+        for partition in self.activePartitions {
+            guard let shard = self[partition] else { continue }
             shard.home.loop.execute { shard.update(change) }
         }
     }
