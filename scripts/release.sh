@@ -8,7 +8,8 @@ packaging/link_re2.sh .build/pkgconfig
 for product in "$@"; do
     options=(--static-swift-stdlib --pkg-config-path .build/pkgconfig)
     case $product in
-    apus) options+=(-Xlinker --strip-all) ;;
+    # Swift would export 5 MB of symbols, which the loader searches and no library needs.
+    apus) options+=(-Xlinker --strip-all -Xlinker --no-export-dynamic) ;;
     apus-fault-* | apus-source-address) options=() ;;
     esac
     scripts/build.sh -c release "${options[@]}" --product "$product"
