@@ -37,6 +37,11 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     var incomplete: Set<TopicIDPartition> = []
     /// Those of them whose check begins before the next request.
     var unchecked: [TopicIDPartition] = []
+    /// The partitions whose last response was dropped for lack of room. Their next response has room reserved.
+    private var parked: Set<TopicIDPartition> = []
+    /// Numbers each stay of a partition in this fetcher, so that disk work of an earlier stay resumes nothing.
+    private var stays: [TopicIDPartition: Int] = [:]
+    private var stayCount = 0
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
     private(set) var isStopped = false
@@ -77,7 +82,10 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     func add(_ partition: Partition, leaderEpoch: LeaderEpoch, standing: ReplicaStanding) {
         self.loop.execute {
             let progress = partition.progress
-            self.partitions[partition.id] = partition
+            if self.partitions.updateValue(partition, forKey: partition.id) !== partition {
+                self.stayCount += 1
+                self.stays[partition.id] = self.stayCount
+            }
             if progress.latestEpoch == nil, partition.storage == .tiered { self.empty.insert(partition.id) }
             let truncation = self.state.add(
                 partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch,
@@ -96,6 +104,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         self.loop.execute {
             self.state.remove(partition)
             self.partitions[partition] = nil
+            self.stays[partition] = nil
+            self.parked.remove(partition)
             self.throttled.remove(partition)
             self.empty.remove(partition)
             self.incomplete.remove(partition)
@@ -270,12 +280,13 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     ) {
         var records = ByteSlice.empty
         if case .bytes(let slice) = data.records { records = slice }
-        if !records.isEmpty, let writer = partition.writer, !writer.hasRoom(for: records.count) {
+        if !records.isEmpty, let writer = partition.writer,
+            self.parked.remove(partition.id) == nil ? !writer.hasRoom(for: records.count) : writer.isFull
+        {
             // Keeping the records would take memory for each partition of a slow disk, so they are fetched again.
-            self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
-            return writer.awaitRoom(for: records.count) {
-                self.resume(partition, at: offset, latestEpoch: nil, leaderEpoch: leaderEpoch)
-            }
+            self.parked.insert(partition.id)
+            return writer.awaitRoom(
+                for: records.count, self.suspend(partition.id, at: offset, latestEpoch: nil, leaderEpoch: leaderEpoch))
         }
         let fetched = FetchedRecords(
             leaderEpoch: leaderEpoch, fetchOffset: offset, records: records, highWatermark: data.highWatermark,
@@ -388,11 +399,8 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         let storageWork = self.services.storageWork
         let isDiskBehind = storageWork.isDiskBehind(progress.cachedByteCount)
         guard progress.isWriteOwed || progress.isFlushOwed || isDiskBehind else { return false }
-        self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
-        let resume: @Sendable () -> Void = {
-            self.resume(
-                partition, at: progress.log.endOffset, latestEpoch: progress.latestEpoch, leaderEpoch: leaderEpoch)
-        }
+        let resume = self.suspend(
+            partition.id, at: progress.log.endOffset, latestEpoch: progress.latestEpoch, leaderEpoch: leaderEpoch)
         partition.afterWrite { isWritten in
             guard isWritten else { return }
             if progress.isFlushOwed {
@@ -406,12 +414,18 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         return true
     }
 
-    /// Continues to fetch the partition. From any thread.
-    private func resume(_ partition: Partition, at offset: Offset, latestEpoch: LeaderEpoch?, leaderEpoch: LeaderEpoch)
-    {
-        self.loop.execute {
-            self.state.flushed(partition.id, leaderEpoch: leaderEpoch, endOffset: offset, latestEpoch: latestEpoch)
-            self.fetchNext()
+    /// Stops fetching the partition. The result continues at `offset`, and may be called on any thread.
+    private func suspend(
+        _ id: TopicIDPartition, at offset: Offset, latestEpoch: LeaderEpoch?, leaderEpoch: LeaderEpoch
+    ) -> @Sendable () -> Void {
+        self.state.flushing(id, leaderEpoch: leaderEpoch)
+        let stay = self.stays[id]
+        return {
+            self.loop.execute {
+                guard self.stays[id] == stay else { return }
+                self.state.flushed(id, leaderEpoch: leaderEpoch, endOffset: offset, latestEpoch: latestEpoch)
+                self.fetchNext()
+            }
         }
     }
 

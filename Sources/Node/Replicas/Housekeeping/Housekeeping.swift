@@ -41,8 +41,8 @@ package final class Housekeeping: Sendable {
         self.repeating(every: min(log.flushCheckInterval, Self.flushCheckIntervalMax)) { self.flushByTime() }
         self.repeating(every: log.producerExpirationCheckInterval) { self.expireProducers() }
         self.repeating(every: PageCache.divisionInterval) { self.services.storageWork.pageCache.divideSoon() }
-        self.repeating(every: LogWriter.releaseInterval) {
-            for disk in self.services.storageWork.disks { disk.writer.releaseWrittenBatches() }
+        self.repeating(every: LogWriter.tickInterval) {
+            for disk in self.services.storageWork.disks { disk.writer.tick() }
         }
         self.cleaner.start(self)
     }

@@ -21,8 +21,8 @@ package final class LogWriter: Sendable {
     /// Each new connection may append once more, so leaders refuse records above this size.
     private static let refusalBytes = 256 << 20
     private static let holdingCountMax = 256
-    /// How often `releaseWrittenBatches` must be called.
-    static let releaseInterval = Interval.seconds(1)
+    /// How often `tick` must be called.
+    static let tickInterval = Interval.seconds(1)
 
     private let pool: BlockingPool
     private let clock: NodeClock
@@ -69,7 +69,7 @@ package final class LogWriter: Sendable {
             state.queue.finished(turn)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             if holdsBatches { state.holding.insert(turn.log) }
-            return (Self.unpark(&state), state.holding.count > Self.holdingCountMax)
+            return (Self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
         }
         for waiter in turn.waiters { waiter(isWritten) }
         for resume in resumed { resume() }
@@ -92,7 +92,8 @@ package final class LogWriter: Sendable {
     /// Whether leaders must refuse records.
     var isFull: Bool { !self.hasRoom(for: 0) }
 
-    /// Calls `resume` on any thread when there is room for so many bytes, after the followers that already wait.
+    /// Calls `resume` on any thread when there is room for so many bytes, after the followers that already wait. The
+    /// follower may then append once, unless the writer `isFull`.
     func awaitRoom(for byteCount: Int, _ resume: @escaping @Sendable () -> Void) {
         let resumed = self.state.withLock { state in
             state.parked.append((byteCount, resume))
@@ -101,10 +102,10 @@ package final class LogWriter: Sendable {
         for resume in resumed { resume() }
     }
 
-    private static func unpark(_ state: inout State) -> [@Sendable () -> Void] {
+    private static func unpark(_ state: inout State, written: Int = 0) -> [@Sendable () -> Void] {
         guard !state.parked.isEmpty else { return [] }
-        // After the last write, nothing else would resume the rest.
-        var room = state.queue.byteCount == 0 ? Int.max : Self.diskBytesMax - state.queue.byteCount
+        // Followers get the room of each large write, or the producers of leaders could keep all room to themselves.
+        var room = max(Self.diskBytesMax - state.queue.byteCount, written > Queue.smallBytesMax ? written : 0)
         var resumed: [@Sendable () -> Void] = []
         for follower in state.parked {
             guard room > 0 else { break }
@@ -115,8 +116,13 @@ package final class LogWriter: Sendable {
         return resumed
     }
 
-    /// Frees the batches that logs hold although they are written.
-    func releaseWrittenBatches() {
+    /// Frees written batches, and passes on the room that resumed followers have not used.
+    func tick() {
+        self.releaseWrittenBatches()
+        for resume in self.state.withLock({ Self.unpark(&$0) }) { resume() }
+    }
+
+    private func releaseWrittenBatches() {
         for partition in self.state.withLock({ exchange(&$0.holding, with: []) }) { partition.releaseWrittenBatches() }
     }
 

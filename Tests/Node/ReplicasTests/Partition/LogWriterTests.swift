@@ -78,17 +78,19 @@ struct LogWriterTests {
         #expect(self.writer.hasRoom(for: 100_000))
     }
 
-    @Test("followers resume in their order as far as there is room, and all of them after the last write")
+    @Test("followers resume in their order with the room of each write, even while the disk stays behind")
     func followers() throws {
         let events = Mutex<[String]>([])
         for name in ["first write", "last write"] {
-            self.writer.add(try self.leader(), byteCount: 10 << 20) { _ in events.withLock { $0.append(name) } }
+            self.writer.add(try self.leader(), byteCount: 20 << 20) { _ in events.withLock { $0.append(name) } }
         }
         for name in ["a", "b", "c", "d"] {
-            self.writer.awaitRoom(for: 10 << 20) { events.withLock { $0.append(name) } }
+            self.writer.awaitRoom(for: 20 << 20) { events.withLock { $0.append(name) } }
         }
         self.host.run()
-        #expect(events.withLock(\.self) == ["first write", "a", "last write", "b", "c", "d"])
+        #expect(events.withLock(\.self) == ["first write", "a", "last write", "b"])
+        self.writer.tick()
+        #expect(events.withLock(\.last) == "c")
     }
 
     @Test("waiters learn the result of a write, also if they come after it", arguments: [true, false])
