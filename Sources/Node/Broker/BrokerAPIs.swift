@@ -17,7 +17,8 @@ package enum BrokerAPIs {
         let interBroker = replication.configuration.listeners.interBrokerName ?? ""
         let fetch = FetchHandler(source: source, interBrokerListener: interBroker)
         let offsets = ListOffsetsHandler(
-            replication: replication, replicas: source.replicas, metadata: source.metadata, coldReads: source.coldReads)
+            replication: replication, replicas: source.replicas, metadata: source.metadata, coldReads: source.coldReads,
+            disks: source.disks)
         let epochs = OffsetForLeaderEpochHandler(replicas: source.replicas)
         let deletions = DeleteRecordsHandler(replicas: source.replicas, waits: replication.recordDeletions, tier: tier)
         let large = threads.proportional

@@ -15,7 +15,7 @@ package struct ColdPass: Sendable {
     /// The cold bytes in the replies.
     package fileprivate(set) var byteCount = 0
     /// One for each partition whose records are on their way.
-    package fileprivate(set) var signals: [ColdSignal] = []
+    package var signals: [ColdSignal] = []
     /// Whose share of the memory the replies take.
     package let account: Account
 

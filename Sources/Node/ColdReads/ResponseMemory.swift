@@ -33,7 +33,7 @@ final class ResponseMemory: Sendable {
         }
     }
 
-    /// The records of one response. The network reads them as it reads a file, and releases them when they are sent.
+    /// The records of one response. The network releases them when they are sent.
     private final class Records: RegionFile {
         let bytes: ByteSlice
         let account: Account
@@ -53,7 +53,11 @@ final class ResponseMemory: Sendable {
             return range.count
         }
 
-        func isResident(at offset: Int64) -> Bool { true }
+        var isInMemory: Bool { true }
+
+        func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {
+            body(self.bytes[(Int(offset)..<Int(offset) + count).clamped(to: 0..<self.bytes.count)])
+        }
     }
 
     private let state: Mutex<State>

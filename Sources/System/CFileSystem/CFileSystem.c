@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
@@ -19,6 +20,10 @@ static int cache_state(int descriptor, int64_t offset) {
     int result = mincore(page, 1, &state);
     munmap(page, 1);
     return result == 0 ? state & 1 : -1;
+}
+
+void apus_name_closing_thread(void) {
+    prctl(PR_SET_NAME, "file-closer");
 }
 
 int apus_is_resident(int descriptor, int64_t offset) {

@@ -278,42 +278,6 @@ long apus_sendfile(int socket, int file, int64_t offset, size_t count) {
     return APUS_RETRYING(sendfile(socket, file, &position, count));
 }
 
-long apus_pread(int file, void *bytes, size_t count, int64_t offset) {
-    return APUS_RETRYING(pread(file, bytes, count, offset));
-}
-
-// Whether all pages of the range are in the page cache. The mapping is never touched, so no page is read.
-static int are_pages_cached(int file, int64_t offset, size_t count) {
-    size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    size_t lead = (size_t)offset % page;
-    size_t length = lead + count;
-    char *start = mmap(NULL, length, PROT_READ, MAP_SHARED, file, offset - (int64_t)lead);
-    if (start == MAP_FAILED) return 0;
-    unsigned char states[256];
-    int are_cached = 1;
-    for (size_t done = 0; are_cached && done < length; done += sizeof states * page) {
-        size_t part = length - done < sizeof states * page ? length - done : sizeof states * page;
-        are_cached = mincore(start + done, part, states) == 0;
-        for (size_t index = 0; are_cached && index * page < part; index++) are_cached = states[index] & 1;
-    }
-    munmap(start, length);
-    return are_cached;
-}
-
-long apus_pread_nowait(int file, void *bytes, size_t count, int64_t offset) {
-    struct iovec piece = {.iov_base = bytes, .iov_len = count};
-    long result = APUS_RETRYING(preadv2(file, &piece, 1, offset, RWF_NOWAIT));
-    if (result != -EOPNOTSUPP && result != -ENOSYS && result != -EINVAL) return result;
-    // The file system (overlayfs, FUSE, NFS) or the kernel does not know the flag.
-    if (are_pages_cached(file, offset, count)) return apus_pread(file, bytes, count, offset);
-    struct stat status;
-    return fstat(file, &status) == 0 && offset >= status.st_size ? 0 : -EAGAIN;
-}
-
-int apus_read_ahead(int file, int64_t offset, size_t count) {
-    return (int)APUS_RETRYING(readahead(file, offset, count));
-}
-
 // MARK: Addresses
 
 socklen_t apus_address_parse(const char *text, uint16_t port, struct sockaddr_storage *address) {

@@ -14,8 +14,9 @@ public final class HeldFile: OpenFile, @unchecked Sendable {
         super.init(path: "a log's records in memory", descriptor: -1)
     }
 
-    /// Calls `body` with each slice of the `count` bytes at `offset`, as far as they are held.
-    public func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {
+    override public var isInMemory: Bool { true }
+
+    override public func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {
         var first = Int(offset) - self.start
         for piece in self.pieces {
             let range = (first..<first + count).clamped(to: 0..<piece.count)

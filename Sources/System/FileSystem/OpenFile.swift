@@ -70,6 +70,12 @@ open class OpenFile: @unchecked Sendable {
         preconditionFailure("abstract")
     }
 
+    /// See `RegionFile.isInMemory`.
+    open var isInMemory: Bool { false }
+
+    /// See `RegionFile.forEachSlice`.
+    open func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {}
+
     /// Whether the data at `offset` is in the page cache. Returns false if the file system does not tell.
     open func isResident(at offset: Int64) -> Bool { true }
 

@@ -8,10 +8,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     /// The system's limit for one call (`IOV_MAX`).
     private static let piecesMax = 1024
 
-    deinit {
-        // Errors can be ignored, because all important data was synchronized before.
-        _ = Glibc.close(self.descriptor)
-    }
+    deinit { FileCloser.shared.closeSoon(self.descriptor) }
 
     private func failure(_ operation: FileSystemError.Operation) -> FileSystemError {
         FileSystemError(operation, errno: Glibc.errno, path: self.path)

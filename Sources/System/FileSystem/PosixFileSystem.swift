@@ -9,6 +9,17 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     private static let directoryMode: mode_t = 0o777
     /// `F_OFD_SETLK`, which Glibc declares only for `_GNU_SOURCE`.
     private static let setOpenFileLock: Int32 = 37
+    /// `O_NOATIME`, which Glibc declares only for `_GNU_SOURCE`.
+    private static let noAccessTime: Int32 = 0o1000000
+
+    /// Closes its file at once, so that the next owner can take the lock.
+    private final class LockFile: Sendable {
+        let descriptor: Int32
+
+        init(descriptor: Int32) { self.descriptor = descriptor }
+
+        deinit { _ = Glibc.close(self.descriptor) }
+    }
 
     public override func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> OpenFile {
         let flags =
@@ -20,14 +31,21 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             case .createOrTruncate: O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW
             }
         if mode == .createOrTruncate, try self.isLink(path) { try self.remove(path) }
-        return PosixFile(path: path, descriptor: try Self.descriptor(path, flags))
+        FileCloser.shared.limitBacklog()
+        let descriptor = try Self.descriptor(path, flags)
+        // A read that updates the access time waits for the journal. The call fails for the file of another user.
+        _ = fcntl(descriptor, F_SETFL, Self.noAccessTime)
+        return PosixFile(path: path, descriptor: descriptor)
     }
 
     private static func descriptor(_ path: String, _ flags: Int32) throws(FileSystemError) -> Int32 {
         while true {
             let descriptor = Glibc.open(path, flags | O_CLOEXEC, Self.fileMode)
             if descriptor >= 0 { return descriptor }
-            guard Glibc.errno == EINTR else { throw FileSystemError(.open, errno: Glibc.errno, path: path) }
+            let error = FileSystemError(.open, errno: Glibc.errno, path: path)
+            guard error.errno == EINTR || error.isForWantOfDescriptors && FileCloser.shared.closeNext() else {
+                throw error
+            }
         }
     }
 
@@ -50,6 +68,8 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func removeDirectory(_ path: String) throws(FileSystemError) {
+        // NFS keeps a deleted file in its directory until the file is closed.
+        while FileCloser.shared.closeNext() {}
         try Self.check(rmdir(path), .removeDirectory, path)
     }
 
@@ -117,7 +137,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func lock(_ path: String) throws(FileSystemError) -> any AnyObject & Sendable {
-        let file = PosixFile(path: path, descriptor: try Self.descriptor(path, O_RDWR | O_CREAT))
+        let file = LockFile(descriptor: try Self.descriptor(path, O_RDWR | O_CREAT))
         // One record lock excludes Apus and Kafka. It belongs to the open file, so it also excludes this process. An
         // additional `flock` would conflict with it on NFS.
         var record = Glibc.flock()

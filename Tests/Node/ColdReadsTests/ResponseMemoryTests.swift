@@ -13,9 +13,9 @@ struct ResponseMemoryTests {
     private func start(_ offset: Offset) -> ResponseMemory.Start { .init(partition: self.partition, offset: offset) }
 
     private func bytes(of region: FileRegion) throws -> [UInt8] {
-        let file = try #require(region.owner as? any RegionFile)
+        try #require(region.owner.isInMemory)
         return [UInt8](unsafeUninitializedCapacity: region.count) { room, count in
-            count = file.readRegion(into: UnsafeMutableRawBufferPointer(room), at: region.offset)
+            count = region.owner.readRegion(into: UnsafeMutableRawBufferPointer(room), at: region.offset)
         }
     }
 

@@ -134,7 +134,11 @@ extension FetchReads {
         data.logStartOffset = reply.logStartOffset
         data.preferredReadReplica = reply.preferredReadReplica
         switch reply.records {
-        case .file(let region): data.records = .file(region)
+        case .file(let region):
+            data.records = .file(region)
+            if !region.owner.isInMemory, case .here(let replica) = self.replicas[index] {
+                data.records = .file(self.queue(of: replica).adopt(region))
+            }
         case .bytes(let bytes): data.records = .bytes(bytes)
         case .none, .pending: data.records = .bytes(.empty)
         }

@@ -12,8 +12,7 @@ extension FetchReads {
         guard let throttle = self.source.replication.leaderThrottle.whereNeeded, replica.isThrottledAsLeader,
             throttle.wait(now: self.loop.now) > .zero
         else { return false }
-        let isr = self.source.metadata.current.image.partition(replica.id)?.isr ?? []
-        return !isr.contains(self.reader.replicaID)
+        return !self.isInSync(replica)
     }
 
     /// Counts the bytes of throttled partitions that a follower gets, including those of replicas in the ISR.

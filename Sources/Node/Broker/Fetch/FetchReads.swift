@@ -17,20 +17,23 @@ import Synchronization
 struct FetchReads {
     let source: FetchSource
     let loop: EventLoop
+    let connection: Connection
     let reader: FetchReader
     var partitions: [FetchSessionPartition]
     private(set) var replicas: [ReplicaLookup] = []
     private(set) var replies: [FetchReply] = []
     private(set) var cold: ColdPass
+    var late = Late()
     private var access: FetchAccess
     private var isFirstRead = true
 
     init(
         _ partitions: [FetchSessionPartition], by reader: FetchReader, access: FetchAccess, source: FetchSource,
-        loop: EventLoop
+        loop: EventLoop, connection: Connection
     ) {
         self.source = source
         self.loop = loop
+        self.connection = connection
         self.reader = reader
         self.partitions = partitions
         self.access = access
@@ -87,7 +90,7 @@ struct FetchReads {
         }
         if unknownCount > 0, unknownCount == self.replies.count { return true }
         // A read ends with its segment, and a cold read with its slice, so waiting would not bring more.
-        if self.cold.byteCount > 0 || endsWithSegment && bytes > 0 { return true }
+        if self.cold.byteCount > 0 || self.late.isTaken || endsWithSegment && bytes > 0 { return true }
         // The whole of a batch above the limit counts only before the wait.
         let counted = self.isFirstRead || !isAvailabilityKnown ? max(bytes, availableBytes) : availableBytes
         return counted >= self.reader.minBytes && (bytes > 0 || self.cold.signals.isEmpty)
@@ -108,13 +111,14 @@ struct FetchReads {
         return replica.takeoverDeadline(now: self.loop.now) != nil
     }
 
-    /// Returns whether there are pending records.
+    /// Returns whether some records are not in memory.
     mutating func read(isFirst: Bool) -> Bool {
         self.isFirstRead = isFirst
+        self.collectLateReads()
         self.replies.removeAll(keepingCapacity: true)
         var bytesLeft = self.reader.maxBytes
         var isEmpty = true
-        var hasPending = false
+        var needsDisk = false
         var cold = ColdPass(account: self.access.account)
         for (index, partition) in self.partitions.enumerated() {
             var reply = FetchReply()
@@ -126,18 +130,18 @@ struct FetchReads {
                 let budget = FetchBudget(
                     bytesMax: min(bytesLeft, Int(max(0, partition.request.maxBytes))), minOneBatch: isEmpty)
                 reply = self.read(partition.request, replica, budget: budget, isFirst: isFirst, cold: &cold)
+                if reply.records.needsDisk {
+                    needsDisk = true
+                    self.applyLateReads(to: &reply, at: index, replica, budget: budget, cold: &cold)
+                }
             }
             bytesLeft = max(0, bytesLeft - reply.byteCount)
-            if reply.byteCount > 0 { isEmpty = false }
-            if case .pending = reply.records {
-                hasPending = true
-                // With a limit of 0 the estimate is 0 too, but the reply will have a batch.
-                isEmpty = false
-            }
+            // With a limit of 0 the estimate may be 0 too, but the reply will have a batch.
+            if reply.byteCount > 0 || reply.records.isPending { isEmpty = false }
             self.replies.append(reply)
         }
         self.cold = cold
-        return hasPending
+        return needsDisk
     }
 
     private func read(
@@ -170,9 +174,19 @@ struct FetchReads {
         return replica.fetch(fetch, budget: allowed, now: self.loop.now)
     }
 
-    /// Takes the pending records that another thread has read.
-    mutating func add(_ found: [(index: Int, records: Result<FoundRecords, RecordsUnavailable>)]) {
-        for (index, result) in found { self.replies[index].take(result) }
+    /// Takes the results of reads that have ended.
+    mutating func add(_ reads: [DiskRead]) {
+        for read in reads {
+            for part in read.results ?? [] { self.replies[part.index] = part.reply }
+        }
+        // A first batch that is larger than its estimate leaves less room for the other partitions.
+        var bytes = 0
+        for index in self.replies.indices where self.replies[index].byteCount > 0 {
+            if bytes > 0, bytes + self.replies[index].byteCount > self.reader.maxBytes {
+                self.replies[index].leaveOutRecords()
+            }
+            bytes += self.replies[index].byteCount
+        }
     }
 
     /// The result for a client that does not support record batches. If there are records, another thread converts

@@ -15,7 +15,7 @@ import Synchronization
 
 /// A fetch request that is being processed. It reads its partitions immediately, and again whenever one of them
 /// changes, until there is enough data or `max.wait.ms` has elapsed. Settled partitions of a follower's session are read
-/// only when they have changed. Records that arrive from the object store count as a change.
+/// only when they have changed. Records that arrive from the object store or from a late `DiskRead` count as a change.
 ///
 /// Runs on the data loop of its connection.
 final class WaitingFetch: DelayedFetch {
@@ -33,8 +33,15 @@ final class WaitingFetch: DelayedFetch {
     private var lastRound: UInt64?
     /// Whether the response will be sent soon to report a new high watermark to the follower.
     private var isHurried = false
-    /// The next step when another thread has read the pending records; nil if there are none.
-    private var afterPending: Step?
+    private var diskWait: DiskWait?
+
+    /// The reads that other threads perform for the current pass.
+    private struct DiskWait {
+        let reads: [DiskRead]
+        var next: Step
+        /// Fires when the reads are late.
+        var timer: TimerID?
+    }
 
     /// The step after a read.
     private enum Step {
@@ -56,7 +63,8 @@ final class WaitingFetch: DelayedFetch {
         self.loop = loop
         self.reader = reader
         self.context = context
-        self.reads = FetchReads(partitions, by: reader, access: access, source: source, loop: loop.loop)
+        self.reads = FetchReads(
+            partitions, by: reader, access: access, source: source, loop: loop.loop, connection: request.connection)
         self.reads.findReplicas(for: request)
     }
 
@@ -103,7 +111,7 @@ final class WaitingFetch: DelayedFetch {
 
     /// Reads again, then responds or continues to wait.
     private func wake() {
-        guard self.id != nil, self.afterPending == nil else { return }
+        guard self.id != nil, self.diskWait == nil else { return }
         self.cancelWaits()
         if case .incremental(let turn) = self.context {
             self.source.loops.fetchSessions.withLock { $0.listChanges(turn, into: &self.reads.partitions) }
@@ -145,7 +153,10 @@ final class WaitingFetch: DelayedFetch {
 
     /// Responds with the data available now.
     func answerSoon() {
-        guard self.afterPending == nil else { return self.afterPending = .answer }
+        guard self.diskWait == nil else {
+            self.diskWait?.next = .answer
+            return
+        }
         self.cancelWaits()
         self.read(isFirst: false, then: .answer)
     }
@@ -169,8 +180,8 @@ final class WaitingFetch: DelayedFetch {
     /// The maximum wait. It is shorter while a broker is suspected to have failed, and after an election: a
     /// follower can add a partition to its fetch session only after its request in flight has returned.
     private var waitMax: Interval {
-        guard self.reads.cold.signals.isEmpty else {
-            // A fetch that has other records does not wait longer for the store.
+        guard self.reads.cold.signals.isEmpty || self.reader.isFollower else {
+            // A fetch that has other records does not wait longer for the store or a slow disk.
             guard self.reads.replies.allSatisfy({ $0.byteCount == 0 }) else { return self.reader.maxWait }
             return max(self.reader.maxWait, self.source.replication.dynamic.withLock { $0.remoteFetchWaitMax })
         }
@@ -191,26 +202,43 @@ final class WaitingFetch: DelayedFetch {
 
     // MARK: - Reading
 
-    /// Reads all partitions, then continues with `step`, immediately or when another thread has read pending records.
+    /// How long a disk may hold up the other partitions of a fetch. It is the time of a few seeks.
+    private static let diskPatience = Interval.milliseconds(20)
+
+    /// Reads all partitions, then continues with `step`, immediately or when the disks have done their part.
     private func read(isFirst: Bool, then step: Step) {
-        guard self.reads.read(isFirst: isFirst) else { return self.proceed(step) }
-        var pending: [(index: Int, records: PendingRecords)] = []
-        for (index, reply) in self.reads.replies.enumerated() {
-            if case .pending(let records) = reply.records { pending.append((index, records)) }
+        let reads = self.reads.read(isFirst: isFirst) ? self.reads.planDiskReads(isLast: step == .answer) : []
+        guard !reads.isEmpty else { return self.proceed(step) }
+        var wait = DiskWait(reads: reads, next: step)
+        if self.reads.mayLeaveOut {
+            wait.timer = self.loop.loop.schedule(after: Self.diskPatience) { self.leaveOutSlowDisks() }
         }
-        self.afterPending = step
-        let (id, loop, work) = (self.registered(), self.loop, pending)
-        self.source.replication.storageWork.perform {
-            let found = work.map { (index: $0.index, records: $0.records.perform()) }
-            loop.loop.execute { (loop.confined.fetches[id] as? WaitingFetch)?.found(found) }
+        self.diskWait = wait
+        let id = self.registered()
+        for read in reads {
+            read.ended.notify(id.rawValue) { [loop = self.loop] in
+                loop.loop.execute { (loop.confined.fetches[id] as? WaitingFetch)?.diskReadEnded() }
+            }
+            read.begin()
         }
     }
 
-    private func found(_ found: [(index: Int, records: Result<FoundRecords, RecordsUnavailable>)]) {
-        guard let step = self.afterPending else { return }
-        self.afterPending = nil
-        self.reads.add(found)
-        self.proceed(step)
+    private func diskReadEnded() {
+        guard let wait = self.diskWait, wait.reads.allSatisfy({ $0.results != nil }) else { return }
+        if let timer = wait.timer { self.loop.loop.cancel(timer) }
+        self.diskWait = nil
+        self.reads.add(wait.reads)
+        self.proceed(wait.next)
+    }
+
+    /// Reads again, so that the other partitions also get the room in the response.
+    private func leaveOutSlowDisks() {
+        self.diskWait?.timer = nil
+        guard let wait = self.diskWait else { return }
+        let slow = wait.reads.filter { $0.results == nil }
+        guard !slow.isEmpty, slow.allSatisfy({ self.reads.leaveOut($0) }) else { return }
+        self.diskWait = nil
+        self.read(isFirst: false, then: wait.next)
     }
 
     private func proceed(_ step: Step) {

@@ -23,6 +23,7 @@ struct ListOffsetsHandler: Sendable {
     let replicas: LocalReplicas
     let metadata: PublishedMetadata
     let coldReads: ColdReads?
+    let disks: DiskReaders
 
     static let versions: ClosedRange<Int16> = 0...11
 
@@ -44,9 +45,19 @@ struct ListOffsetsHandler: Sendable {
             self.answer(request, message)
             return
         }
-        self.replication.storageWork.perform {
-            self.answer(request, message)
+        let work: @Sendable () -> Void = { self.answer(request, message) }
+        if self.firstDisk(of: message)?.submit(work) != true { self.replication.storageWork.perform(work) }
+    }
+
+    /// The disk of the first partition that this broker has. The response needs all results, so one thread does all searches.
+    private func firstDisk(of message: ListOffsetsRequest) -> ReadQueue? {
+        for topic in message.topics {
+            for wanted in topic.partitions {
+                let name = TopicPartition(topic: topic.name, partition: wanted.partitionIndex)
+                if case .here(let replica) = self.replicas.replica(name) { return self.disks.queue(of: replica) }
+            }
         }
+        return nil
     }
 
     private func answer(_ request: Request, _ message: ListOffsetsRequest) {

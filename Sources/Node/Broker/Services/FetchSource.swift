@@ -12,6 +12,7 @@ package final class FetchSource: NodeComponent {
     let metadata: PublishedMetadata
     let replicas: LocalReplicas
     let loops: ServingLoops
+    let disks: DiskReaders
     /// Nil without an object store.
     let coldReads: ColdReads?
     let steering: ClientSteering
@@ -27,13 +28,17 @@ package final class FetchSource: NodeComponent {
         self.metadata = metadata
         self.replicas = LocalReplicas(replicas: replication.replicas, metadata: metadata)
         self.loops = loops
+        self.disks = DiskReaders(replication.storageWork)
         self.coldReads = coldReads
         self.steering = steering
         self.meters = meters
         self.fetchBytesMax = replication.configuration.settings.int("fetch.max.bytes")
     }
 
-    package func abandon() { self.coldReads?.abandon() }
+    package func abandon() {
+        self.coldReads?.abandon()
+        self.disks.abandon()
+    }
 
     /// Reads for a consumer from the local log, or from the object store if there is one.
     func fetch(_ fetch: ConsumerFetch, from replica: Partition, budget: FetchBudget, pass: inout ColdPass)

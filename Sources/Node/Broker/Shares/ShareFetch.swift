@@ -176,14 +176,15 @@ struct ShareFetch {
         return nil
     }
 
-    /// Continues the pass. Returns a read that a thread that may block must scan for `add`; nil when the pass is complete.
-    mutating func read() -> ShareRead? {
+    /// Continues the pass. Returns a read that a thread of its disk must scan for `add`; nil when the pass is complete.
+    mutating func read() -> (read: ShareRead, disk: ReadQueue)? {
         while let index = self.unread.first, self.left.records > 0, self.left.bytes > 0 || self.isEmpty {
-            guard var read = self.look(at: index) else {
+            guard var read = self.look(at: index), let replica = self.parts[index].queue?.replica else {
                 self.unread.removeFirst()
                 continue
             }
-            guard read.scan(mayBlock: false) else { return read }
+            guard !read.reply.records.needsDisk else { return (read, self.source.disks.queue(of: replica)) }
+            read.scan()
             self.add(read)
         }
         if let suspect = self.suspect, suspect.suspicion == .lastAttempt {

@@ -2,6 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
+import Networking
 import Replicas
 import Shares
 
@@ -27,21 +28,23 @@ struct ShareRead: Sendable {
         return (self.byteCount / offsetCount + 1, largest)
     }
 
+    /// Scans records that are not in memory, on a thread of `queue`.
+    mutating func scan(on queue: ReadQueue) {
+        self.reply.findRecords()
+        if self.reply.byteCount < FileRegion.sendfileBytesMin { self.reply.copyRecords() }
+        self.scan()
+        if case .file(let region) = self.reply.records { self.reply.records = .file(queue.adopt(region)) }
+    }
+
     /// Reads the headers of the batches. A failure becomes the error of the reply.
-    ///
-    /// - Returns: false, and changes nothing, if `mayBlock` is false and it would have to wait for the disk.
-    mutating func scan(mayBlock: Bool) -> Bool {
-        if case .pending(let pending) = self.reply.records {
-            guard mayBlock else { return false }
-            self.reply.take(pending.perform())
-        }
-        guard case .file(let region) = self.reply.records else { return true }
+    mutating func scan() {
+        guard case .file(let region) = self.reply.records else { return }
         let aborted = Dictionary(grouping: self.reply.abortedTransactions ?? [], by: \.producerID)
         var offer = self.offer
         var positions = self.positions
         var isDamaged = false
         do throws(LogError) {
-            let isComplete = try region.forEachBatch(mayBlock: mayBlock) { [endOffset = self.reply.endOffset] batch in
+            try region.forEachBatch { [endOffset = self.reply.endOffset] batch in
                 let next = offer.batches.last.map { $0.lastOffset + 1 } ?? offer.firstOffset
                 // No checksum covers the base offset. One beyond the end would move the group past all records.
                 isDamaged = batch.lastOffset < next || batch.lastOffset >= endOffset
@@ -51,7 +54,6 @@ struct ShareRead: Sendable {
                 let first = max(batch.header?.baseOffset ?? next, next)
                 return offer.add(ShareBatch(first, batch.lastOffset, isDeliverable: isDeliverable))
             }
-            guard isComplete else { return false }
             if isDamaged, offer.batches.isEmpty { self.reply.error = .corruptMessage }
         } catch {
             if offer.batches.isEmpty {
@@ -60,7 +62,6 @@ struct ShareRead: Sendable {
         }
         self.offer = offer
         self.positions = positions
-        return true
     }
 
     private static func isDeliverable(_ header: RecordBatchHeader, _ aborted: [ProducerID: [AbortedTransaction]])

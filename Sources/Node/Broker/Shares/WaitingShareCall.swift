@@ -138,11 +138,13 @@ final class WaitingShareCall: DelayedFetch {
     private func continueReading(isWoken: Bool) {
         guard let slow = self.fetch.read() else { return self.conclude(isWoken: isWoken) }
         self.step = .reading(isWoken: isWoken)
-        self.leader.source.replication.storageWork.perform { [id = self.id, loop = self.loop] in
-            var read = slow
-            _ = read.scan(mayBlock: true)
+        let isAccepted = slow.disk.submit { [id = self.id, loop = self.loop] in
+            var read = slow.read
+            read.scan(on: slow.disk)
             loop.loop.execute { [read] in (loop.confined.fetches[id] as? WaitingShareCall)?.found(read) }
         }
+        // The member fetches again.
+        if !isAccepted { self.answer() }
     }
 
     private func found(_ read: ShareRead) {

@@ -69,9 +69,9 @@ extension FramedSocket {
 
     /// Encrypts the next output into an empty buffer. Returns whether it succeeded.
     private func encryptMore(_ tls: TLSSession) -> Bool {
-        let step = self.lane.scratch.flatten(self.output, limit: TLSSession.plainBytesMax, isWarm: self.warmBytes > 0)
-        switch step {
-        case .bytes(let bytes):
+        switch self.lane.scratch.gather(self.output) {
+        case .pieces(let pieceCount, _, _):
+            let bytes = self.lane.scratch.flatten(pieceCount, limit: TLSSession.plainBytesMax)
             tls.lend(from: self.lane.buffers)
             switch tls.write(bytes) {
             case .done(let count):
@@ -82,10 +82,8 @@ extension FramedSocket {
             case .failed(let reason):
                 self.close(reason)
             }
-        case .cold(let region):
-            self.fetchFromDisk(region)
-        case .failed(let reason):
-            self.close(reason)
+        case .file(let region):
+            self.beginTransfer(from: region)
         }
         return false
     }

@@ -90,9 +90,8 @@ final class FramedSocket: @unchecked Sendable {
     var finishedTags: [UInt64] = []
     /// Whether the socket accepted fewer bytes than offered.
     var isBlocked = false
-    var isWaitingForDisk = false
-    /// The number of bytes at the start of the next file region that were just read into the page cache.
-    var warmBytes = 0
+    /// Set while another thread sends or reads the next output.
+    var transfer: FileTransfer?
     private var isEndScheduled = false
     private var closeWhenSent: CloseReason?
 
@@ -295,7 +294,7 @@ extension FramedSocket: IterationEndHandler {
         guard !self.isClosed else { return }
         self.output.append(message)
         if self.output.unsentBytes >= self.limits.unsentBytesMax { self.pause(.output) }
-        if !self.isBlocked, !self.isWaitingForDisk { self.scheduleEnd() }
+        if !self.isBlocked, self.transfer == nil { self.scheduleEnd() }
     }
 
     func scheduleEnd() {
@@ -316,10 +315,14 @@ extension FramedSocket: IterationEndHandler {
 
     /// Sends as much as the socket accepts.
     func flush() {
-        guard !self.isClosed, !self.isWaitingForDisk else { return }
+        guard !self.isClosed, self.transfer == nil else { return }
         let before = self.output.unsentBytes
         if let tls = self.tls { self.flushSecured(tls) } else { self.flushPlain() }
-        let sent = before - self.output.unsentBytes
+        self.noteSent(before - self.output.unsentBytes)
+    }
+
+    /// Reports the complete messages after `sent` bytes have left the queue, and resumes what has waited for them.
+    func noteSent(_ sent: Int) {
         if sent > 0 {
             self.bytesOut += UInt64(sent)
             self.lastActivity = self.lane.loop.now
@@ -379,12 +382,12 @@ extension FramedSocket {
         self.scheduleEnd()
     }
 
-    /// Closes the socket. Unless the reason is a socket error, output that the socket accepts immediately is still
-    /// sent.
+    /// Closes the socket. Unless the reason is a socket error, output in memory that the socket accepts immediately
+    /// is still sent.
     func close(_ reason: CloseReason) {
         guard !self.isClosed else { return }
         self.isClosed = true
-        if !self.isBlocked, !self.isWaitingForDisk { self.sendLast(reason) }
+        if !self.isBlocked, self.transfer == nil { self.sendLast(reason) }
         if let registration = self.registration { self.lane.loop.deregister(registration) }
         self.lane.remove(self)
         self.receive.giveBack(to: self.lane.buffers)
@@ -393,7 +396,7 @@ extension FramedSocket {
         self.tls?.free(to: self.lane.buffers)
         self.tls = nil
         self.exitNotice.end()
-        self.wire.close()
+        self.closeWire()
         self.stream = nil
         let owner = self.owner
         self.owner = nil
@@ -406,7 +409,7 @@ extension FramedSocket {
         self.isClosed = true
         self.registration = nil
         self.output.removeAll()
-        self.wire.close()
+        self.closeWire()
         self.stream = nil
         self.owner?.socketAbandoned()
         self.owner = nil

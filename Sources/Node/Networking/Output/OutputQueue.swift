@@ -1,8 +1,10 @@
+import KafkaPrimitives
+
 /// The messages that a connection has to send, and the current position. It determines the next bytes but does not send
 /// them.
-package struct OutputQueue {
+package struct OutputQueue: Sendable {
     /// A position in the queue.
-    package struct Cursor {
+    package struct Cursor: Sendable {
         var message = 0
         var piece = 0
         var skip = 0
@@ -13,6 +15,8 @@ package struct OutputQueue {
 
     /// The number of unsent bytes.
     package private(set) var unsentBytes = 0
+    /// A copy of the next bytes, which another thread has read from their files. Never empty.
+    var staged: ByteSlice?
 
     package init() {}
 
@@ -49,6 +53,7 @@ package struct OutputQueue {
     package mutating func advance(by count: Int, finished: (UInt64) -> Void) {
         precondition(count <= self.unsentBytes)
         self.unsentBytes -= count
+        if let staged = self.staged { self.staged = count < staged.count ? staged[count..<staged.count] : nil }
         if self.unsentBytes == 0 {
             self.head = Cursor()
             while let message = self.messages.popFirst() { finished(message.tag) }
@@ -74,6 +79,7 @@ package struct OutputQueue {
 
     package mutating func removeAll() {
         self.messages.removeAll()
+        self.staged = nil
         self.head = Cursor()
         self.unsentBytes = 0
     }

@@ -14,8 +14,6 @@ package struct FetchReply: Sendable {
     package var records = ReplyRecords.none
     /// Where the records are in the local log; nil if they are not from there.
     fileprivate(set) var stored: (position: LogPosition, byteCount: Int)?
-    /// The part of the read that accesses files. It is executed after the lock is released.
-    fileprivate var deferred: DeferredRead?
     /// Set if the records are only in the object store. Unless `ColdReads` reads them, the reply is an error.
     package var cold: ColdRead?
     /// The diverging epoch, if the reader's log differs from this one (KIP-595).
@@ -45,12 +43,45 @@ package struct FetchReply: Sendable {
         if self.abortedTransactions != nil { self.abortedTransactions = found.abortedTransactions }
     }
 
-    /// Takes the result of pending records.
-    package mutating func take(_ result: Result<FoundRecords, RecordsUnavailable>) {
-        switch result {
+    /// Locates or converts pending records. Blocks on the disk. A failure becomes the error of the reply.
+    package mutating func findRecords() {
+        guard case .pending(let pending) = self.records else { return }
+        switch pending.perform() {
         case .success(let found): self.take(found)
-        case .failure(let error): (self.records, self.error) = (.none, error.code)
+        case .failure(let error): self.fail(error.code)
         }
+    }
+
+    /// Copies the records of a file into memory. Blocks on the disk. A failure becomes the error of the reply.
+    package mutating func copyRecords() {
+        guard case .file(let region) = self.records, !region.owner.isInMemory else { return }
+        do throws(LogError) {
+            self.records = .file(try region.copied())
+        } catch {
+            self.fail(LogErrorCodes.code(of: error))
+        }
+    }
+
+    /// Takes the records of an earlier reply to the same fetch in the same leader epoch. The offsets stay current.
+    package mutating func takeRecords(of earlier: FetchReply) {
+        self.error = earlier.error
+        self.records = earlier.records
+        self.stored = earlier.stored
+        self.abortedTransactions = earlier.abortedTransactions
+        self.availableBytes = earlier.availableBytes
+    }
+
+    /// Leaves the records to a later fetch.
+    package mutating func leaveOutRecords() {
+        self.records = .none
+        self.stored = nil
+        self.abortedTransactions?.removeAll()
+    }
+
+    /// Replaces the records with an error.
+    package mutating func fail(_ error: ErrorCode) {
+        self.leaveOutRecords()
+        self.error = error
     }
 
     /// Leaves out all but some batches of a region.
@@ -65,28 +96,6 @@ package struct FetchReply: Sendable {
         var reply = FetchReply()
         reply.error = error
         return reply
-    }
-
-    /// Completes the read without the lock, so that reading an index does not delay other requests. If it would block
-    /// on the disk, it remains pending.
-    fileprivate consuming func completed() -> FetchReply {
-        guard var deferred = self.deferred else { return self }
-        var reply = self
-        reply.deferred = nil
-        if deferred.isResident() {
-            reply.complete(with: deferred)
-        } else {
-            reply.records = .pending(.search(deferred))
-        }
-        return reply
-    }
-
-    private mutating func complete(with read: DeferredRead) {
-        do {
-            self.take(FoundRecords(try read.perform()))
-        } catch {
-            self.error = LogErrorCodes.code(of: error)
-        }
     }
 }
 
@@ -122,7 +131,7 @@ extension Partition {
             let reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
             if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
             return reply
-        }.completed()
+        }
     }
 
     /// Reads again for a delayed fetch of a follower, without updating its state again.
@@ -132,7 +141,7 @@ extension Partition {
             let decision: FetchDecision =
                 refusal == .noError ? .read(upTo: state.log.logEndOffset) : .refuse(refusal)
             return state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
-        }.completed()
+        }
     }
 
     /// Handles a consumer's fetch from the local log. `ColdReads.fetch` also serves the records in the object store.
@@ -150,7 +159,7 @@ extension Partition {
                 reply.error = .kafkaStorageError
             }
             return reply
-        }.completed()
+        }
     }
 
     /// The leader epoch, and the offsets that a reader with `isolation` sees; nil unless this replica leads.
@@ -230,7 +239,7 @@ extension Partition.State {
                     listsAborted: listsAborted)
                 {
                 case .ready(let read): reply.take(FoundRecords(read))
-                case .deferred(let read): reply.deferred = read
+                case .deferred(let read): reply.records = .pending(.search(read))
                 }
             } catch {
                 reply.error = LogErrorCodes.code(of: error)

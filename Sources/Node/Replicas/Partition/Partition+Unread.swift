@@ -73,11 +73,7 @@ extension Partition {
             return try state.log.planRead(
                 from: offset, maxBytes: Self.unreadBytesMax, minOneBatch: false, endOffset: end, listsAborted: true)
         }
-        switch plan {
-        case nil: return nil
-        case .ready(let read): return read
-        case .deferred(let read): return try read.perform()
-        }
+        return try plan?.perform()
     }
 }
 

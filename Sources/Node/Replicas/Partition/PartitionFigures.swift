@@ -96,11 +96,10 @@ extension Partition {
     package func storedBatches(
         from offset: Offset, to endOffset: Offset, bytesMax: Int
     ) throws(LogError) -> ByteSlice {
-        let region = try self.withState { (state) throws(LogError) in
-            try state.log.read(from: offset, maxBytes: bytesMax, minOneBatch: true, endOffset: endOffset).region
+        let plan = try self.withState { (state) throws(LogError) in
+            try state.log.planRead(from: offset, maxBytes: bytesMax, minOneBatch: true, endOffset: endOffset)
         }
-        guard let region else { return ByteSlice([]) }
-        return try region.contents()
+        return try plan.perform().region?.contents() ?? .empty
     }
 }
 

@@ -59,9 +59,8 @@ package struct RecordConversion: Sendable {
         var records = reply.records
         if case .pending(let pending) = records { records = try pending.perform().get().records }
         guard case .file(let region) = records else { return nil }
-        guard let file = region.owner as? any RegionFile else { preconditionFailure("a reply has a readable region") }
         let storage = ByteStorage(capacity: region.count)
-        let count = file.readRegion(
+        let count = region.owner.readRegion(
             into: UnsafeMutableRawBufferPointer(start: storage.base, count: region.count), at: region.offset)
         guard count >= 0 else { throw RecordsUnavailable(code: .kafkaStorageError) }
         return ByteSlice(storage: storage, start: 0, count: count)

@@ -7,7 +7,7 @@ import Replication
 /// The records for one partition of a fetch response.
 package enum ReplyRecords: Sendable {
     case none
-    /// A region of a log file, which is sent from the page cache.
+    /// A region of a log, in its file or in memory.
     case file(FileRegion)
     /// Bytes that were created for this client.
     case bytes(ByteSlice)
@@ -21,6 +21,18 @@ package enum ReplyRecords: Sendable {
         case .file(let region): region.count
         case .bytes(let bytes): bytes.count
         case .pending(let records): records.bytesMax
+        }
+    }
+
+    /// Whether `count` is only an estimate.
+    package var isPending: Bool { if case .pending = self { true } else { false } }
+
+    /// Whether a loop cannot send the records without the help of another thread.
+    package var needsDisk: Bool {
+        switch self {
+        case .none, .bytes: false
+        case .file(let region): !region.owner.isInMemory
+        case .pending: true
         }
     }
 }
@@ -57,7 +69,7 @@ package struct FoundRecords: Sendable {
 
 /// Records that require disk access or too much work for a data loop.
 package enum PendingRecords: Sendable {
-    /// Their position is unknown until an index on disk is read.
+    /// Their position is unknown until a file is opened or read.
     case search(DeferredRead)
     /// The client supports only an older message format. The stored records have `storedBytes` bytes.
     case conversion(RecordConversion, storedBytes: Int)

@@ -13,6 +13,7 @@ struct AbortedTransactionSearch: Sendable {
         var baseOffset: Offset
         /// No batch of the read begins at or after this offset.
         var endOffset: Offset
+        /// The bytes that are written.
         var size: Int
         var offsetIndex: SegmentIndex<OffsetIndexEntry>
     }
@@ -25,12 +26,15 @@ struct AbortedTransactionSearch: Sendable {
     ///
     /// As in Kafka, the end of the batches is only known to the precision of the offset index, so some transactions may
     /// begin after it.
-    func transactions(in read: LogRead) -> [AbortedTransaction] {
+    ///
+    /// - Parameter isWhole: whether no limit of bytes has shortened the read. No file is read then.
+    func transactions(in read: LogRead, isWhole: Bool = false) -> [AbortedTransaction] {
         guard let region = read.region,
             let segment = self.segments.first(where: { $0.baseOffset == read.position.segmentBaseOffset })
         else { return [] }
         let offset = read.position.offset
-        let endOffset = segment.endOffset(before: read.position.positionInSegment + region.count)
+        let endOffset =
+            isWhole ? segment.endOffset : segment.endOffset(before: read.position.positionInSegment + region.count)
         var found: [AbortedTransaction] = []
         for index in self.indexes {
             guard index.collect(from: offset, to: endOffset, into: &found) else { break }
@@ -44,12 +48,11 @@ extension AbortedTransactionSearch.Segment {
     fileprivate func endOffset(before position: Int) -> Offset {
         do throws(LogError) {
             let entry = try LogError.storage { () throws(FileSystemError) in
-                let before = try self.offsetIndex.lastEntry { Int($0.position) < position }
-                return try self.offsetIndex.entry(after: before?.index ?? -1)
+                try self.offsetIndex.writtenEntries { Int($0.position) < position }.next
             }
             guard let entry else { return self.endOffset }
             // Indexes have no checksum. With a wrong end, the consumer would get records of aborted transactions.
-            let file = try LogError.storage { () throws(FileSystemError) in try self.log.file() }
+            let file = try LogError.storage { () throws(FileSystemError) in try self.log.fileAsWritten() }
             var cursor = StoredBatchCursor(file: file, from: Int(entry.position), to: self.size)
             guard let batch = try cursor.next(), batch.lastOffset == self.baseOffset + Int64(entry.relativeOffset)
             else { return self.endOffset }
@@ -81,7 +84,7 @@ extension PartitionLog {
             let segment = self.segments[index]
             return AbortedTransactionSearch.Segment(
                 log: segment.log, baseOffset: segment.baseOffset,
-                endOffset: min(endOffset, self.endOffset(ofSegment: index)), size: segment.size,
+                endOffset: min(endOffset, self.endOffset(ofSegment: index)), size: segment.writtenSize,
                 offsetIndex: segment.offsetIndex)
         }
         return AbortedTransactionSearch(segments: segments, indexes: indexes)

@@ -8,10 +8,18 @@ package enum ReadPlan: Sendable {
     case ready(LogRead)
     /// Run it on a thread that may block on the disk, or directly if blocking does not matter.
     case deferred(DeferredRead)
+
+    /// The result. May block on the disk.
+    package func perform() throws(LogError) -> LogRead {
+        switch self {
+        case .ready(let read): return read
+        case .deferred(let read): return try read.perform()
+        }
+    }
 }
 
 /// A read that searches files without the log's lock. This is safe because segments only grow, and deleted files remain
-/// readable. A concurrent truncation affects only records above the high watermark.
+/// readable. A concurrent truncation affects only records above the high watermark. It never waits for queued writes.
 package struct DeferredRead: Sendable {
     struct Request: Sendable {
         var offset: Offset
@@ -24,44 +32,28 @@ package struct DeferredRead: Sendable {
         var log: FileSlot
         var segmentBaseOffset: Offset
         var size: Int
+        var writtenSize: Int
+        var held: HeldBatches
         var first: BatchLookup
         /// The batch at which the read ends; nil for the end of the segment.
         var end: BatchLookup?
     }
 
     let request: Request
-    var pieces: [Piece]
+    let pieces: [Piece]
     /// Nil if the read has no aborted transactions, or if they are not requested.
     let aborted: AbortedTransactionSearch?
     /// Nil unless the read may meet empty batches that it must leave out.
     let spareHeaders: SpareHeaders?
     let endPosition: LogPosition
 
-    /// The maximum size of the result, unless the first batch is larger.
+    /// The maximum size of the result, unless the first batch is larger. At least 1.
     package var bytesMax: Int {
-        min(self.request.maxBytes, self.pieces.reduce(0) { $0 + $1.size })
+        max(1, min(self.request.maxBytes, self.pieces.reduce(0) { $0 + $1.size - $1.first.positionMin }))
     }
 
-    /// Whether `perform` can be answered from the page cache, as far as this can be checked. Otherwise run it on a
-    /// thread that may block. Results of index lookups are kept.
-    package mutating func isResident() -> Bool {
-        // All headers of the result have to be read.
-        guard self.spareHeaders == nil else { return false }
-        do {
-            while !self.pieces.isEmpty {
-                guard try self.pieces[0].first.isResident() else { return false }
-                if let first = try self.pieces[0].first.batch() {
-                    self.pieces[0].first = .found(first)
-                    return try self.pieces[0].end?.isResident() ?? true
-                }
-                self.pieces.removeFirst()
-            }
-            return true
-        } catch {
-            // `perform` throws the same error.
-            return true
-        }
-    }
+    /// Whether all headers of the result have to be read, to leave out `SpareHeaders`.
+    package var readsAllHeaders: Bool { self.spareHeaders != nil }
 
     /// Finds the batches; may block on the disk. Throws the same errors as `PartitionLog.read`, except
     /// `offsetOutOfRange`.
@@ -82,29 +74,11 @@ package struct DeferredRead: Sendable {
             let run = try piece.run(without: spareHeaders, in: first.position..<max(first.position, end), self.request)
             if let first = run.first { return try piece.read(self.request, first: first, end: run.end) }
             if let place = run.skipped { skipped = (piece, place) }
-            if piece.end != nil { break }
+            if piece.end != nil || run.end < end { break }
         }
         // No batch follows, so the reader needs this one to get past the gap.
         guard let (piece, place) = skipped else { return LogRead(emptyAt: self.endPosition) }
         return try piece.read(self.request, first: place, end: place.position + place.size)
-    }
-}
-
-extension BatchLookup {
-    fileprivate mutating func isResident() throws(FileSystemError) -> Bool {
-        guard case .search(var search) = self else { return true }
-        let position: Int
-        switch search.start {
-        case .position(let known):
-            position = known
-        case .index(let index, let relativeOffset):
-            let middle = Int64(index.count / 2 * OffsetIndexEntry.size)
-            guard try index.slot.file().isResident(at: middle) else { return false }
-            position = Int(try index.lastEntry { Int64($0.relativeOffset) <= relativeOffset }?.entry.position ?? 0)
-            search.start = .position(position)
-            self = .search(search)
-        }
-        return try search.log.file().isResident(at: Int64(position))
     }
 }
 
@@ -113,8 +87,10 @@ extension DeferredRead.Piece {
     fileprivate func run(
         without spareHeaders: SpareHeaders, in positions: Range<Int>, _ request: DeferredRead.Request
     ) throws(LogError) -> (skipped: BatchPlace?, first: BatchPlace?, end: Int) {
-        let file = try LogError.storage { () throws(FileSystemError) in try self.log.file() }
-        var cursor = StoredBatchCursor(file: file, from: positions.lowerBound, to: positions.upperBound)
+        guard !positions.isEmpty else { return (nil, nil, positions.upperBound) }
+        let region = try self.region(at: positions.lowerBound, count: positions.count)
+        guard let file = region.owner as? OpenFile else { preconditionFailure("a segment's region belongs to a file") }
+        var cursor = StoredBatchCursor(file: file, from: positions.lowerBound, to: positions.lowerBound + region.count)
         var skipped: BatchPlace?
         var first: BatchPlace?
         do throws(LogError) {
@@ -124,7 +100,7 @@ extension DeferredRead.Piece {
                     if batch.position - first.position >= request.maxBytes { break }
                     if isSpare { return (skipped, first, batch.position) }
                 } else {
-                    let place = BatchPlace(position: batch.position, size: batch.size, baseOffset: batch.baseOffset)
+                    let place = BatchPlace(batch)
                     if isSpare { skipped = place } else { first = place }
                 }
             }
@@ -132,31 +108,58 @@ extension DeferredRead.Piece {
             // The batches before a damaged one remain readable.
             guard error.code == .corruptBatch, first != nil else { throw error }
         }
-        return (skipped, first, positions.upperBound)
+        return (skipped, first, cursor.endPosition)
     }
 
-    /// The result if both ends are known without reading a file; otherwise nil.
-    func readFromMemory(_ request: DeferredRead.Request) throws(LogError) -> LogRead? {
+    /// The result if it takes no file call; otherwise nil.
+    func readFromMemory(_ request: DeferredRead.Request) -> LogRead? {
         guard case .found(let first) = self.first else { return nil }
+        var end = self.size
         switch self.end {
-        case nil: return try self.read(request, first: first, end: self.size)
-        case .found(let end): return try self.read(request, first: first, end: end.position)
+        case nil: break
+        case .found(let place): end = place.position
         case .search: return nil
         }
+        let count = request.byteCount(from: first, to: end)
+        guard count > 0 else { return self.result(nil, of: request, first: first, end: end) }
+        let region =
+            self.held.region(at: first.position, count: count)
+            ?? self.log.fileIfOpen.map { self.writtenRegion(of: $0, at: first.position, count: count) }
+        return region.map { self.result($0, of: request, first: first, end: end) }
     }
 
-    func read(_ request: DeferredRead.Request, first: BatchPlace, end: Int) throws(LogError) -> LogRead {
+    fileprivate func read(_ request: DeferredRead.Request, first: BatchPlace, end: Int) throws(LogError) -> LogRead {
+        let count = request.byteCount(from: first, to: end)
+        let region = count > 0 ? try self.region(at: first.position, count: count) : nil
+        return self.result(region, of: request, first: first, end: end)
+    }
+
+    private func region(at position: Int, count: Int) throws(LogError) -> FileRegion {
+        if let held = self.held.region(at: position, count: count) { return held }
+        let file = try LogError.storage { () throws(FileSystemError) in try self.log.fileAsWritten() }
+        return self.writtenRegion(of: file, at: position, count: count)
+    }
+
+    /// The region ends with the written batches. The next read finds the other batches.
+    private func writtenRegion(of file: OpenFile, at position: Int, count: Int) -> FileRegion {
+        let writtenCount = min(count, self.writtenSize - position)
+        return FileRegion(owner: file, descriptor: file.descriptor, offset: Int64(position), count: writtenCount)
+    }
+
+    private func result(_ region: FileRegion?, of request: DeferredRead.Request, first: BatchPlace, end: Int) -> LogRead
+    {
         let position = LogPosition(
             offset: request.offset, segmentBaseOffset: self.segmentBaseOffset, positionInSegment: first.position)
-        let limit = request.minOneBatch ? max(request.maxBytes, first.size) : request.maxBytes
-        let count = min(limit, end - first.position)
-        guard count > 0 else { return LogRead(emptyAt: position) }
-        let file = try LogError.storage { () throws(FileSystemError) in try self.log.file() }
+        guard let region else { return LogRead(emptyAt: position) }
         return LogRead(
-            region: FileRegion(
-                owner: file, descriptor: file.descriptor, offset: Int64(first.position), count: count),
-            position: position, baseOffset: first.baseOffset, isFirstBatchIncomplete: count < first.size,
-            availableBytes: end - first.position)
+            region: region, position: position, baseOffset: first.baseOffset,
+            isFirstBatchIncomplete: region.count < first.size, availableBytes: end - first.position)
+    }
+}
+
+extension DeferredRead.Request {
+    fileprivate func byteCount(from first: BatchPlace, to end: Int) -> Int {
+        min(self.minOneBatch ? max(self.maxBytes, first.size) : self.maxBytes, end - first.position)
     }
 }
 

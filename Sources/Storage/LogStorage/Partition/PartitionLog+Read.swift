@@ -27,6 +27,8 @@ extension PartitionLog {
     /// whole first batch even if that is larger. Near the end of the log no file is read. Otherwise an index and some
     /// batch headers are read, which may block on the disk; use `planRead` to do this without the lock.
     ///
+    /// A region that begins in the file also ends before the first batch that is not written yet.
+    ///
     /// The region has no `SpareHeaders`, unless the reader needs one to reach `endOffset`.
     ///
     /// Throws `offsetOutOfRange` if the offset is below `logStartOffset` or above `logEndOffset`, and `offsetMoved` if it is
@@ -34,24 +36,21 @@ extension PartitionLog {
     package func read(
         from offset: Offset, maxBytes: Int, minOneBatch: Bool, endOffset: Offset, listsAborted: Bool = false
     ) throws(LogError) -> LogRead {
-        let plan = try self.planRead(
+        try self.planRead(
             from: offset, maxBytes: maxBytes, minOneBatch: minOneBatch, endOffset: endOffset,
-            listsAborted: listsAborted)
-        switch plan {
-        case .ready(let read): return read
-        case .deferred(let read): return try read.perform()
-        }
+            listsAborted: listsAborted
+        ).perform()
     }
 
-    /// Like `read`, but returns the remaining work if a file has to be read or aborted transactions have to be listed.
+    /// Like `read`, but makes no file call. Returns the remaining work if a file has to be opened or read.
     package func planRead(
         from offset: Offset, maxBytes: Int, minOneBatch: Bool, endOffset: Offset, listsAborted: Bool = false
     ) throws(LogError) -> ReadPlan {
         try self.checkInRange(offset)
         let endOffset = min(endOffset, self.logEndOffset)
         guard offset < endOffset else {
-            return offset == self.logEndOffset
-                ? .ready(LogRead(emptyAt: self.endPosition)) : .ready(LogRead(emptyAt: try self.position(of: offset)))
+            let search = self.storedRead(DeferredRead.Request(offset: offset, maxBytes: 0, minOneBatch: false))
+            return search.map { .deferred($0) } ?? .ready(LogRead(emptyAt: self.endPosition))
         }
         guard let index = self.segmentIndex(for: offset) else {
             throw LogError(.offsetMoved, "\(offset) is below the local start offset \(self.localStartOffset)")
@@ -59,11 +58,15 @@ extension PartitionLog {
         let first = self.piece(index, from: offset, to: endOffset)
         let request = DeferredRead.Request(offset: offset, maxBytes: maxBytes, minOneBatch: minOneBatch)
         let spare = offset < self.spareHeadersEnd
-        if !listsAborted, !spare, let read = try first.readFromMemory(request) { return .ready(read) }
+        let known = spare ? nil : first.readFromMemory(request)
+        if !listsAborted, let known { return .ready(known) }
         let later = self.successors(of: index, maySkip: spare)
         let aborted =
             listsAborted ? self.abortedTransactionSearch(from: offset, in: index, later: later, to: endOffset) : nil
-        if listsAborted, aborted == nil, !spare, let read = try first.readFromMemory(request) { return .ready(read) }
+        if var known, aborted == nil || known.region?.count == known.availableBytes {
+            known.abortedTransactions = aborted?.transactions(in: known, isWhole: true) ?? []
+            return .ready(known)
+        }
         return .deferred(
             DeferredRead(
                 request: request, pieces: [first] + later.map { self.piece($0, from: offset, to: endOffset) },
@@ -85,10 +88,15 @@ extension PartitionLog {
     /// A read of the batches as they are stored: also below the log start offset, and with `SpareHeaders`. Nil at the log
     /// end offset.
     package func planStoredRead(from offset: Offset, maxBytes: Int) -> DeferredRead? {
+        self.storedRead(DeferredRead.Request(offset: offset, maxBytes: maxBytes, minOneBatch: true))
+    }
+
+    private func storedRead(_ request: DeferredRead.Request) -> DeferredRead? {
+        let offset = request.offset
         guard offset < self.logEndOffset, let index = self.segmentIndex(for: offset) else { return nil }
         let indexes = [index] + self.successors(of: index, maySkip: false)
         return DeferredRead(
-            request: DeferredRead.Request(offset: offset, maxBytes: maxBytes, minOneBatch: true),
+            request: request,
             pieces: indexes.map { self.piece($0, from: offset, to: self.logEndOffset) }, aborted: nil,
             spareHeaders: nil, endPosition: self.endPosition)
     }
@@ -111,25 +119,9 @@ extension PartitionLog {
         let segment = self.segments[index]
         let isCut = endOffset < self.endOffset(ofSegment: index)
         return DeferredRead.Piece(
-            log: segment.log, segmentBaseOffset: segment.baseOffset, size: segment.size, first: segment.lookup(offset),
+            log: segment.log, segmentBaseOffset: segment.baseOffset, size: segment.size,
+            writtenSize: segment.writtenSize, held: segment.held, first: segment.lookup(offset),
             end: isCut ? segment.lookup(endOffset) : nil)
-    }
-
-    /// The position of the batch that contains `offset`. For the log end offset, it is the position of the next batch.
-    ///
-    /// Throws `offsetOutOfRange` for an offset outside of the log.
-    package func position(of offset: Offset) throws(LogError) -> LogPosition {
-        try self.checkInRange(offset)
-        guard offset < self.logEndOffset, var index = self.segmentIndex(for: offset) else { return self.endPosition }
-        while index < self.segments.count {
-            let segment = self.segments[index]
-            if let batch = try segment.batch(atOrAfter: offset) {
-                return LogPosition(
-                    offset: offset, segmentBaseOffset: segment.baseOffset, positionInSegment: batch.position)
-            }
-            index += 1
-        }
-        return self.endPosition
     }
 
     /// The aborted transactions with records from `offset` to `endOffset`, as far as their markers are in the segments.

@@ -13,6 +13,29 @@ extension FileRegion {
             throw LogError(error)
         }
     }
+
+    /// Less than the size from which the allocator maps fresh pages.
+    private static let copiedPieceBytes = 384 << 10
+
+    /// A copy of the region in memory. Blocks on the disk. Throws `storage` if the file ends before the region.
+    package func copied() throws(LogError) -> FileRegion {
+        var pieces: [ByteSlice] = []
+        for start in stride(from: 0, to: self.count, by: Self.copiedPieceBytes) {
+            let part = self[start..<min(self.count, start + Self.copiedPieceBytes)]
+            let bytes = try part.contents()
+            guard bytes.count == part.count else { throw LogError(.storage, "the log was truncated during a read") }
+            pieces.append(bytes)
+        }
+        return FileRegion(owner: HeldFile(pieces, at: 0), descriptor: -1, offset: 0, count: self.count)
+    }
+
+    /// Reads the region into the page cache, unless its last byte is there. Blocks on the disk.
+    package func load() {
+        guard let file = self.owner as? OpenFile, !file.isResident(at: self.offset + Int64(self.count - 1)) else {
+            return
+        }
+        file.load(at: self.offset, count: Int64(self.count))
+    }
 }
 
 /// A batch of a `FileRegion`, without its records.
@@ -30,11 +53,8 @@ extension FileRegion {
     private static let smallBatchBytesMax = 2048
     private static let outlineBufferBytes = 16 << 10
 
-    /// Calls `body` with each complete batch until it returns false.
-    ///
-    /// - Returns: false if it has stopped because `mayBlock` is false and a header is not in the page cache.
-    package func forEachBatch(mayBlock: Bool, _ body: (BatchOutline) -> Bool) throws(LogError) -> Bool {
-        guard let file = self.owner as? any RegionFile else { preconditionFailure("the region cannot be read") }
+    /// Calls `body` with each complete batch until it returns false. Blocks unless the region is in memory.
+    package func forEachBatch(_ body: (BatchOutline) -> Bool) throws(LogError) {
         let buffer = ByteStorage(capacity: min(self.count, Self.outlineBufferBytes))
         var (buffered, position, previousSize) = (0..<0, 0, 0)
         while position + StoredBatch.frameSize <= self.count {
@@ -42,10 +62,7 @@ extension FileRegion {
                 let at = self.offset + Int64(position)
                 let wanted = previousSize > Self.smallBatchBytesMax ? RecordBatchHeader.size : buffer.capacity
                 let room = min(position == 0 ? Self.smallBatchBytesMax : wanted, self.count - position)
-                guard mayBlock || file.isResident(at: at) && file.isResident(at: at + Int64(room - 1)) else {
-                    return false
-                }
-                let count = file.readRegion(
+                let count = self.owner.readRegion(
                     into: UnsafeMutableRawBufferPointer(start: buffer.base, count: room), at: at)
                 guard count == room else { throw LogError(.storage, "cannot read the batch at position \(at)") }
                 buffered = position..<position + count
@@ -61,7 +78,6 @@ extension FileRegion {
             else { break }
             (position, previousSize) = (batch.endPosition, batch.size)
         }
-        return true
     }
 
     /// A part of the region, by positions from its start.

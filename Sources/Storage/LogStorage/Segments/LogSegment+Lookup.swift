@@ -1,5 +1,7 @@
 import ApusCore
 import FileSystem
+import KafkaPrimitives
+import KafkaRecords
 
 /// The position of a batch in a segment.
 struct BatchPlace: Hashable, Sendable {
@@ -8,11 +10,18 @@ struct BatchPlace: Hashable, Sendable {
     var baseOffset: Offset
 }
 
+extension BatchPlace {
+    init(_ batch: StoredBatch) {
+        self.init(position: batch.position, size: batch.size, baseOffset: batch.baseOffset)
+    }
+}
+
 /// A search for a batch by offset. It is already done, or has to read the segment's files, which does not require the
 /// log's lock.
 enum BatchLookup: Sendable {
     case found(BatchPlace)
-    case search(Search)
+    /// A search of the written batches. If they all end before the offset, the first unwritten batch is the result.
+    case search(Search, unwritten: BatchPlace?)
 
     struct Search: Sendable {
         enum Start: Sendable {
@@ -26,23 +35,28 @@ enum BatchLookup: Sendable {
         /// Searches the first batch whose last offset is at least this one.
         var offset: Offset
         var start: Start
-        /// The size of the segment in bytes.
+        /// The number of bytes to search.
         var size: Int
+        /// Whether these bytes are known to be written. Otherwise the search waits for the queued writes.
+        var isWritten = false
 
         /// Finds the batch; nil if the segment has none. May block on the disk.
         ///
         /// Indexes have no checksum, so they can be damaged without notice. If an entry points past the offset or not
         /// to a batch, the segment is read from its start, so that no record is skipped.
         func batch() throws(LogError) -> StoredBatch? {
+            guard self.size > 0 else { return nil }
             let position: Int
             switch self.start {
             case .position(let known): position = known
             case .index(let index, let relativeOffset):
                 position = try LogError.storage { () throws(FileSystemError) in
-                    Int(try index.lastEntry { Int64($0.relativeOffset) <= relativeOffset }?.entry.position ?? 0)
+                    Int(try index.writtenEntries { Int64($0.relativeOffset) <= relativeOffset }.last?.position ?? 0)
                 }
             }
-            let file = try LogError.storage { () throws(FileSystemError) in try self.log.file() }
+            let file = try LogError.storage { () throws(FileSystemError) in
+                try self.isWritten ? self.log.fileAsWritten() : self.log.file()
+            }
             if position > 0 {
                 do {
                     var cursor = StoredBatchCursor(file: file, from: position, to: self.size)
@@ -58,7 +72,7 @@ enum BatchLookup: Sendable {
         }
 
         /// The next batch that does not end before the offset.
-        private func batch(_ cursor: inout StoredBatchCursor) throws(LogError) -> StoredBatch? {
+        fileprivate func batch(_ cursor: inout StoredBatchCursor) throws(LogError) -> StoredBatch? {
             while let batch = try cursor.next() {
                 if batch.lastOffset >= self.offset { return batch }
             }
@@ -70,10 +84,17 @@ enum BatchLookup: Sendable {
     func batch() throws(LogError) -> BatchPlace? {
         switch self {
         case .found(let place): return place
-        case .search(let search):
-            return try search.batch().map {
-                BatchPlace(position: $0.position, size: $0.size, baseOffset: $0.baseOffset)
-            }
+        case .search(let search, let unwritten): return try search.batch().map { BatchPlace($0) } ?? unwritten
+        }
+    }
+
+    /// The batch does not begin before this position, unless the index is damaged.
+    var positionMin: Int {
+        switch self {
+        case .found(let place): return place.position
+        case .search(let search, _):
+            guard case .position(let position) = search.start else { return 0 }
+            return position
         }
     }
 }
@@ -85,7 +106,40 @@ extension LogSegment {
             return .found(
                 BatchPlace(position: Int(place.position), size: Int(place.size), baseOffset: place.baseOffset))
         }
-        return .search(self.search(offset))
+        do throws(LogError) {
+            return try self.lookupWithoutWaiting(offset)
+        } catch {
+            // A search of the whole file reports the damaged batch.
+            return .search(self.search(offset), unwritten: nil)
+        }
+    }
+
+    /// Searches the unwritten batches at once, so that the remaining search does not wait for their writes.
+    private func lookupWithoutWaiting(_ offset: Offset) throws(LogError) -> BatchLookup {
+        var search = self.search(offset)
+        search.size = self.writtenSize
+        search.isWritten = true
+        let unwritten = try self.firstUnwrittenBatch()
+        guard let unwritten, unwritten.baseOffset <= offset else { return .search(search, unwritten: unwritten) }
+        var start = unwritten.position
+        if case .position(let indexed) = search.start, (start..<self.size).contains(indexed) { start = indexed }
+        var cursor = self.unwrittenBatches(from: start, count: self.size - start)
+        guard let batch = try search.batch(&cursor) else { return .search(search, unwritten: nil) }
+        return .found(BatchPlace(batch))
+    }
+
+    private func firstUnwrittenBatch() throws(LogError) -> BatchPlace? {
+        guard self.writtenSize < self.size else { return nil }
+        var cursor = self.unwrittenBatches(from: self.writtenSize, count: RecordBatchHeader.size)
+        return try cursor.next().map { BatchPlace($0) }
+    }
+
+    /// A cursor for the headers within `count` bytes.
+    private func unwrittenBatches(from position: Int, count: Int) -> StoredBatchCursor {
+        guard let file = self.held.region(at: position, count: count)?.owner as? OpenFile else {
+            preconditionFailure("every byte of a segment is in its file or in memory")
+        }
+        return StoredBatchCursor(file: file, from: position, to: self.size)
     }
 
     /// Creates a search in the segment's files for the first batch whose last offset is at least `offset`.

@@ -9,6 +9,9 @@
 /// the file. Returns 0 otherwise, also if the file system does not tell.
 int apus_is_resident(int descriptor, int64_t offset);
 
+/// Names the calling thread, which would otherwise have the name of its creator.
+void apus_name_closing_thread(void);
+
 /// Reads `count` bytes at `offset` directly from the disk, unless they are in the page cache. The address of `buffer`,
 /// `count` and `offset` must be multiples of the disk's block size.
 ///

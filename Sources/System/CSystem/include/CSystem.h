@@ -144,15 +144,6 @@ long apus_send_pieces(int descriptor, struct iovec *pieces, size_t count, int mo
 
 long apus_sendfile(int socket, int file, int64_t offset, size_t count);
 
-long apus_pread(int file, void *bytes, size_t count, int64_t offset);
-
-/// Reads from the page cache only. Returns -EAGAIN if the first byte is not cached. On a file system without RWF_NOWAIT,
-/// it does so unless all bytes are known to be cached.
-long apus_pread_nowait(int file, void *bytes, size_t count, int64_t offset);
-
-/// Starts reading the range into the page cache.
-int apus_read_ahead(int file, int64_t offset, size_t count);
-
 // MARK: Addresses
 
 /// Parses `text` as an IPv4 or IPv6 address. Returns the length of the address, or 0 if it is invalid.

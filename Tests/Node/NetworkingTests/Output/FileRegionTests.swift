@@ -1,4 +1,5 @@
 import ApusCore
+import EventLoop
 import KafkaPrimitives
 import Networking
 import Synchronization
@@ -78,6 +79,56 @@ struct FileRegionTests {
         poll(until: "the answers arrived") { client.journal.frames.count == 3 }
         let expected = Self.wire(from: file)
         #expect(client.journal.frames == [expected, expected, expected])
+    }
+
+    @Test("a region in memory is sent as slices, also more than one call takes")
+    func slices() throws {
+        let test = try TestNetwork()
+        let bytes = (0..<1000).map { UInt8($0 % 251) }
+        let handler = TestHandler { _, slot, connection in
+            var writer = ByteWriter()
+            let region = FileRegion(owner: SlicedFile(bytes), descriptor: -1, offset: 10, count: 768)
+            writer.writeRecords(.file(region), compact: false)
+            connection.respond(slot, writer)
+        }
+        let listener = try test.listen(handler)
+        let client = RawClient(port: listener.port)
+        client.send(frame([0]))
+        let expected: [UInt8] = [0, 0, 3, 0] + Array(bytes[10..<778])
+        #expect(client.receiveFrame() == expected)
+    }
+
+    @Test("a connection ends while its socket is lent to a busy disk, and the next connection gets only its own bytes")
+    func closedWhileLent() throws {
+        let test = try TestNetwork(loopCount: 1)
+        let file = try TestFile(count: 2_100_000)
+        let queue = ReadQueue(pool: test.network.blocking, threadCountMax: 1)
+        let isFree = Mutex(false)
+        let isBusy = queue.submit { poll(until: "the disk is free") { isFree.withLock { $0 } } }
+        try #require(isBusy)
+        let handler = TestHandler { request, slot, connection in
+            guard let start = request.array.first.map({ Int($0) }), start > 0 else {
+                return connection.respond(slot, Self.answer(from: file))
+            }
+            var writer = ByteWriter()
+            writer.writeRecords(.file(queue.adopt(file.region(start..<start + 1000))), compact: false)
+            connection.respond(slot, writer)
+        }
+        let listener = try test.listen(handler)
+        let first = RawClient(port: listener.port)
+        first.send(frame([1]))
+        #expect(first.receive(8).count == 8)
+        test.network.closeAccepted { _ in .idle }
+        #expect(first.receiveFrame() == nil)
+
+        // The queue leaves the other thread of the pool free.
+        let second = RawClient(port: listener.port)
+        second.send(frame([0]))
+        #expect(second.receiveFrame() == Self.wire(from: file))
+        second.send(frame([2]))
+        #expect(second.receive(8).count == 8)
+        isFree.withLock { $0 = true }
+        #expect(second.receive(1000) == Array(file.bytes[2..<1002]))
     }
 
     @Test("a truncated file closes the connection", arguments: [1_000, 100_000])

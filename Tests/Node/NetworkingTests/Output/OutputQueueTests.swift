@@ -5,8 +5,6 @@ import Testing
 
 @Suite("Output queue")
 struct OutputQueueTests {
-    private final class Owner: Sendable {}
-
     /// A message with file regions, and its expected bytes. The byte at offset n of a file is n mod 251.
     private func message(tag: UInt64, using random: inout SeededRandom) -> (OutgoingMessage, [UInt8]) {
         var writer = ByteWriter()
@@ -19,7 +17,7 @@ struct OutputQueueTests {
             }
             let offset = Int64.random(in: 0..<1000, using: &random)
             let count = Int.random(in: 1..<30, using: &random)
-            let region = FileRegion(owner: Owner(), descriptor: 0, offset: offset, count: count)
+            let region = FileRegion(owner: SlicedFile([]), descriptor: 0, offset: offset, count: count)
             writer.writeRecords(.file(region), compact: false)
             wire += [0, 0, 0, UInt8(count)] + (0..<count).map { UInt8((offset + Int64($0)) % 251) }
         }

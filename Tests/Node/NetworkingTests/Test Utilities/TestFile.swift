@@ -2,7 +2,7 @@ import Foundation
 import KafkaPrimitives
 
 /// A file whose bytes depend on their position. It is deleted with this object.
-final class TestFile: Sendable {
+final class TestFile: RegionFile {
     let descriptor: Int32
     let bytes: [UInt8]
     private let path: String
@@ -26,6 +26,14 @@ final class TestFile: Sendable {
         FileRegion(owner: self, descriptor: self.descriptor, offset: Int64(range.lowerBound), count: range.count)
     }
 
+    var isInMemory: Bool { false }
+
+    func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {}
+
+    func readRegion(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int {
+        pread(self.descriptor, room.baseAddress, room.count, off_t(offset))
+    }
+
     func truncate(to count: Int) { ftruncate(self.descriptor, off_t(count)) }
 
     /// Removes the file from the page cache, if the system supports it.
@@ -33,4 +41,19 @@ final class TestFile: Sendable {
         fsync(self.descriptor)
         posix_fadvise(self.descriptor, 0, 0, POSIX_FADV_DONTNEED)
     }
+}
+
+/// A file in memory with a slice for each byte. Reading it like a file fails.
+final class SlicedFile: RegionFile {
+    private let bytes: ByteSlice
+
+    init(_ bytes: [UInt8]) { self.bytes = ByteSlice(bytes) }
+
+    var isInMemory: Bool { true }
+
+    func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {
+        for index in Int(offset)..<Int(offset) + count { body(self.bytes[index..<index + 1]) }
+    }
+
+    func readRegion(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int { -Int(EIO) }
 }

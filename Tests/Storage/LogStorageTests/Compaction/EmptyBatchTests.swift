@@ -21,8 +21,8 @@ struct EmptyBatchTests {
 
     private func isPlain(_ log: PartitionLog) throws -> Bool {
         let plan = try log.planRead(from: 0, maxBytes: .max, minOneBatch: true, endOffset: log.logEndOffset)
-        guard case .deferred(var read) = plan else { return true }
-        return read.isResident()
+        guard case .deferred(let read) = plan else { return true }
+        return !read.readsAllHeaders
     }
 
     /// A batch with one record at `offset`, or its header alone.

@@ -22,7 +22,8 @@ struct BlockTests {
     @Test("keep their numbers through rolls, deletions and truncations")
     func numbers() throws {
         #expect(self.log.blocks == 0..<12)
-        let (first, later) = (try self.log.position(of: 0), try self.log.position(of: 7))
+        let first = try self.log.read(from: 0, maxBytes: 0, minOneBatch: false, endOffset: 0).position
+        let later = try self.log.read(from: 7, maxBytes: 0, minOneBatch: false, endOffset: 7).position
         try self.log.append()
         try self.log.dropSegments(1, now: 0)
         #expect(self.log.blocks == 3..<13)

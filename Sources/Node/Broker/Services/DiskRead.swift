@@ -1,0 +1,100 @@
+import ApusCore
+import ColdReads
+import KafkaPrimitives
+import LogStorage
+import Networking
+import Replicas
+import Replication
+import Synchronization
+
+/// All that one fetch needs from one disk, as one piece of work for a thread: searches, conversions and copies.
+///
+/// A read is late when its fetch has gone on without it. A late read copies its records, so that a later response can have
+/// them without waiting for the disk again.
+final class DiskRead: Sendable {
+    /// Fetches with the same key may get the same records. A log is not truncated below their end within a leader epoch.
+    struct Key: Hashable, Sendable {
+        let partition: TopicIDPartition
+        let leaderEpoch: LeaderEpoch?
+        let offset: Offset
+        let bytesMax: Int32
+        let isolation: FetchIsolation
+        let version: Int16
+    }
+
+    struct Part: Sendable {
+        /// The index among the partitions of the fetch.
+        let index: Int
+        let key: Key
+        var reply: FetchReply
+    }
+
+    /// A client that stops reading holds the copies. The connection reads further records while it sends them.
+    private static let copiedBytesMax = 1 << 20
+    /// More than the default size of a response to a follower.
+    private static let lateBytesMax = 16 << 20
+
+    let queue: ReadQueue
+    /// Fires when there are `results`.
+    let ended = ColdSignal()
+    /// The memory that the read may take if it is late.
+    let lateByteCount: Int
+    private let parts: [Part]
+    private let usesTLS: Bool
+    private let loadsPages: Bool
+    private let isLate = Atomic(false)
+    private let finished = Mutex<[Part]?>(nil)
+
+    /// - Parameter loadsPages: whether records that are not copied are read into the page cache, so that a slow disk shows
+    ///   before the response is fixed.
+    init(_ parts: [Part], queue: ReadQueue, usesTLS: Bool, loadsPages: Bool) {
+        self.parts = parts
+        self.queue = queue
+        self.usesTLS = usesTLS
+        self.loadsPages = loadsPages
+        self.lateByteCount = min(Self.lateBytesMax, parts.reduce(0) { $0 + $1.reply.byteCount })
+    }
+
+    /// Whether records of this size are better copied than sent with `sendfile`.
+    static func copies(_ byteCount: Int, usesTLS: Bool) -> Bool { usesTLS || byteCount < FileRegion.sendfileBytesMin }
+
+    /// Nil until the read has ended.
+    var results: [Part]? { self.finished.withLock { $0 } }
+
+    func markLate() { self.isLate.store(true, ordering: .relaxed) }
+
+    /// If the queue is full, the read ends at once with an error after which clients retry.
+    func begin() {
+        guard !self.queue.submit({ self.perform() }) else { return }
+        var parts = self.parts
+        for index in parts.indices { parts[index].reply.fail(.kafkaStorageError) }
+        self.finish(parts)
+    }
+
+    private func perform() {
+        var parts = self.parts
+        var copiedBytes = 0
+        func copyRecords(at index: Int, bytesMax: Int) {
+            let count = parts[index].reply.byteCount
+            guard parts[index].reply.records.needsDisk, copiedBytes + count <= bytesMax else { return }
+            copiedBytes += count
+            parts[index].reply.copyRecords()
+        }
+        for index in parts.indices {
+            parts[index].reply.findRecords()
+            if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
+                copyRecords(at: index, bytesMax: Self.copiedBytesMax)
+            }
+            if self.loadsPages, case .file(let region) = parts[index].reply.records { region.load() }
+        }
+        if self.isLate.load(ordering: .relaxed) {
+            for index in parts.indices { copyRecords(at: index, bytesMax: self.lateByteCount) }
+        }
+        self.finish(parts)
+    }
+
+    private func finish(_ parts: [Part]) {
+        self.finished.withLock { $0 = parts }
+        self.ended.fire()
+    }
+}
