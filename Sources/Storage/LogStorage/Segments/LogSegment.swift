@@ -23,7 +23,7 @@ final class LogSegment {
     /// Bytes appended since the last index entry.
     private var bytesSinceIndexEntry = 0
     /// The timestamp of the first batch, for `segment.ms`. Read when it is first needed.
-    private var firstTimestamp: Timestamp?
+    var firstTimestamp: Timestamp?
     /// When the segment was created or opened, for `segment.ms` if the first batch has no timestamp.
     let created: Timestamp
     /// The random reduction of `segment.ms` for this segment.
