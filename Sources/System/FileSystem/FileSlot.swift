@@ -1,3 +1,4 @@
+import Glibc
 import Synchronization
 
 /// A file that is opened when it is needed and may be closed when it is not in use.
@@ -40,12 +41,19 @@ public final class FileSlot: Sendable {
     /// referenced. Blocks on the disk.
     public func file() throws(FileSystemError) -> OpenFile {
         try self.settle()
-        return try self.file(.readWrite)
+        return try self.fileAsWritten()
     }
 
     /// Like `file`, but does not wait for deferred changes. For reading bytes that are known to be written.
     public func fileAsWritten() throws(FileSystemError) -> OpenFile {
-        try self.file(.readWrite)
+        do throws(FileSystemError) {
+            return try self.file(.readWrite)
+        } catch {
+            guard error.errno == ENOENT else { throw error }
+            // A change may have renamed the directory, and not yet have updated the path.
+            try self.settle()
+            return try self.file(.readWrite)
+        }
     }
 
     /// Like `fileAsWritten`, but nil if the file would have to be opened. Never sleeps.

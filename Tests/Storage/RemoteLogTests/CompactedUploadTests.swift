@@ -20,13 +20,13 @@ struct CompactedUploadTests {
         try tiered.log.flush()
         let end = tiered.log.logEndOffset
         let ticket = try #require(
-            try tiered.log.prepareCompaction(lastStableOffset: end, durableEnd: end, now: TieredLog.now))
+            tiered.log.prepareCompaction(lastStableOffset: end, durableEnd: end, now: TieredLog.now))
         let pass = CompactionPass(ticket, memory: CompactionMemory(), secret: (1, 2))
         while let replacement = try pass.step(bytesMax: .max).replacement {
             #expect(try tiered.log.replace(replacement))
             pass.replaced()
         }
-        try tiered.log.complete(pass.outcome)
+        if tiered.log.complete(pass.outcome) { try pass.outcome.writeRanges() }
         tiered.log.configuration.storage = .tiered
         return tiered
     }

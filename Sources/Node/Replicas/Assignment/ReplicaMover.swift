@@ -263,7 +263,7 @@ package final class ReplicaMover: Sendable {
         self.perform(self.state.moves.end(future.partition.id, isSwapped: isSwapped, now: self.loop.now))
     }
 
-    private func deleteOriginal(_ folder: PartitionFolder, _ files: ReplacedFiles, of future: FutureLog) {
+    private func deleteOriginal(_ folder: PartitionFolder, _ files: ReleasedFiles, of future: FutureLog) {
         let source = future.source
         // The copy may have rolled segments that no append will flush.
         self.services.storageWork.flush(future.partition)

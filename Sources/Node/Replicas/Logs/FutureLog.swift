@@ -21,7 +21,7 @@ package final class FutureLog: Sendable {
         /// The copy, which the replica does not use.
         case copy
         /// The renamed original, which the replica does not use any more.
-        case original(PartitionFolder, ReplacedFiles)
+        case original(PartitionFolder, ReleasedFiles)
         /// A log directory has failed during the swap. The next start decides.
         case both
     }
@@ -32,6 +32,9 @@ package final class FutureLog: Sendable {
         var endOffset: Offset = 0
         var checkpoint: PartitionCheckpoint
     }
+
+    /// The new name and the files of a log that the copy has replaced.
+    private typealias Original = (folder: PartitionFolder, files: ReleasedFiles)
 
     private struct State {
         /// Nil before the first step.
@@ -56,8 +59,10 @@ package final class FutureLog: Sendable {
     private let state = Mutex(State())
     private let published: Mutex<Progress>
 
-    /// The most that is copied with the partition's lock, from the page cache. It takes less than a millisecond.
+    /// The most that one round copies while truncations and changes of the leader wait.
     private static let tailBytesMax = 1 << 20
+    /// Each round copies what was appended during the round before, so the rounds get shorter until one meets no append.
+    private static let tailRoundsMax = 32
     /// The most steps in which a swap tries to get within reach of the original, while flushes wait.
     private static let swapStepsMax = 4
     /// A read can return wrong data from a correct file.
@@ -230,35 +235,36 @@ package final class FutureLog: Sendable {
         }
     }
 
-    /// With the partition's lock: copies the last records, renames the original, and continues the log in the files of the
-    /// copy. Returns nil if the copy is too far behind.
+    /// Copies the last records, and continues the log in the files of the copy at a moment when the copy lacks nothing.
+    /// Appends go on meanwhile. Returns nil if the copy is too far behind; otherwise the rename of the original is queued.
     private func switchFiles(
         to copy: LogCopy, in store: LogStore, time: Timestamp
-    ) throws(Failure) -> (folder: PartitionFolder, files: ReplacedFiles)? {
+    ) throws(Failure) -> Original? {
         let original = store.directories[self.source].directory
-        let position = copy.position
-        return try self.partition.changeBetweenTruncations { (state, effects) throws(Failure) in
-            guard state.log.isWithinReach(of: position, bytesMax: Self.tailBytesMax) else { return nil }
-            let current = PartitionFolder(self.partition.topicPartition)
-            let isKept: Bool
-            let piece: CopyPiece?
-            do throws(LogError) {
-                // Until the lock was taken, a truncation could set records aside.
-                isKept = try !original.foreignEntries(of: current).isEmpty
-                piece = try state.log.prepareCopy(after: position, bytesMax: Self.tailBytesMax)?.perform(now: time)
-            } catch {
-                throw .source(error)
+        let current = PartitionFolder(self.partition.topicPartition)
+        return try self.partition.withTruncationLock { (_) throws(Failure) -> Original? in
+            // Until the lock was taken, a truncation could set records aside.
+            let isKept = try Self.inSource { () throws(LogError) in try !original.foreignEntries(of: current).isEmpty }
+            let folder = current.renamed(to: isKept ? .stray : .deleted, id: self.id)
+            let path = original.path(of: folder)
+            for _ in 0..<Self.tailRoundsMax {
+                let position = copy.position
+                guard self.partition.withState({ $0.log.isWithinReach(of: position, bytesMax: Self.tailBytesMax) })
+                else { return nil }
+                let piece = try self.read(after: position, bytesMax: Self.tailBytesMax, time: time)
+                guard let files = try Self.complete(copy, with: piece, time: time) else { return nil }
+                if let old = try self.replaceFiles(with: files, renamingOldTo: path) { return (folder, old) }
             }
-            guard let files = try Self.complete(copy, with: piece, time: time) else { return nil }
-            do throws(LogError) {
-                let folder = try original.rename(
-                    current, to: isKept ? .stray : .deleted, id: self.id, log: state.log, durable: false)
-                return (folder, state.log.replaceFiles(with: files))
-            } catch {
-                // The directory may have either name.
-                state.log.fail()
-                _ = state.fail(error, effects: &effects)
-                throw .source(error)
+            return nil
+        }
+    }
+
+    /// Returns nil if the log has changed since the copy's last read.
+    private func replaceFiles(with files: LogCopy.Files, renamingOldTo path: String) throws(Failure) -> ReleasedFiles? {
+        try Self.inSource { () throws(LogError) in
+            try self.partition.withState { (state) throws(LogError) -> ReleasedFiles? in
+                guard state.log.isReplaceable(by: files) else { return nil }
+                return try state.log.replaceFiles(with: files, renamingOldTo: path)
             }
         }
     }
@@ -273,25 +279,30 @@ package final class FutureLog: Sendable {
         } catch {
             guard error.code == .corruptBatch else { throw .target(error) }
         }
-        return copy.position.isCaughtUp ? copy.files : nil
+        guard copy.position.isCaughtUp else { return nil }
+        return try Self.inTarget { () throws(LogError) -> LogCopy.Files in try copy.files() }
     }
 
     /// Gives the copy the name of the partition. The original must have lost that name for good, or a start could find both.
     private func completeSwap(
-        _ old: (folder: PartitionFolder, files: ReplacedFiles), _ remains: inout Remains, in store: LogStore
+        _ old: Original, _ remains: inout Remains, in store: LogStore
     ) -> Step {
         let target = store.directories[self.target].directory
+        let path = target.path(of: self.folder.renamed(to: .current, id: self.id))
         var failing = self.source
         do throws(LogError) {
+            try self.partition.settle()
             try store.directories[self.source].directory.synchronize()
             failing = self.target
             store.moved(self.partition, from: self.source, to: self.target)
             try self.partition.changeBetweenTruncations { (state, _) throws(LogError) in
-                _ = try target.rename(self.folder, to: .current, id: self.id, log: state.log, durable: false)
+                try state.log.renameFolder(to: path)
             }
+            try self.partition.settle()
             try target.synchronize()
         } catch {
             self.partition.withState { $0.log.fail() }
+            old.files.close()
             store.fail(failing, error)
             return .failed(error)
         }

@@ -321,6 +321,8 @@ package final class LogStore: Sendable {
             points[future.target].append((future.partition.topicPartition, future.progress.checkpoint))
         }
         try self.forEachInService { (index, place) throws(LogError) in
+            // After the offsets were read, so that no offset is ahead of the files.
+            for partition in partitions where places[partition.id] == index { try partition.settle() }
             // A partition may have been opened since.
             let known = Set(self.untouched.withLock { $0[index] }.isEmpty ? [] : points[index].map(\.name))
             for name in self.untouched.withLock({ $0[index] }).sorted()

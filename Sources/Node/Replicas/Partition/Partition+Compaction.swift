@@ -59,11 +59,15 @@ enum CompactionStep: Sendable {
 }
 
 extension Partition {
-    /// The dirty part of the log; nil if the topic is not compacted or the log has failed.
+    /// The dirty part of the log; nil if the topic is not compacted or the log has failed. May block on the disk.
     func compactionNeed(time: Timestamp) throws(LogError) -> CompactionNeed? {
-        try self.withState { (state) throws(LogError) in
+        while let read = self.withState({ $0.log.prepareFirstBatchRead(now: time) }) {
+            let result = read.perform()
+            try self.withState { (state) throws(LogError) in try state.log.complete(read, with: result) }
+        }
+        return self.withState { state -> CompactionNeed? in
             guard state.log.isCompactable else { return nil }
-            return try state.log.compactionNeed(lastStableOffset: state.lastStableOffset, now: time)
+            return state.log.compactionNeed(lastStableOffset: state.lastStableOffset, now: time)
         }
     }
 
@@ -78,7 +82,7 @@ extension Partition {
     /// Whether the log rejects all changes after an I/O error.
     var hasFailedLog: Bool { self.withState { $0.log.isFailed } }
 
-    /// Starts a compaction. Returns false if there is nothing to compact.
+    /// Starts a compaction. Returns false if there is nothing to compact. Blocks on the disk.
     ///
     /// - Parameters:
     ///   - durableEnd: the recovery point in the checkpoint file of the log directory.
@@ -86,11 +90,12 @@ extension Partition {
     func beginCompaction(
         durableEnd: Offset, memory: CompactionMemory, secret: (UInt64, UInt64), time: Timestamp
     ) throws(LogError) -> Bool {
-        let ticket = try self.withState { (state) throws(LogError) in
-            try state.log.prepareCompaction(
-                lastStableOffset: state.lastStableOffset, durableEnd: durableEnd, now: time)
+        let ticket = self.withState { state in
+            state.log.prepareCompaction(lastStableOffset: state.lastStableOffset, durableEnd: durableEnd, now: time)
         }
         guard let ticket else { return false }
+        // The pass writes files by path, and queued changes may still use the same paths.
+        try self.settle()
         self.compaction.begin(ticket, memory: memory, secret: secret)
         return true
     }
@@ -129,6 +134,7 @@ extension Partition {
                 return .isOvertaken
             }
             pass.replaced()
+            try self.settle()
             try replacement.synchronize()
         }
         guard progress.isFinished else {
@@ -137,7 +143,10 @@ extension Partition {
             return .goesOn(bytes: progress.bytes, isBehind: pass.isBehind(logEndOffset: logEndOffset))
         }
         let outcome = pass.outcome
-        try self.withState { (state) throws(LogError) in try state.log.complete(outcome) }
+        try self.withTruncationLock { (_) throws(LogError) -> Void in
+            guard self.withState({ $0.log.complete(outcome) }) else { return }
+            try outcome.writeRanges()
+        }
         // A start can only miss the transaction indexes of the new segments once they are listed.
         if self.withState({ $0.log.hasUnlistedTransactionIndexes }) { try self.flush() }
         return .isFinished(pass.figures)

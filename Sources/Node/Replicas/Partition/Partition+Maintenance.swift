@@ -23,6 +23,7 @@ extension Partition {
         return setting.codec == .zstd
     }
 
+    /// The offsets may be ahead of the files, so `settle` must follow before they are written.
     var checkpoint: PartitionCheckpoint {
         self.withState { state in
             PartitionCheckpoint(
@@ -53,11 +54,11 @@ extension Partition {
     }
 
     /// Deletes segments according to the retention settings and the log start offset, and rolls the active segment if
-    /// it is too old.
+    /// it is too old. Blocks on the disk. The changes survive `kill -9` when this returns.
     ///
     /// - Returns: the number of deleted segments, and the work to be done without the lock.
     package func retain(now: Instant, time: Timestamp, mayRoll: Bool = true) throws(LogError) -> RetentionResult {
-        try self.changeBetweenTruncations { (state, effects) throws(LogError) in
+        let retained = try self.changeBetweenTruncations { (state, effects) throws(LogError) -> RetentionResult in
             var result = RetentionResult()
             if mayRoll {
                 result.needsFlush = try state.log.rollIfAged(now: time)
@@ -68,11 +69,22 @@ extension Partition {
             result.removable = state.log.takeRemovableFiles(now: now)
             return result
         }
+        try self.settle()
+        return retained
     }
 
     /// Flushes and closes the log for a clean shutdown or a deletion. Blocks on the disk.
     func close() throws(LogError) {
-        try self.changeBetweenTruncations { (state, _) throws(LogError) in try state.log.close() }
+        try self.flushing.withLock { _ throws(LogError) in try self.closeNow() }
+    }
+
+    private func closeNow() throws(LogError) {
+        let (flush, files) = try self.changeBetweenTruncations { (state, _) throws(LogError) in
+            try state.log.prepareClose()
+        }
+        defer { files.close() }
+        try flush.perform()
+        self.changeBetweenTruncations { state, _ in state.log.completeFlush(flush) }
     }
 
     /// Whole batches from the one that contains `offset`, up to the log end offset; nil at the end. Blocks on the disk.
@@ -96,24 +108,25 @@ extension Partition {
 
     var size: Int64 { self.withState { $0.log.size } }
 
-    /// Renames the directory of the log, which is no longer a replica, and closes its files.
+    /// Closes the files of the log, which is no longer a replica, and renames its directory. Blocks on the disk.
     ///
     /// - Parameter keepsSetAside: whether it becomes a stray directory if it has records that were set aside.
     func retire(
         in directory: LogDirectory, as kind: PartitionFolder.State = .deleted, id: KafkaUUID,
         keepsSetAside: Bool = false
     ) throws(LogError) -> PartitionFolder {
-        try self.changeBetweenTruncations { (state, _) throws(LogError) in
+        let files = self.changeBetweenTruncations { (state, _) -> ReleasedFiles in
             state.isRetired = true
-            // Also if the directory cannot be renamed.
-            state.log.fail()
-            let current = PartitionFolder(self.topicPartition)
-            let isKept = keepsSetAside ? try directory.hasSetAsideRecords(current) : false
-            let folder = try directory.rename(
-                current, to: isKept ? .stray : kind, id: id, log: state.log, durable: false)
-            state.log.discardFiles()
-            return folder
+            return state.log.releaseFiles()
         }
+        // Queued changes name the old path, so they must end before the rename.
+        files.discard()
+        let current = PartitionFolder(self.topicPartition)
+        let isKept = keepsSetAside ? try directory.hasSetAsideRecords(current) : false
+        let folder = try directory.rename(current, to: isKept ? .stray : kind, id: id, durable: false)
+        let path = directory.path(of: folder)
+        self.withState { $0.log.noteRenamed(to: path) }
+        return folder
     }
 
     /// Like `retire` for a stopped replica of a cloud partition that was served. Its directory becomes a stray one, whose

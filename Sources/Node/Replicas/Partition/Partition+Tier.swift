@@ -72,13 +72,13 @@ extension Partition {
         return try self.restart(from: manifest ?? Manifest(partition: self.id), time: time) { $0.isHeld(in: epoch) }
     }
 
-    /// Appends committed batches to the log of a held replica. They survive kill -9 when this returns.
+    /// Appends committed batches to the log of a held replica. Blocks on the disk. They survive kill -9 when this returns.
     ///
     /// - Returns: the new log end offset; nil if the replica is not held in this epoch.
     package func append(
         recovered batches: ByteSlice, heldIn epoch: LeaderEpoch, time: Timestamp
     ) throws(LogError) -> Offset? {
-        try self.changeBetweenTruncations { (state, effects) throws(LogError) in
+        let endOffset = try self.changeBetweenTruncations { (state, effects) throws(LogError) -> Offset? in
             guard state.isHeld(in: epoch) else { return nil }
             do throws(LogError) {
                 let end = try state.log.appendAsFollower(batches, now: time).logEndOffset
@@ -89,6 +89,8 @@ extension Partition {
                 throw error
             }
         }
+        try self.settle()
+        return endOffset
     }
 
     /// Makes a held replica the leader. Returns false if it is not held in this epoch, or if its log is being replaced.

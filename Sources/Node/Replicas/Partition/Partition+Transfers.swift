@@ -90,6 +90,8 @@ extension Partition {
         let step = try self.changeBetweenTruncations { (state, effects) throws(LogError) in
             try state.nextRetrieval(from: manifest, store: store, effects: &effects)
         }
+        // A ticket writes files by path, and queued changes may still use the same paths.
+        try self.settle()
         if case .complete = step { try self.flush() }
         if case .download(let ticket) = step, !ticket.hasRoom {
             return .stop(cause: "the disk lacks room for their \(ticket.remainingBytes) bytes")

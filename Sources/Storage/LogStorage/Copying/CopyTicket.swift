@@ -24,14 +24,15 @@ package struct CopyTicket: Sendable {
 
     let original: Original
     let work: Work
+    let changes: FileChanges
 
-    /// Reads the files of the original, and changes nothing. May block on the disk.
+    /// Settles the changes of the original, and reads its files. May block on the disk.
     ///
     /// The result, or the error, counts only if `PartitionLog.isCurrent` returns true for the ticket afterwards.
     package func perform(now: Timestamp) throws(LogError) -> CopyPiece {
         switch self.work {
         case .compare(let image, let copy):
-            let log = PartitionLog(image)
+            let log = try PartitionLog.settled(image)
             let start = max(copy.firstOffset, self.original.firstOffset)
             let end = copy.epochs.commonEnd(with: log.epochs, upTo: min(copy.endOffset, log.logEndOffset))
             let isUsable =
@@ -42,6 +43,7 @@ package struct CopyTicket: Sendable {
                     common: isUsable ? (start..<end, try log.byteCount(of: start..<end)) : nil,
                     producers: try log.producers.load(self.original.firstOffset, context: log.replayContext(now: now))))
         case .read(let read):
+            try self.changes.settleLog()
             let found = try read?.perform()
             return CopyPiece(
                 original: self.original,
@@ -81,10 +83,11 @@ extension PartitionLog {
             logStartOffset: self.logStartOffset, end: self.endPosition, truncations: self.truncations,
             storeMark: self.storeMark)
         guard copy.truncations == self.truncations, copy.endOffset >= original.firstOffset else {
-            return CopyTicket(original: original, work: .compare(self.image, copy))
+            return CopyTicket(original: original, work: .compare(self.image, copy), changes: self.changes)
         }
         return CopyTicket(
-            original: original, work: .read(self.planStoredRead(from: copy.endOffset, maxBytes: bytesMax)))
+            original: original, work: .read(self.planStoredRead(from: copy.endOffset, maxBytes: bytesMax)),
+            changes: self.changes)
     }
 
     /// Whether the files that a ticket reads were neither truncated nor deleted since it was created.
@@ -104,14 +107,25 @@ extension PartitionLog {
         return missing <= bytesMax
     }
 
+    /// Whether the original's files and the copy's both have everything, and the copy is as durable.
+    package func isReplaceable(by copy: LogCopy.Files) -> Bool {
+        !self.isFailed && self.isWithinReach(of: copy.position, bytesMax: 0)
+            && copy.position.endOffset == self.logEndOffset && copy.image.storeMark == self.storeMark
+            && self.changes.isSettled
+    }
+
     /// Continues the log in the files of a complete copy. The leader epochs, the producer state and the offsets stay as they
-    /// are. Uses no file, and no flush or truncation may be in progress.
-    package func replaceFiles(with copy: LogCopy.Files) -> ReplacedFiles {
-        let image = copy.image
-        precondition(
-            image.offsets.end == self.logEndOffset && image.offsets.recoveryPoint >= self.recoveryPoint,
-            "the copy must have all records, and be as durable")
-        let replaced = ReplacedFiles(slots: self.segments.flatMap(\.slots) + self.deletions.flatMap(\.slots))
+    /// are. No flush or truncation may be in progress.
+    ///
+    /// The old directory is renamed before any later append is written, so after `kill -9` the original has all written
+    /// records as long as it has its name.
+    ///
+    /// - Returns: the old files. Reads that began earlier may still need them.
+    package func replaceFiles(with copy: LogCopy.Files, renamingOldTo path: String) throws(LogError) -> ReleasedFiles {
+        precondition(self.isReplaceable(by: copy), "the copy must have all records, and be as durable")
+        self.noteWritten()
+        try self.renameFolder(to: path)
+        let (image, replaced) = (copy.image, self.currentFiles)
         var producers = image.producers
         (producers.table, producers.expected) = (self.producers.table, self.producers.expected)
         self.producers = producers
@@ -138,16 +152,6 @@ extension PartitionLog {
         let segment = self.segments[index]
         let position = try segment.batch(atOrAfter: offset)?.position ?? segment.size
         return self.segments[..<index].reduce(Int64(position)) { $0 + Int64($1.size) }
-    }
-}
-
-/// The files that a log has used before `replaceFiles`. Reads that began earlier may still need them.
-package struct ReplacedFiles: Sendable {
-    let slots: [FileSlot]
-
-    /// Closes the files for good. Their disk space is free when they are deleted and the last reader is done.
-    package func discard() {
-        for slot in self.slots { slot.discard() }
     }
 }
 

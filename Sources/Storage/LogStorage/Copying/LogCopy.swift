@@ -30,6 +30,7 @@ package final class LogCopy {
     /// The files of a copy, for `PartitionLog.replaceFiles`.
     package struct Files: Sendable {
         let image: PartitionLog.Image
+        let position: Position
     }
 
     private let log: PartitionLog
@@ -58,11 +59,15 @@ package final class LogCopy {
     /// The size of all batches in bytes.
     package var size: Int64 { self.log.size }
 
-    package var files: Files { Files(image: self.log.image) }
+    /// May block on the disk.
+    package func files() throws(LogError) -> Files {
+        try self.log.active.prepareAppends()
+        return Files(image: self.log.image, position: self.position)
+    }
 
     /// Appends the batches of a piece, or removes what the original does not have. Returns the number of appended bytes.
     ///
-    /// Appended batches survive `kill -9` when this returns, and a power loss after `flush`. It does not block on the disk
+    /// Appended batches survive `kill -9` when this returns, and a power loss after `flush`. It synchronizes no file
     /// if `PartitionLog.isWithinReach` was true for the ticket. Throws `corruptBatch` without appending anything if a batch
     /// is damaged.
     package func apply(_ piece: CopyPiece, now: Timestamp) throws(LogError) -> Int {

@@ -76,10 +76,10 @@ extension PartitionLog {
 
     /// Records the gaps of segments that were compacted in the store. Survives a power loss when this returns.
     func noteCompactedGaps(upTo end: Offset) throws(LogError) {
-        try LogError.storage { () throws(FileSystemError) in
-            guard try end > CompactionGaps.compacted.read(folder: self.folder, self.fileSystem).end else { return }
-            let extent = CompactionGaps.Extent(end: end, spareHeadersEnd: self.spareHeadersEnd)
-            try CompactionGaps.compacted.write(extent, folder: self.folder, self.fileSystem, durable: true)
+        let extent = CompactionGaps.Extent(end: end, spareHeadersEnd: self.spareHeadersEnd)
+        try self.changeFolder { folder, fileSystem in
+            guard try end > CompactionGaps.compacted.read(folder: folder, fileSystem).end else { return }
+            try CompactionGaps.compacted.write(extent, folder: folder, fileSystem, durable: true)
         }
     }
 

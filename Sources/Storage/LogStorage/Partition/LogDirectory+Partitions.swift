@@ -161,19 +161,17 @@ extension LogDirectory {
             cache: self.cache, now: now)
     }
 
-    /// Renames a partition directory for another state, including its open log. Returns the new directory.
+    /// Renames a partition directory for another state. No log may be using it. Returns the new directory.
     ///
     /// The new name survives a power loss when this returns, or if not `durable`, after `synchronize`.
     package func rename(
-        _ folder: PartitionFolder, to state: PartitionFolder.State, id: KafkaUUID, log: PartitionLog? = nil,
-        durable: Bool = true
+        _ folder: PartitionFolder, to state: PartitionFolder.State, id: KafkaUUID, durable: Bool = true
     ) throws(LogError) -> PartitionFolder {
         let renamed = folder.renamed(to: state, id: id)
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.rename(self.path(of: folder), to: self.path(of: renamed))
             if durable { try self.fileSystem.synchronizeDirectory(self.path) }
         }
-        log?.moved(to: self.path(of: renamed))
         return renamed
     }
 
@@ -223,17 +221,5 @@ extension LogDirectory {
             }
             try self.fileSystem.removeIfPresent("\(path)/\(DeletionMark.log.rawValue)")
         }
-    }
-}
-
-extension PartitionLog {
-    /// Updates the paths after the directory was renamed.
-    func moved(to folder: String) {
-        let slots = self.segments.flatMap(\.slots) + self.deletions.flatMap(\.slots)
-        for slot in slots {
-            slot.moved(to: folder + slot.path.dropFirst(self.folder.count))
-        }
-        self.folder = folder
-        self.producers.moved()
     }
 }

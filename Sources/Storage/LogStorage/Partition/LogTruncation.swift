@@ -18,7 +18,8 @@ package struct LogTruncation: Sendable {
 
     /// The state of the log after the truncation, or after the part of it that succeeded.
     package struct Outcome: Sendable {
-        fileprivate let state: PartitionLog.Image
+        /// Nil if an earlier change has failed, so that the truncation has not begun.
+        fileprivate let state: PartitionLog.Image?
         fileprivate let failure: LogError?
     }
 
@@ -30,7 +31,14 @@ package struct LogTruncation: Sendable {
 
     /// Truncates the files and blocks on the disk. The removal survives a power loss if `completeTruncation` does not throw.
     package func perform() -> Outcome {
-        let log = PartitionLog(self.state)
+        do throws(LogError) {
+            return self.perform(on: try PartitionLog.settled(self.state))
+        } catch {
+            return Outcome(state: nil, failure: error)
+        }
+    }
+
+    private func perform(on log: PartitionLog) -> Outcome {
         do throws(LogError) {
             if let tail = self.tail {
                 let offset: Offset? = if case .end(let offset) = self.target { offset } else { nil }
@@ -48,6 +56,7 @@ package struct LogTruncation: Sendable {
                 try log.restart(atLeaderStart: offset)
             case .beginning(let beginning): try log.restart(at: beginning)
             }
+            try log.changing { () throws(LogError) in try log.active.prepareAppends() }
         } catch {
             return Outcome(state: log.image, failure: error)
         }
@@ -69,7 +78,8 @@ extension PartitionLog {
     package func completeTruncation(_ outcome: LogTruncation.Outcome) throws(LogError) {
         precondition(self.isBeingTruncated, "no truncation is in progress")
         self.isBeingTruncated = false
-        self.take(outcome.state)
+        self.noteWritten()
+        if let state = outcome.state { self.take(state) } else { self.fail() }
         self.highWatermarkAdvanced(to: min(self.highWatermark, self.logEndOffset))
         if let failure = outcome.failure { throw failure }
     }
@@ -93,6 +103,8 @@ extension PartitionLog {
         let lowered: LoweredRecoveryPoint?
         let gaps: (copiedEnd: Offset, areChanged: Bool, spareHeadersEnd: Offset)
         let storeMark: StoreMark?
+        /// The files match the image once these changes are settled.
+        let fileChanges: FileChanges
     }
 
     var image: Image {
@@ -105,16 +117,20 @@ extension PartitionLog {
             producers: self.producers,
             random: self.random, deletions: self.deletions, isFolderChanged: self.isFolderChanged,
             isFailed: self.isFailed, changes: (self.truncations, self.closedSegmentChanges), lowered: self.lowered,
-            gaps: (self.copiedGapsEnd, self.areCopiedGapsChanged, self.spareHeadersEnd), storeMark: self.storeMark)
+            gaps: (self.copiedGapsEnd, self.areCopiedGapsChanged, self.spareHeadersEnd), storeMark: self.storeMark,
+            fileChanges: self.changes)
     }
 
-    convenience init(_ image: Image) {
-        self.init(
+    /// Creates a second log on the same files, which changes them immediately. Blocks on the disk.
+    static func settled(_ image: Image) throws(LogError) -> PartitionLog {
+        try image.fileChanges.settleLog()
+        let log = PartitionLog(
             folder: image.folder, configuration: image.configuration, cache: image.cache,
             segments: image.segments.map { LogSegment($0) }, logStartOffset: image.offsets.start,
             logEndOffset: image.offsets.end, recoveryPoint: image.offsets.recoveryPoint, epochs: image.epochs.cache,
             producers: image.producers, isFolderNew: false, random: image.random)
-        self.take(image)
+        log.take(image)
+        return log
     }
 
     private func take(_ image: Image) {

@@ -57,9 +57,7 @@ extension PartitionLog {
     /// Deletes the file when the checkpoint is valid again.
     func forgetLoweredRecoveryPoint() throws(LogError) {
         guard let lowered = self.lowered, self.recoveryPoint >= lowered.ceiling else { return }
-        try LogError.storage { () throws(FileSystemError) in
-            try LoweredRecoveryPoint.remove(folder: self.folder, self.fileSystem)
-        }
+        try self.changeFolder { folder, fileSystem in try LoweredRecoveryPoint.remove(folder: folder, fileSystem) }
         self.lowered = nil
     }
 }

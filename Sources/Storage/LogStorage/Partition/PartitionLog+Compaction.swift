@@ -4,14 +4,14 @@ import FileSystem
 extension PartitionLog {
     /// How much of the log needs compaction.
     ///
-    /// Reads the first batch of a segment if `max.compaction.lag.ms` is set and the log was opened since.
+    /// `max.compaction.lag.ms` counts only the timestamps in memory; see `prepareFirstBatchRead`.
     ///
     /// - Parameters:
     ///   - durableEnd: the recovery point in the checkpoint of the log directory. Recovery never reads records below
     ///     it.
     package func compactionNeed(
         lastStableOffset: Offset, durableEnd: Offset = Offset(.max), now: Timestamp
-    ) throws(LogError) -> CompactionNeed {
+    ) -> CompactionNeed {
         var outlines: [SegmentOutline] = []
         outlines.reserveCapacity(self.segments.count)
         let hasLagMax = self.configuration.compactionLagMaxMilliseconds != .max
@@ -22,7 +22,7 @@ extension PartitionLog {
                 newestTime: segment.newestTime)
             // The oldest dirty record is usually in the first dirty segment. Checking others would cost a read each.
             if hasLagMax, isFirstDirty, index + 1 < self.segments.count, outline.endOffset > self.compactedEnd {
-                outline.firstTimestamp = try segment.timestampOfFirstBatch()
+                outline.firstTimestamp = segment.firstTimestamp ?? Timestamp.none
                 isFirstDirty = !outline.hasFirstTimestamp(before: now)
             }
             outlines.append(outline)
@@ -41,8 +41,8 @@ extension PartitionLog {
     /// Recovery never reads records below `durableEnd`, so it does not need to handle compacted segments.
     package func prepareCompaction(
         lastStableOffset: Offset, durableEnd: Offset, now: Timestamp
-    ) throws(LogError) -> CompactionTicket? {
-        let need = try self.compactionNeed(lastStableOffset: lastStableOffset, durableEnd: durableEnd, now: now)
+    ) -> CompactionTicket? {
+        let need = self.compactionNeed(lastStableOffset: lastStableOffset, durableEnd: durableEnd, now: now)
         guard need.dirtyBytes > 0, self.isCompactable else { return nil }
         var segments: [ClosedSegment] = []
         for (index, segment) in self.segments.enumerated() where segment.baseOffset < need.endOffset {
@@ -71,7 +71,7 @@ extension PartitionLog {
 
     /// Replaces segments by their compacted version. Returns false and does nothing if the compaction is not current.
     ///
-    /// When it returns, the files are renamed in the page cache; `SegmentReplacement.synchronize` makes this durable.
+    /// Once the changes are settled, the files are renamed, and `SegmentReplacement.synchronize` makes this durable.
     /// After a crash at any point, the log has either the old segments or the new one: the new files are first renamed
     /// to `.swap`, then the old ones to `.deleted`, then the new ones to their final names.
     package func replace(_ replacement: SegmentReplacement) throws(LogError) -> Bool {
@@ -96,39 +96,45 @@ extension PartitionLog {
             // A pass replaces the segments in order, from the first one on.
             if replacement.segment.endOffset >= self.spareHeadersEnd { self.spareHeadersEnd = 0 }
             _ = try LogError.storage { () throws(FileSystemError) in
-                try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) { merged.contains($0) }
+                try self.producers.removeSnapshots(folder: self.folder, self.fileSystem, through: self.changes) {
+                    merged.contains($0)
+                }
             }
         }
         return true
     }
 
     func rename(_ files: [FileSlot], from suffix: String, to newSuffix: String) throws(LogError) {
-        for slot in files {
-            let path = slot.path
-            precondition(path.hasSuffix(suffix))
-            try LogError.storage { () throws(FileSystemError) in
+        try self.changeFiles { () throws(FileSystemError) in
+            for slot in files {
+                let path = slot.path
+                precondition(path.hasSuffix(suffix))
                 try slot.rename(to: path.dropLast(suffix.count) + newSuffix)
             }
         }
     }
 
     /// Completes a pass whose replacements are all durable, unless it is not current. See `compacted(to:)` for what survives
-    /// a crash. The list of the ranges that it has compacted survives `kill -9`, and no record depends on it.
-    package func complete(_ pass: CompactionOutcome) throws(LogError) {
-        guard self.isCurrent(pass.ticket) else { return }
+    /// a crash.
+    ///
+    /// - Returns: whether `CompactionOutcome.writeRanges` must follow, before the next truncation or flush.
+    package func complete(_ pass: CompactionOutcome) -> Bool {
+        guard self.isCurrent(pass.ticket) else { return false }
         self.compacted(to: pass.endOffset)
-        guard !pass.ranges.isEmpty else { return }
+        guard !pass.ranges.isEmpty else { return false }
         self.isFolderChanged = true
-        try CompactedRange.write(pass.ranges, folder: self.folder, self.fileSystem, durable: false)
+        return true
     }
 
     /// Forgets the compacted ranges whose records were removed, because new segments may begin in them. Survives a power loss
     /// when this returns.
     func forgetRemovedRanges() throws(LogError) {
-        let ranges = try CompactedRange.read(folder: self.folder, self.fileSystem)
-        let first = self.segments[0].baseOffset
-        let kept = ranges.filter { $0.baseOffset >= first && $0.endOffset <= self.active.baseOffset }
-        if kept != ranges { try CompactedRange.write(kept, folder: self.folder, self.fileSystem, durable: true) }
+        let (first, end) = (self.segments[0].baseOffset, self.active.baseOffset)
+        try self.changeFolder { folder, fileSystem in
+            let ranges = try CompactedRange.read(folder: folder, fileSystem)
+            let kept = ranges.filter { $0.baseOffset >= first && $0.endOffset <= end }
+            if kept != ranges { try CompactedRange.write(kept, folder: folder, fileSystem, durable: true) }
+        }
     }
 
     /// Records that everything below `offset` is compacted. Offsets outside of the log are ignored. Survives a crash
@@ -137,5 +143,13 @@ extension PartitionLog {
         // A checkpoint may be older than a truncation. The records that were appended since are not compacted.
         guard offset <= self.logEndOffset else { return }
         self.compactedEnd = min(offset, self.active.baseOffset, self.lowered?.recoveryPoint ?? offset)
+    }
+}
+
+extension CompactionOutcome {
+    /// Lists the compacted ranges, without the log's lock. The list survives `kill -9` when this returns. No record depends
+    /// on the list, so an error does not fail the log.
+    package func writeRanges() throws(LogError) {
+        try CompactedRange.write(self.ranges, folder: self.ticket.folder, self.ticket.cache.fileSystem, durable: false)
     }
 }

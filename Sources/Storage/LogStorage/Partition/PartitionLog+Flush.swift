@@ -19,14 +19,16 @@ package struct PartitionFlush: Sendable {
     /// The parent of a new partition directory.
     let parent: String?
     let fileSystem: FileSystemPort
+    let changes: FileChanges
 
-    /// Writes the snapshots that are due, synchronizes the files, then the directory with the names of new ones.
+    /// Settles the log's changes, writes the snapshots that are due, and synchronizes the files, then their directory.
     ///
     /// Throws `storage` if a part failed. The state of unflushed records is unknown then, and retrying does not help:
     /// call `PartitionLog.fail`.
     package func perform() throws(LogError) {
+        try self.changes.settleLog()
         for file in self.files {
-            try Self.unlessRemoved { () throws(FileSystemError) in try file.file().synchronize() }
+            try Self.unlessRemoved { () throws(FileSystemError) in try file.fileAsWritten().synchronize() }
         }
         for path in self.paths {
             try Self.unlessRemoved { () throws(FileSystemError) in
@@ -62,8 +64,7 @@ extension PartitionLog {
 
     /// Prepares a flush up to the log end offset. Returns nil if everything is durable.
     ///
-    /// Writes index entries to the page cache, but does not block on the disk. The recovery point changes only with
-    /// `completeFlush`. Several flushes may be in progress.
+    /// The recovery point changes only with `completeFlush`. Several flushes may be in progress.
     package func prepareFlush() throws(LogError) -> PartitionFlush? {
         guard
             self.recoveryPoint < self.logEndOffset || self.isFolderChanged || self.areEpochsChanged || self.isFolderNew
@@ -76,8 +77,8 @@ extension PartitionLog {
             var files: [FileSlot] = []
             for segment in self.segments[first...] {
                 try LogError.storage { () throws(FileSystemError) in
-                    try segment.offsetIndex.write()
-                    try segment.timeIndex.write()
+                    try segment.offsetIndex.write(through: self.changes)
+                    try segment.timeIndex.write(through: self.changes)
                 }
                 files += [segment.log, segment.offsetIndex.slot, segment.timeIndex.slot]
                 if !segment.abortedTransactions.entries.isEmpty { files.append(segment.abortedTransactions.slot) }
@@ -93,7 +94,8 @@ extension PartitionLog {
                 snapshots: self.producers.takeDue(folder: self.folder),
                 transactionIndexes: self.takeTransactionIndexes(),
                 folder: self.isFolderChanged ? self.folder : nil,
-                parent: self.isFolderNew ? FileSystemPort.parent(of: self.folder) : nil, fileSystem: self.fileSystem)
+                parent: self.isFolderNew ? FileSystemPort.parent(of: self.folder) : nil, fileSystem: self.fileSystem,
+                changes: self.changes)
             self.isFolderChanged = false
             self.isFolderNew = false
             self.areEpochsChanged = false
@@ -110,7 +112,7 @@ extension PartitionLog {
         let flush = PartitionFlush(
             endOffset: self.logEndOffset, truncations: self.truncations, files: [],
             paths: ["\(self.folder)/\(PartitionMetadata.name)"], snapshots: [], transactionIndexes: nil, folder: nil,
-            parent: FileSystemPort.parent(of: self.folder), fileSystem: self.fileSystem)
+            parent: FileSystemPort.parent(of: self.folder), fileSystem: self.fileSystem, changes: self.changes)
         try self.changing { () throws(LogError) in try flush.perform() }
     }
 
@@ -150,23 +152,20 @@ extension PartitionLog {
     /// Blocks on the disk. Everything survives a power loss when this returns. After the clean shutdown file is
     /// written, opening the log does not read batches.
     package func close() throws(LogError) {
+        let (flush, files) = try self.prepareClose()
+        defer { files.close() }
+        try flush.perform()
+        self.completeFlush(flush)
+    }
+
+    /// The part of `close` that needs the log's lock. The log rejects all further changes.
+    package func prepareClose() throws(LogError) -> (flush: PartitionFlush, files: ReleasedFiles) {
         try self.changing { () throws(LogError) in
-            try LogError.storage { () throws(FileSystemError) in try self.active.close() }
+            try LogError.storage { () throws(FileSystemError) in try self.active.close(through: self.changes) }
             self.producers.snapshotDue(at: self.logEndOffset)
             self.isFolderChanged = true
         }
-        try self.flush()
-        self.isFailed = true
-        for segment in self.segments {
-            for slot in segment.slots { slot.close() }
-        }
-    }
-
-    /// Closes the files for good, because they will be deleted. Their disk space is free after that and when the last reader
-    /// is done. The log rejects all further changes.
-    package func discardFiles() {
-        self.isFailed = true
-        let slots = self.segments.flatMap(\.slots) + self.deletions.flatMap(\.slots)
-        for slot in slots { slot.discard() }
+        guard let flush = try self.prepareFlush() else { preconditionFailure("a changed directory needs a flush") }
+        return (flush, self.releaseFiles())
     }
 }

@@ -73,7 +73,7 @@ extension PartitionLog {
         guard self.configuration.storage == .tiered else {
             let start = self.segments[count].baseOffset
             if !self.producers.snapshots.contains(start) { self.addSnapshot(at: start) }
-            try self.producers.writeDue(at: [start], folder: self.folder, self.fileSystem)
+            try self.producers.writeDue(at: [start], folder: self.folder, self.fileSystem, through: self.changes)
             return count
         }
         // A crash can end the deletion after any segment.
@@ -81,7 +81,7 @@ extension PartitionLog {
         let lacking = self.addMissingSnapshots(at: starts)
         let unwritten = self.producers.unwrittenTransactions
         let ready = starts.prefix { $0 != lacking && !unwritten.contains($0) }
-        try self.producers.writeDue(at: Set(ready), folder: self.folder, self.fileSystem)
+        try self.producers.writeDue(at: Set(ready), folder: self.folder, self.fileSystem, through: self.changes)
         return ready.count
     }
 
@@ -107,8 +107,8 @@ extension PartitionLog {
 
     /// Must precede the removal of the first segment, so that no crash leaves a damaged spare of an earlier one.
     func removeSpareSnapshot() throws(LogError) {
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.removeIfPresent(SpareSnapshot.path(in: self.folder))
+        try self.changeFolder { folder, fileSystem in
+            try fileSystem.removeIfPresent(SpareSnapshot.path(in: folder))
         }
     }
 
@@ -134,14 +134,15 @@ extension PartitionLog {
             self.producers.table.firstUnstableOffset ?? first < first
                 || !self.abortedTransactions(from: first, to: first).isEmpty
         else { return }
-        // Only the snapshot has a transaction whose commit marker a truncation can still remove.
-        let table =
-            try self.producers.load(first, context: self.replayContext(now: .none)) ?? self.rewoundProducers(to: first)
+        let (producers, context) = (self.producers, self.replayContext(now: .none))
+        let aborted = self.abortedTransactions(from: first, to: first)
         self.isFolderChanged = true
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.replaceContents(
-                of: SpareSnapshot.path(in: self.folder), with: SpareSnapshot.encode(table),
-                durable: false)
+        try self.changeFolder { folder, fileSystem in
+            // Only the snapshot has a transaction whose commit marker a truncation can still remove.
+            let stored = try producers.load(first, context: context)
+            let table = stored ?? producers.table.rewound(to: first, aborted: aborted)
+            try fileSystem.replaceContents(
+                of: SpareSnapshot.path(in: folder), with: SpareSnapshot.encode(table), durable: false)
         }
     }
 

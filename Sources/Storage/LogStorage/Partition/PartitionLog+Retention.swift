@@ -5,10 +5,13 @@ import FileSystem
 package struct RemovableFiles: Sendable {
     let slots: [FileSlot]
     let fileSystem: FileSystemPort
+    let changes: FileChanges
 
     /// Deletes the files. Responses that are being sent from them are not affected. Call it on an I/O thread without
     /// the log's lock. After a crash, remaining files are deleted when the log is opened.
     package func perform() throws(LogError) {
+        // Until its rename is performed, a slot has the path that a compacted segment is about to get.
+        try self.changes.settleLog()
         try LogError.storage { () throws(FileSystemError) in
             for slot in self.slots { try self.fileSystem.removeIfPresent(slot.path) }
         }
@@ -87,7 +90,9 @@ extension PartitionLog {
             for segment in self.segments[..<count] { removed += try self.retire(segment) }
             self.segments.removeFirst(count)
             _ = try LogError.storage { () throws(FileSystemError) in
-                try self.producers.removeSnapshots(folder: self.folder, self.fileSystem) { $0 < start }
+                try self.producers.removeSnapshots(folder: self.folder, self.fileSystem, through: self.changes) {
+                    $0 < start
+                }
             }
             self.deletions.append(PendingDeletion(slots: removed, due: nil))
             self.recoveryPoint = max(self.recoveryPoint, min(start, self.logEndOffset))
@@ -106,7 +111,8 @@ extension PartitionLog {
             if due <= now { removable += self.deletions[index].slots }
         }
         self.deletions.removeAll { ($0.due ?? .distantFuture) <= now }
-        return removable.isEmpty ? nil : RemovableFiles(slots: removable, fileSystem: self.fileSystem)
+        return removable.isEmpty
+            ? nil : RemovableFiles(slots: removable, fileSystem: self.fileSystem, changes: self.changes)
     }
 
     /// Whether there are deleted files whose delay has not passed.

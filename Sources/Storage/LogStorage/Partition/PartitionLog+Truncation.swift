@@ -24,7 +24,7 @@ extension PartitionLog {
             return true
         }
         try self.segments.last { $0.baseOffset <= offset }?.checkChangeable()
-        try self.changing { () throws(LogError) in
+        try self.changingAtOnce { () throws(LogError) in
             self.truncations += 1
             // From the end, so that a crash leaves a prefix of the log.
             var removed: [FileSlot] = []
@@ -64,7 +64,7 @@ extension PartitionLog {
     /// disk.
     package func truncateFully(startingAt offset: Offset, now: Timestamp = .none) throws(LogError) {
         precondition(offset >= 0)
-        try self.changing { () throws(LogError) in
+        try self.changingAtOnce { () throws(LogError) in
             let hadEpochs = self.epochs.latest != nil || self.emptiedEpoch != nil
             try self.retireAllSegments()
             // After a crash, the new log must not find the producers of the old one.
@@ -119,16 +119,19 @@ extension PartitionLog {
     /// Renames the files of a segment so that they are not part of the log. Returns them for deletion.
     func retire(_ segment: LogSegment) throws(LogError) -> [FileSlot] {
         self.isFolderChanged = true
-        var retired: [FileSlot] = []
-        for slot in segment.slots {
-            let path = slot.path
-            try LogError.storage { () throws(FileSystemError) in
-                guard try self.fileSystem.attributes(path) != nil else { return }
-                if try self.moveToTail(slot, of: segment) { return }
-                try slot.rename(to: path + SegmentFileName.deletedSuffix)
-                retired.append(slot)
+        let isKept = try LogError.storage { () throws(FileSystemError) in try self.moveToTail(segment) }
+        let retired = segment.slots.filter { !isKept || $0 !== segment.log }
+        try self.changeFolder { _, fileSystem in
+            for slot in retired {
+                let path = slot.path + SegmentFileName.deletedSuffix
+                if try fileSystem.attributes(slot.path) != nil {
+                    try slot.rename(to: path)
+                } else {
+                    // A later segment may create a file with the old name, which the deletion must not remove.
+                    slot.moved(to: path)
+                }
+                slot.close()
             }
-            slot.close()
         }
         return retired
     }

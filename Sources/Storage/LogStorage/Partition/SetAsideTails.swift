@@ -81,9 +81,13 @@ extension PartitionLog {
     }
 
     /// Renames the log file of a segment that is removed after `keepTail`. That survives a power loss when
-    /// this returns. Returns false for other files, and if no tail is kept.
-    func moveToTail(_ slot: FileSlot, of segment: LogSegment) throws(FileSystemError) -> Bool {
-        guard let tail = self.tailMark, slot === segment.log, segment.size > 0 else { return false }
+    /// this returns. Returns false without a file call if no tail is kept.
+    func moveToTail(_ segment: LogSegment) throws(FileSystemError) -> Bool {
+        let slot = segment.log
+        guard let tail = self.tailMark, segment.size > 0, try self.fileSystem.attributes(slot.path) != nil else {
+            return false
+        }
+        defer { slot.close() }
         try slot.file().synchronize()
         try slot.rename(to: "\(self.folder)/\(tail.fileName(segment.baseOffset))")
         try self.fileSystem.synchronizeDirectory(self.folder)

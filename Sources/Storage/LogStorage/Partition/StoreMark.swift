@@ -84,12 +84,12 @@ extension PartitionLog {
     /// Whether some records of the log are only in the object store.
     package var hasRemoteRecords: Bool { self.logStartOffset < self.segments[0].baseOffset }
 
-    /// Sets or removes the mark. That survives `kill -9` when this returns. After the next flush, a power loss cannot bring
-    /// the old values back.
+    /// Sets or removes the mark. That survives `kill -9` once it is settled, and before any later append does. After the
+    /// next flush, a power loss cannot bring the old values back.
     package func setStoreMark(_ mark: StoreMark?) throws(LogError) {
         guard mark != self.storeMark else { return }
         try self.changing { () throws(LogError) in
-            try StoreMark.write(mark, folder: self.folder, self.fileSystem)
+            try self.changeFolder { folder, fileSystem in try StoreMark.write(mark, folder: folder, fileSystem) }
             self.storeMark = mark
             self.isFolderChanged = true
         }

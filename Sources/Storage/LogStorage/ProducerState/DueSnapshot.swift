@@ -9,8 +9,10 @@ import Synchronization
 /// removes snapshots calls it off first.
 final class DueSnapshot: Sendable {
     let offset: Offset
-    /// Nil once the file is there, or is not to come.
+    /// Nil once the file is there, or is not to come. Never held during a file call.
     private let table: Mutex<ProducerStateTable?>
+    /// Held while the file is created or renamed, before `table`.
+    private let naming = Mutex(())
 
     init(_ table: ProducerStateTable) {
         self.offset = table.endOffset
@@ -20,8 +22,10 @@ final class DueSnapshot: Sendable {
     /// The states, while they are not in the folder.
     var current: ProducerStateTable? { self.table.withLock { $0 } }
 
-    /// The states, which are not written from now on: when this returns, no file appears any more.
-    func callOff() -> ProducerStateTable? { self.table.withLock { $0.take() } }
+    /// The states, which are not written from now on: when this returns, no file appears any more. May wait for the disk.
+    func callOff() -> ProducerStateTable? {
+        self.naming.withLock { _ in self.table.withLock { $0.take() } }
+    }
 
     /// Writes the file, or nothing where the snapshot was called off.
     ///
@@ -32,15 +36,16 @@ final class DueSnapshot: Sendable {
         let temporary = path + ".due.tmp"
         // Under the lock: a log that was called off may have left its folder's name to another one.
         typealias Opened = (states: ProducerStateTable, file: OpenFile)
-        let opened = try self.table.withLock { (table: inout ProducerStateTable?) throws(FileSystemError) -> Opened? in
-            guard let states = table else { return nil }
+        let opened = try self.naming.withLock { (_) throws(FileSystemError) -> Opened? in
+            guard let states = self.current else { return nil }
             return (states, try fileSystem.open(temporary, .createOrTruncate))
         }
         guard let opened else { return }
         try opened.file.write(ProducerSnapshotFile.encode(opened.states).array, at: 0)
         try opened.file.synchronize()
-        try self.table.withLock { (table: inout ProducerStateTable?) throws(FileSystemError) in
-            if table.take() == nil {
+        try self.naming.withLock { (_) throws(FileSystemError) in
+            defer { self.table.withLock { $0 = nil } }
+            if self.current == nil {
                 try fileSystem.removeIfPresent(temporary)
             } else {
                 try fileSystem.rename(temporary, to: path)

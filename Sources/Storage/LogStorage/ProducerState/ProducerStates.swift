@@ -16,7 +16,7 @@ struct ProducerStates: Sendable {
     /// Snapshots that no flush has taken yet, ascending.
     private var due: [DueSnapshot] = []
     /// Snapshots that a flush has taken and may not have written yet.
-    private var taken: [DueSnapshot] = []
+    private(set) var taken: [DueSnapshot] = []
     /// Snapshots in the directory that were not synchronized.
     private var unsynchronized: [Offset] = []
 
@@ -132,23 +132,20 @@ struct ProducerStates: Sendable {
         return self.due.map { (path: Self.path($0.offset, folder: folder), snapshot: $0) }
     }
 
-    /// The folder has another name, and its old one may soon be that of another log: what a flush was about to write
-    /// there is written with the next.
-    mutating func moved() {
-        self.due = self.taken.compactMap { $0.callOff().map { DueSnapshot($0) } } + self.due
-        self.taken = []
-    }
-
     /// Writes the snapshots at `offsets` that are on their way, before the part of the log goes that holds the same states.
     ///
-    /// When it returns, they survive kill -9, and a power loss once a flush prepared later has been performed.
-    mutating func writeDue(at offsets: Set<Offset>, folder: String, _ fileSystem: FileSystemPort) throws(LogError) {
-        for snapshot in self.taken + self.due where offsets.contains(snapshot.offset) {
-            guard let table = snapshot.callOff() else { continue }
+    /// Once `changes` are settled, they survive kill -9, and a power loss once a flush prepared later has been performed.
+    mutating func writeDue(
+        at offsets: Set<Offset>, folder: String, _ fileSystem: FileSystemPort, through changes: FileChanges
+    ) throws(LogError) {
+        for snapshot in self.taken + self.due where offsets.contains(snapshot.offset) && snapshot.current != nil {
+            let path = Self.path(snapshot.offset, folder: folder)
             try LogError.storage { () throws(FileSystemError) in
-                try fileSystem.replaceContents(
-                    of: Self.path(snapshot.offset, folder: folder), with: ProducerSnapshotFile.encode(table).array,
-                    durable: false)
+                try changes.add { () throws(FileSystemError) in
+                    guard let table = snapshot.callOff() else { return }
+                    try fileSystem.replaceContents(
+                        of: path, with: ProducerSnapshotFile.encode(table).array, durable: false)
+                }
             }
             self.unsynchronized.append(snapshot.offset)
         }
@@ -163,12 +160,16 @@ struct ProducerStates: Sendable {
 
     /// Deletes the snapshots for which `isObsolete` is true. Returns whether there were any.
     mutating func removeSnapshots(
-        folder: String, _ fileSystem: FileSystemPort, where isObsolete: (Offset) -> Bool
+        folder: String, _ fileSystem: FileSystemPort, through changes: FileChanges = .immediate,
+        where isObsolete: (Offset) -> Bool
     ) throws(FileSystemError) -> Bool {
-        for snapshot in self.taken + self.due where isObsolete(snapshot.offset) { _ = snapshot.callOff() }
+        let unwritten = (self.taken + self.due).filter { isObsolete($0.offset) }
         self.due.removeAll { isObsolete($0.offset) }
         let obsolete = self.snapshots.filter(isObsolete)
-        for offset in obsolete { try fileSystem.removeIfPresent(Self.path(offset, folder: folder)) }
+        try changes.add { () throws(FileSystemError) in
+            for snapshot in unwritten { _ = snapshot.callOff() }
+            for offset in obsolete { try fileSystem.removeIfPresent(Self.path(offset, folder: folder)) }
+        }
         self.snapshots.removeAll(where: isObsolete)
         self.unsynchronized.removeAll(where: isObsolete)
         return !obsolete.isEmpty
@@ -193,7 +194,7 @@ struct ProducerStates: Sendable {
     }
 
     /// Additional information for rebuilding the state.
-    struct ReplayContext {
+    struct ReplayContext: Sendable {
         var folder: String
         var fileSystem: FileSystemPort
         var logStartOffset: Offset

@@ -152,8 +152,8 @@ extension PartitionLog {
         try self.noteCompactedGaps(upTo: retrieved.gaps.end)
         try self.forgetRemovedRanges()
         try self.changing { () throws(LogError) in
-            try LogError.storage { () throws(FileSystemError) in
-                try self.fileSystem.rename(ticket.temporarySnapshotPath, to: ticket.snapshotPath)
+            try self.changeFolder { _, fileSystem in
+                try fileSystem.rename(ticket.temporarySnapshotPath, to: ticket.snapshotPath)
             }
             self.producers.noteSnapshot(at: retrieved.segment.baseOffset)
             try self.rename(

@@ -36,7 +36,7 @@ package struct UploadTicket: Sendable {
         now: Timestamp, partBytesMax: Int = ObjectLimits.partBytesMax,
         producerBytesMax: Int = ObjectLimits.producerBytesMax
     ) throws(LogError) -> Upload {
-        let log = PartitionLog(self.image)
+        let log = try PartitionLog.settled(self.image)
         var producers = try self.producers(of: log, now: now)
         var upload = Upload(endOffset: self.offsets.upperBound)
         // The log forgets the epochs below its start, so those of the uploaded records come from their batches.

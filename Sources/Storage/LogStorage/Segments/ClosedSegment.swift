@@ -52,7 +52,7 @@ package struct SegmentReplacement: Sendable {
     let folder: String
     let fileSystem: FileSystemPort
 
-    /// Waits until the renames are on disk. Call it without the log's lock after `PartitionLog.replace`.
+    /// Waits until the renames are on disk. Call it without the log's lock once `PartitionLog.replace` is settled.
     package func synchronize() throws(LogError) {
         try LogError.storage { () throws(FileSystemError) in try self.fileSystem.synchronizeDirectory(self.folder) }
     }

@@ -17,7 +17,7 @@ struct SegmentOutline: Hashable, Sendable {
 
 /// Determines which adjacent segments are merged.
 enum SegmentGrouping {
-    /// Limits how long the log's lock is held while segments are replaced.
+    /// Limits how long appends wait for their writes while segments are replaced.
     static let segmentsMax = 32
 
     /// Groups segments that fit into one segment, by their sizes, the sizes of their indexes and the offset range of an
@@ -51,6 +51,9 @@ enum SegmentGrouping {
 }
 
 extension SegmentOutline {
-    /// Whether the age of the first batch is known. Old producers send no time, and the clocks of others are ahead.
-    func hasFirstTimestamp(before now: Timestamp) -> Bool { self.firstTimestamp > 0 && self.firstTimestamp <= now }
+    /// Whether the age of the first batch is known.
+    func hasFirstTimestamp(before now: Timestamp) -> Bool { Self.tellsAge(self.firstTimestamp, now: now) }
+
+    /// Old producers send no time, and the clocks of other producers are ahead.
+    static func tellsAge(_ timestamp: Timestamp, now: Timestamp) -> Bool { timestamp > 0 && timestamp <= now }
 }

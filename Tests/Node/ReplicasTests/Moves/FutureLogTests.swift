@@ -107,6 +107,7 @@ private final class TwoDisks {
                 LeaderBatch(header: batch.header, records: batch.records), requiredAcks: 1, waiter: nil,
                 now: Instant(nanoseconds: 0), time: Self.time)
             guard reply.error == .noError else { throw LogError(.storage, "\(reply.error)") }
+            try partition.write(now: Instant(nanoseconds: 0))
             self.counts.appended = reply.baseOffset + 1
         }
         guard flushing else { return }
@@ -164,6 +165,20 @@ struct FutureLogTests {
         try disks.finish(future, in: store)
         try disks.append(1, to: partition, flushing: false, producer: 7)
         #expect(partition.figures.logEndOffset == 7)
+    }
+
+    @Test("has its queued changes performed before a checkpoint or its removal", arguments: [false, true])
+    func queuedChanges(isRemoved: Bool) throws {
+        let disks = try TwoDisks()
+        let (store, partition, future) = try disks.moving()
+        try disks.finish(future, in: store)
+        try partition.withState { try $0.log.setStoreMark(StoreMark()) }
+        if isRemoved {
+            _ = try store.retire(partition, random: &disks.random)
+        } else {
+            try store.writeCheckpoints([partition])
+        }
+        #expect(disks.disk.content(of: "\(partition.folder)/store-mark") != nil)
     }
 
     @Test("keeps the records that arrive after its copy has caught up, and is listed twice until then")
@@ -320,6 +335,7 @@ struct FutureLogTests {
         let disks = try TwoDisks()
         let (_, partition, _) = try disks.movingCache()
         try partition.withState { try $0.log.changeStoreMark { $0.endOffset = 7 } }
+        try partition.settle()
         #expect(try disks.start(["/b"], offline: ["/a"], named: 1).lost == [])
         let caches = try disks.start().store.closedCaches(of: TwoDisks.id)
         #expect(caches.map(\.directory.path) == ["/b", "/a"])
@@ -330,6 +346,7 @@ struct FutureLogTests {
         let disks = try TwoDisks()
         let (store, partition, _) = try disks.moving()
         try partition.withState { try $0.log.changeStoreMark { ($0.epoch, $0.endOffset) = (1, 4) } }
+        try partition.settle()
         for place in store.directories { try place.directory.setRecoveryPlan("rival") }
         disks.storage = .cloud
         #expect(try disks.start().store.closedCaches(of: TwoDisks.id).isEmpty)

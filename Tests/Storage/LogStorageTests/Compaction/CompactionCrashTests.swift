@@ -61,10 +61,22 @@ struct CompactionCrashTests {
         // The cleanup policy may have changed before the restart, and the checkpoint may be missing.
         [(.compact, true), (.delete, true), (.compact, false)] as [(LogConfiguration.CleanupPolicy, Bool)])
     func everyOperation(ending: CrashTests.Ending, after: (LogConfiguration.CleanupPolicy, Bool)) throws {
+        try Self.interruptEverywhere(ending, after: after, isDeferred: false)
+    }
+
+    @Test("has the same if its changes were deferred", arguments: CrashTests.Ending.allCases)
+    func everyDeferredOperation(ending: CrashTests.Ending) throws {
+        try Self.interruptEverywhere(ending, after: (.compact, true), isDeferred: true)
+    }
+
+    private static func interruptEverywhere(
+        _ ending: CrashTests.Ending, after: (LogConfiguration.CleanupPolicy, Bool), isDeferred: Bool
+    ) throws {
         var operations = 0
         while true {
             let fileSystem = SimulatedFileSystem()
             let log = try Self.fixture(fileSystem).open()
+            if isDeferred { try log.deferChanges() }
             try Self.fill(log, round: 0)
             try log.compact()
             try Self.fill(log, round: 1)

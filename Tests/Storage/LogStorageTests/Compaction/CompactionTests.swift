@@ -69,7 +69,7 @@ struct CompactionTests {
         let log = try Self.fixture().open()
         for key in 0..<100 { try log.put(["\(key)": "1"]) }
         try log.endSegment()
-        let ticket = try #require(try log.prepareCompaction(lastStableOffset: 100, durableEnd: 100, now: 0))
+        let ticket = try #require(log.prepareCompaction(lastStableOffset: 100, durableEnd: 100, now: 0))
         let pass = CompactionPass(ticket, memory: CompactionMemory(), secret: (1, 2))
         #expect([120, 130].map(pass.isBehind) == [false, true])
         let small = CompactionPass(ticket, memory: CompactionMemory(keyBytes: 480), secret: (1, 2))
@@ -332,7 +332,7 @@ struct CompactionTests {
         try log.put(["a": "3"])
         try log.endSegment()
         try log.flush()
-        let ticket = try #require(try log.prepareCompaction(lastStableOffset: 8, durableEnd: 8, now: 0))
+        let ticket = try #require(log.prepareCompaction(lastStableOffset: 8, durableEnd: 8, now: 0))
         let pass = CompactionPass(ticket, memory: CompactionMemory(), secret: (1, 2))
         var replacement: SegmentReplacement?
         while replacement == nil { replacement = try pass.step(bytesMax: 1).replacement }
@@ -431,7 +431,7 @@ struct CompactionTests {
             _ = try log.appendAsLeader([try writer.batch([("a", "1")])], leaderEpoch: 0, now: 1_700_000_000_000)
         }
         try log.put(["a": "2"])
-        let need = try log.compactionNeed(lastStableOffset: 3, now: 1_700_000_003_000)
+        let need = log.compactionNeed(lastStableOffset: 3, now: 1_700_000_003_000)
         #expect(need.delayMilliseconds == 2000)
     }
 }

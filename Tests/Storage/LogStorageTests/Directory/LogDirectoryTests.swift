@@ -94,7 +94,8 @@ struct LogDirectoryTests {
             folder, configuration: LogConfiguration(), recoveryPoint: 0, logStartOffset: 0, isClean: false, seed: 0,
             now: 0)
         try log.append(3)
-        let renamed = try directory.rename(folder, to: .deleted, id: KafkaUUID(high: 1, low: 2), log: log)
+        let renamed = folder.renamed(to: .deleted, id: KafkaUUID(high: 1, low: 2))
+        try log.renameFolder(to: directory.path(of: renamed))
         #expect(try directory.partitionFolders() == [renamed])
         #expect(try log.everything() == [BatchSummary(base: 0, last: 2, epoch: 0)])
         try directory.remove(renamed)

@@ -27,6 +27,8 @@ struct CrashTests {
         var versions: [[BatchSummary]] = [[]]
         /// The records that were durable and not truncated.
         var durable: [BatchSummary] = []
+        /// The number of batches whose writes were still queued after the last complete operation.
+        var unwrittenCount = 0
         /// All appended records, for a restart without any loss.
         var appended: [BatchSummary] { self.versions[self.versions.count - 1] }
 
@@ -66,12 +68,13 @@ struct CrashTests {
 
     /// Appends, rolls, flushes, writes checkpoints, truncates and shuts down. Throws when the disk interrupts it.
     private static func history(
-        _ fileSystem: SimulatedFileSystem, random: inout SeededRandom, record: inout Record
+        _ fileSystem: SimulatedFileSystem, isDeferred: Bool, random: inout SeededRandom, record: inout Record
     ) throws {
         let directory = try self.directory(fileSystem)
         var log = try self.open(directory)
         var epoch: LeaderEpoch = 0
         for _ in 0..<40 {
+            if isDeferred, !log.changes.isDeferred { try log.deferChanges() }
             switch Int.random(in: 0..<20, using: &random) {
             case 0..<11:
                 let count = Int.random(in: 1...4, using: &random)
@@ -82,6 +85,7 @@ struct CrashTests {
             case 11..<15:
                 let flushed = record.appended
                 try log.flush()
+                log.noteWritten()
                 record.durable = flushed
             case 15..<17:
                 try directory.write([self.partition: log.recoveryPoint], .recoveryPoint)
@@ -92,7 +96,11 @@ struct CrashTests {
                 // Like after a leader change, the records have a later epoch.
                 epoch += 1
                 record.truncate(to: target)
-                _ = try log.truncate(to: target)
+                if isDeferred {
+                    try log.completeTruncation(log.prepareTruncation(.end(target)).perform())
+                } else {
+                    _ = try log.truncate(to: target)
+                }
             case 18:
                 epoch += 1
                 try log.assignEpochAtEnd(epoch)
@@ -105,6 +113,7 @@ struct CrashTests {
                 log = try self.open(directory)
                 #expect(try log.everything() == flushed)
             }
+            record.unwrittenCount = record.appended.filter { $0.base >= log.writtenEnd }.count
         }
     }
 
@@ -116,6 +125,17 @@ struct CrashTests {
         "has all flushed records and a prefix of the others, and accepts appends", arguments: Ending.allCases,
         0..<scaled(1, thorough: 4) as Range<UInt64>)
     func everyOperation(ending: Ending, seed: UInt64) throws {
+        try Self.interruptEverywhere(ending, seed: seed, isDeferred: false)
+    }
+
+    @Test(
+        "has the same if its changes were deferred", arguments: Ending.allCases,
+        0..<scaled(1, thorough: 4) as Range<UInt64>)
+    func everyDeferredOperation(ending: Ending, seed: UInt64) throws {
+        try Self.interruptEverywhere(ending, seed: seed, isDeferred: true)
+    }
+
+    private static func interruptEverywhere(_ ending: Ending, seed: UInt64, isDeferred: Bool) throws {
         var operations = 0
         while true {
             let fileSystem = SimulatedFileSystem()
@@ -123,7 +143,7 @@ struct CrashTests {
             var random = SeededRandom(seed: seed)
             var record = Record()
             do {
-                try Self.history(fileSystem, random: &random, record: &record)
+                try Self.history(fileSystem, isDeferred: isDeferred, random: &random, record: &record)
             } catch {
                 #expect(fileSystem.isCrashed, "seed \(seed), operation \(operations): \(error)")
             }
@@ -131,7 +151,7 @@ struct CrashTests {
             ending.restart(fileSystem, seed: seed &* 7919 &+ UInt64(operations))
             try Self.check(fileSystem, record, ending, "\(ending), seed \(seed), operation \(operations)")
             guard isCrashed else { break }
-            operations += scaled(3, thorough: 1)
+            operations += scaled(isDeferred ? 11 : 3, thorough: 1)
         }
         #expect(operations > 50, "the history of seed \(seed) is too short to be worth a test")
     }
@@ -146,8 +166,8 @@ struct CrashTests {
         #expect(record.versions.contains { self.isPrefix(found, of: $0) }, comment)
         #expect(log.logEndOffset == (found.last?.last ?? -1) + 1, comment)
         if ending == .kill {
-            // Only the last append may be missing, or whole segments of a truncation.
-            #expect(found.count >= record.appended.count - 1, comment)
+            // Only queued appends and the last append may be missing, or whole segments of a truncation.
+            #expect(found.count >= record.appended.count - record.unwrittenCount - 1, comment)
         }
         for (entry, next) in zip(log.epochs.entries, log.epochs.entries.dropFirst()) {
             #expect(

@@ -1,4 +1,5 @@
 import ApusCore
+import FileSystem
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
@@ -93,7 +94,7 @@ extension PartitionLog {
         let highWatermark = highWatermark ?? self.logEndOffset
         self.highWatermarkAdvanced(to: highWatermark)
         try self.flush()
-        let ticket = try self.prepareCompaction(
+        let ticket = self.prepareCompaction(
             lastStableOffset: self.lastStableOffset(highWatermark: highWatermark), durableEnd: self.recoveryPoint,
             now: now)
         guard let ticket else { return false }
@@ -104,7 +105,7 @@ extension PartitionLog {
             do { try pass.discard() } catch { throw failure }
             throw failure
         }
-        try self.complete(pass.outcome)
+        if self.complete(pass.outcome) { try pass.outcome.writeRanges() }
         return true
     }
 
@@ -114,6 +115,7 @@ extension PartitionLog {
             if let replacement = progress.replacement {
                 #expect(try self.replace(replacement))
                 pass.replaced()
+                try self.changes.settle()
                 try replacement.synchronize()
             }
             if progress.isFinished { return }
