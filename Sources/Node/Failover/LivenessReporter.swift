@@ -24,8 +24,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     private let steering: ClientSteering
     private let platform: NodePlatform
     private let store: LogStore
-    /// The loops on which clients depend.
-    private let loops: [EventLoop]
+    /// The threads on which clients depend. While the metadata thread hangs, the broker learns of no new leaders.
+    private let threads: [NodePlatform.Executor]
     private let links: BrokerLinks
     private let controller: ControllerChannel
     private let log: Logger
@@ -56,7 +56,11 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         self.steering = steering
         self.platform = platform
         self.store = store
-        self.loops = platform.dataNetwork.loops.loops + [platform.storage]
+        var threads = [platform.onMetadataThread]
+        for loop in platform.dataNetwork.loops.loops + [platform.storage] {
+            threads.append { work in loop.execute(work) }
+        }
+        self.threads = threads
         self.links = BrokerLinks(
             access: PeerAccess(
                 network: platform.controlNetwork, listener: peers.listener, tls: peers.tls, login: peers.login),
@@ -65,7 +69,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         self.log = log
         self.configuration = FailoverConfiguration(replication.configuration.layers)
         self.watch = BrokerWatch(
-            threshold: Threshold(.zero), directoryCount: store.directories.count, loopCount: self.loops.count,
+            threshold: Threshold(.zero), directoryCount: store.directories.count, loopCount: threads.count,
             now: platform.clock.monotonic)
         calls.serve(.beat) { [weak self] _, reply in
             guard let self else { return reply(.failure(.stopping)) }
@@ -140,7 +144,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
                 self.update { $0.flushed(directory: index, now: end) }
             }
         case .ping(let index):
-            self.loops[index].execute { self.update { $0.turned(loop: index) } }
+            let execute = self.threads[index]
+            execute { self.update { $0.turned(loop: index) } }
         case .askStore:
             // The key does not exist, which only a store that works can tell.
             self.platform.objectStore?.get(ObjectKeys.identity(.zero), lane: .writeAhead, on: self.loop) { result in

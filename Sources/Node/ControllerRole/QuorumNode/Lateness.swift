@@ -4,9 +4,11 @@ import ApusCore
 struct Lateness {
     /// When the running flush began.
     var flushStart: Instant?
-    /// When the control loop, which writes the log, last called `beat`.
+    /// When the running job on the files began.
+    private var jobStart: Instant?
+    /// When the control loop last called `beat`.
     private var lastBeat: Instant?
-    /// When the control loop last went on after it was late.
+    /// When the node last went on after it was late.
     private var resumption: Instant?
 
     static let beatInterval = Interval.milliseconds(250)
@@ -19,7 +21,13 @@ struct Lateness {
         self.lastBeat = now
     }
 
-    /// A control loop that goes on counts as late for another second, in which the node learns whether it was fenced.
+    mutating func jobStarted(now: Instant) { self.jobStart = now }
+
+    mutating func jobFinished(now: Instant) {
+        if let start = self.jobStart.take(), now - start > Self.limit { self.resumption = now }
+    }
+
+    /// A node that goes on counts as late for another second, in which the node learns whether it was fenced.
     func isLate(now: Instant) -> Bool {
         if let resumption = self.resumption, now - resumption < Self.limit { return true }
         return self.waits(longerThan: Self.limit, now: now)
@@ -28,6 +36,6 @@ struct Lateness {
     func isHung(now: Instant) -> Bool { self.waits(longerThan: Self.hangLimit, now: now) }
 
     private func waits(longerThan limit: Interval, now: Instant) -> Bool {
-        [self.lastBeat, self.flushStart].compactMap { $0 }.contains { now - $0 > limit }
+        [self.lastBeat, self.jobStart, self.flushStart].compactMap { $0 }.contains { now - $0 > limit }
     }
 }

@@ -5,7 +5,7 @@ package import Raft
 package struct QuorumFigures: Equatable, Sendable {
     package let id: NodeID
     package let role: RaftRole.Name
-    /// The vote and the known leader of this replica; durable, or about to be written.
+    /// The vote and the known leader of this replica, as they are on its disk.
     package let election: ElectionState
     /// The leader of the epoch if this replica is or follows it.
     package let leader: NodeID?
@@ -44,9 +44,12 @@ package struct QuorumFigures: Equatable, Sendable {
         self.snapshot = snapshot
     }
 
-    init(_ raft: RaftNode) {
+    /// A replica takes up a role only when its election state is durable.
+    init(_ raft: RaftNode, durable election: ElectionState) {
+        let isDurable = raft.election == election
         self.init(
-            id: raft.configuration.local.id, role: raft.role.name, election: raft.election, leader: raft.leaderID,
+            id: raft.configuration.local.id, role: isDurable ? raft.role.name : .unattached, election: election,
+            leader: isDurable ? raft.leaderID : nil,
             logStartOffset: raft.log.start.offset, logEndOffset: raft.log.endOffset,
             flushedOffset: raft.flushedOffset, highWatermark: raft.highWatermark, epochs: raft.log.entries,
             snapshot: raft.snapshotID)

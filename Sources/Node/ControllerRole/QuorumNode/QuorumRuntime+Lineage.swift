@@ -143,7 +143,7 @@ extension RaftNode {
 
 extension QuorumRequest {
     /// A response without an epoch or a leader; nil for the requests whose responses never have one.
-    fileprivate func refusal(_ error: ErrorCode) -> QuorumResponse? {
+    func refusal(_ error: ErrorCode) -> QuorumResponse? {
         func failed<Response>(_ empty: Response, _ code: WritableKeyPath<Response, ErrorCode>) -> Response {
             var response = empty
             response[keyPath: code] = error

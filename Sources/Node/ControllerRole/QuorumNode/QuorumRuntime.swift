@@ -26,9 +26,11 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     let log: Logger
     private let pool: BlockingPool
     private let flushes: BlockingPool
+    private let onMetadataThread: NodePlatform.Executor
     /// Terminates the process immediately.
     let halt: @Sendable () -> Void
     private let follower: any QuorumFollower
+    /// After the start, only the jobs of the driver may use it.
     package let metadataLog: LogStorage.MetadataLog
     let disks: MetadataDirectory
     /// Empty without the broker role.
@@ -65,6 +67,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.loop = loop
         self.pool = platform.pool
         self.flushes = platform.quorumFlushes
+        self.onMetadataThread = platform.onMetadataThread
         self.halt = platform.halt
         self.follower = follower
         self.location = location
@@ -124,7 +127,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     /// Thread-safe.
     package var status: QuorumStatus { self.publishedStatus.withLock { $0 } }
 
-    /// Whether the control loop or a flush is late, which the status does not show. Thread-safe.
+    /// Whether the control loop, a job on the files or a flush is late, which the status does not show. Thread-safe.
     package var isStalled: Bool { self.lateness.withLock { $0.isLate(now: self.loop.clock.monotonic) } }
 
     /// Whether that has lasted for seconds. Thread-safe.
@@ -188,13 +191,17 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     }
 
     private func checkStopped() {
-        if self.driver.state.isReadyToStop { self.finishStop() }
+        self.driver.whenIdle { driver in
+            if driver.state.isReadyToStop { self.finishStop() }
+        }
     }
 
     /// Regularly deletes old segments and snapshots.
     private func housekeep() {
-        for path in self.metadataLog.takeDeletedSnapshots() {
-            self.log.info("deleted an old or incomplete metadata snapshot", ["path": LogValue(path)])
+        self.driver.inspectLog { [log = self.log] metadataLog in
+            for path in metadataLog.takeDeletedSnapshots() {
+                log.info("deleted an old or incomplete metadata snapshot", ["path": LogValue(path)])
+            }
         }
         _ = self.loop.schedule(after: .seconds(60)) { [weak self] in
             self?.driver.housekeep()
@@ -252,7 +259,17 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         }
     }
 
+    /// While the disk hangs, other nodes repeat their requests without end. A node has one request in flight otherwise.
+    private static let waitingInputsMax = 4096
+
     private func receive(_ message: QuorumRequest, _ request: Request) {
+        if self.driver.waitingInputCount >= Self.waitingInputsMax, let refusal = message.refusal(.brokerNotAvailable) {
+            return request.respond(quorum: refusal)
+        }
+        self.driver.whenIdle { _ in self.handle(message, request) }
+    }
+
+    private func handle(_ message: QuorumRequest, _ request: Request) {
         if let refusal = self.refusal(of: message, from: request.caller.clientID) {
             return request.respond(quorum: refusal)
         }
@@ -274,12 +291,14 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     // MARK: - State for tests
 
     /// The current state of this replica of the metadata log.
-    package var figures: QuorumFigures { QuorumFigures(self.driver.state) }
+    package var figures: QuorumFigures { QuorumFigures(self.driver.state, durable: self.driver.durableElection) }
 
-    /// The stored batches of the metadata log, not decoded. May block on the disk.
+    /// The stored batches of the metadata log, not decoded. Only for simulations, in which no job runs meanwhile.
     package func storedBatches(from offset: Offset, to endOffset: Offset, bytesMax: Int) throws(LogError) -> ByteSlice {
-        let read = try self.metadataLog.log.read(
-            from: offset, maxBytes: bytesMax, minOneBatch: true, endOffset: endOffset)
+        if let batch = self.driver.unwrittenBatch(at: offset) { return batch }
+        let log = self.metadataLog.log
+        let read = try log.read(
+            from: offset, maxBytes: bytesMax, minOneBatch: true, endOffset: min(endOffset, log.logEndOffset))
         guard let region = read.region else { return ByteSlice([]) }
         return try region.contents()
     }
@@ -312,9 +331,11 @@ extension QuorumRuntime {
             guard let self else { return }
             switch result {
             case .success(let response):
-                if self.showsFork(response) { return self.endAsFork() }
-                self.noteRefusal(in: response)
-                self.driver.receive(response, to: id)
+                self.driver.whenIdle { driver in
+                    if self.showsFork(response) { return self.endAsFork() }
+                    self.noteRefusal(in: response)
+                    driver.receive(response, to: id)
+                }
             case .failure(.unsupported): self.driver.requestIsUnsupported(id)
             case .failure(.failed(let failure)): self.driver.requestFailed(id, failure)
             }
@@ -339,6 +360,17 @@ extension QuorumRuntime {
         }
     }
 
+    func perform(job: @escaping @Sendable () -> Void) {
+        self.lateness.withLock { $0.jobStarted(now: self.loop.clock.monotonic) }
+        self.onMetadataThread {
+            job()
+            self.loop.execute {
+                self.lateness.withLock { $0.jobFinished(now: self.loop.clock.monotonic) }
+                self.driver.jobFinished()
+            }
+        }
+    }
+
     func perform(_ flush: QuorumFlush) {
         self.lateness.withLock { $0.flushStart = self.loop.clock.monotonic }
         let work: @Sendable () -> Void = {
@@ -349,7 +381,8 @@ extension QuorumRuntime {
                 self.loop.execute { self.flushed(flush, failure: error) }
             }
         }
-        if !self.flushes.submit(work) { work() }
+        // The pool has no other work, so it only refuses when the process ends.
+        self.flushes.submit(work)
     }
 
     private func flushed(_ flush: QuorumFlush, failure: LogError?) {
@@ -368,11 +401,8 @@ extension QuorumRuntime {
         }
     }
 
-    func load(_ snapshot: MetadataSnapshot) throws(QuorumError) {
-        let id = snapshot.id
+    func load(_ records: [MetadataRecord], of id: SnapshotID) throws(QuorumError) {
         self.log.info("loading a metadata snapshot", ["end": LogValue(id.offset), "epoch": LogValue(id.epoch)])
-        var records: [MetadataRecord] = []
-        try snapshot.forEachBatch { records.append(contentsOf: $0.records) }
         self.adopt(records.compactMap(QuorumLineage.init(record:)).last ?? QuorumLineage())
         try self.follower.loaded(records, endOffset: id.offset, epoch: id.epoch)
     }
@@ -444,7 +474,7 @@ extension QuorumRuntime {
                 self.loop.execute { self.driver.snapshotAbandoned(id) }
             }
         }
-        if !self.pool.submit(work) { work() }
+        if !self.pool.submit(work) { self.driver.snapshotAbandoned(id) }
     }
 
     func report(_ anomaly: RaftAnomaly) {

@@ -20,6 +20,7 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let computing: BlockingPool
     private let quorumFlushes: BlockingPool
+    private let metadataThread: BlockingPool
     /// Never stopped, because a thread may wait for a disk that hangs.
     private let diskProbes: BlockingPool
     private let objectStore: ObjectStore?
@@ -55,6 +56,7 @@ package final class NodeServer: Sendable {
             self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
             self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
+            self.metadataThread = try BlockingPool(threadCount: 1, name: "metadata")
             self.diskProbes = try BlockingPool(threadCount: 16, name: "probe", startsOnDemand: true)
         } catch {
             throw StartError(.system, "cannot create the node's threads: \(error)")
@@ -72,6 +74,8 @@ package final class NodeServer: Sendable {
             halt: { _exit(1) })
         platform.computing = self.computing
         platform.quorumFlushes = self.quorumFlushes
+        let metadataThread = self.metadataThread
+        platform.onMetadataThread = { work in _ = metadataThread.submit(work) }
         platform.diskProbes = self.diskProbes
         platform.openFilesMax = descriptors.openFilesMax
         platform.memoryBytes = ControlGroups.usableMemory
@@ -182,6 +186,7 @@ package final class NodeServer: Sendable {
         self.pool.stop()
         self.computing.stop()
         self.quorumFlushes.stop()
+        self.metadataThread.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
     }

@@ -10,10 +10,10 @@ import Raft
 extension QuorumDriver {
     func carryOut(_ effect: RaftEffect) throws(QuorumError) {
         switch effect {
-        case .persist(let election): try self.persist(election)
+        case .persist(let election): self.persist(election)
         case .send(let id, let node, let request): self.send(request, id: id, to: node)
-        case .respond(let id, let response): try self.respond(id, response)
-        case .truncate(let offset): try self.truncate(to: offset)
+        case .respond(let id, let response): self.respond(id, response)
+        case .truncate(let offset): self.truncate(to: offset)
         case .appendLeaderChange(let change):
             try self.append(control: MetadataBatchBuilding.records(of: change), voters: change.initialVoters)
         case .appendVoters(let voters, let isUpgrade):
@@ -21,36 +21,31 @@ extension QuorumDriver {
             try self.append(control: VoterRecords.records(of: voters, isFirst: isUpgrade), voters: voters)
         case .appendFetchedRecords: try self.appendFetched()
         case .appendSnapshotPiece(let id, let position): try self.appendPiece(of: id, at: position)
-        case .installSnapshot(let id): try self.install(id)
+        case .installSnapshot(let id): self.install(id)
         case .becameLeader(let epoch): self.port.leaderChanged(to: self.configuration.raft.local.id, epoch: epoch)
         case .leadershipEstablished(let epoch): self.port.leadershipEstablished(epoch)
         case .resigned(let epoch): self.port.leadershipLost(epoch)
         case .becameFollower(let leader, let epoch): self.port.leaderChanged(to: leader, epoch: epoch)
         case .leaderLost(let epoch): self.port.leaderChanged(to: nil, epoch: epoch)
-        case .highWatermarkAdvanced(let offset): try self.apply(upTo: offset)
+        case .highWatermarkAdvanced(let offset): self.apply(upTo: offset)
         case .setTimer(let instant): self.port.setTimer(at: instant)
         case .report(let anomaly): self.port.report(anomaly)
         }
     }
 
-    /// Executes an operation on the log.
-    func stored<Result: ~Copyable>(_ body: () throws(LogError) -> Result) throws(QuorumError) -> Result {
-        do throws(LogError) {
-            return try body()
-        } catch {
-            throw .storage(error)
-        }
-    }
-
     // MARK: Quorum state
 
-    private func persist(_ election: ElectionState) throws(QuorumError) {
+    private func persist(_ election: ElectionState) {
         let state = QuorumState(
             leaderID: election.leaderID ?? .none, leaderEpoch: election.epoch,
             votedID: election.voted?.id ?? .none,
             votedDirectoryID: self.raft.isDynamic ? election.voted?.directoryID ?? .zero : nil,
             voters: self.raft.isDynamic ? nil : self.raft.voters.voters.map(\.id))
-        try self.stored { () throws(LogError) in try self.log.write(state) }
+        self.withFiles { (files) throws(QuorumError) in
+            try files.write(state)
+        } then: { driver, _ in
+            driver.durableElection = election
+        }
     }
 
     // MARK: Requests and responses
@@ -63,7 +58,7 @@ extension QuorumDriver {
         self.port.send(self.translator.wire(request), id: id, to: node, at: endpoint)
     }
 
-    private func respond(_ id: InboundRequestID, _ response: RaftResponse) throws(QuorumError) {
+    private func respond(_ id: InboundRequestID, _ response: RaftResponse) {
         guard let (inquiry, listenerName) = self.inquiries.removeValue(forKey: id) else {
             preconditionFailure("the request was already answered")
         }
@@ -73,48 +68,47 @@ extension QuorumDriver {
         }
         switch (response, inquiry) {
         case (.fetch(_, let fetched), .fetch(let bytesMax)):
-            var payload = RecordsPayload.null
-            if case .records(let range) = fetched.content { payload = try self.records(range, bytesMax: bytesMax) }
-            self.port.respond(self.translator.wire(response, payload: payload), to: id)
+            guard case .records(let range) = fetched.content, !range.isEmpty else {
+                return self.port.respond(self.translator.wire(response, payload: .null), to: id)
+            }
+            self.respond(id, response, records: range, bytesMax: bytesMax)
         case (.fetchSnapshot(let header, let piece), .fetchSnapshot(let bytesMax)):
-            let (response, payload) = try self.answer(header, piece, bytesMax: bytesMax)
-            self.port.respond(self.translator.wire(response, payload: payload), to: id)
+            guard header.error == .noError else {
+                return self.port.respond(self.translator.wire(response, payload: .null), to: id)
+            }
+            self.respond(id, header, piece: piece, bytesMax: bytesMax)
         case (.vote, _), (.beginQuorumEpoch, _), (.endQuorumEpoch, _), (.fetch, _), (.fetchSnapshot, _),
             (.changeVoters, _), (.supportedVersions, _):
             self.port.respond(self.translator.wire(response, to: inquiry), to: id)
         }
     }
 
-    /// The records are copied to memory, because a truncation may replace them in the file.
-    private func records(_ range: Range<Offset>, bytesMax: Int) throws(QuorumError) -> RecordsPayload {
-        try self.stored { () throws(LogError) in
-            let read = try self.log.log.read(
-                from: range.lowerBound, maxBytes: bytesMax, minOneBatch: true, endOffset: range.upperBound)
-            return try read.region.map { (region) throws(LogError) in .bytes(try region.contents()) } ?? .null
+    private func respond(_ id: InboundRequestID, _ response: RaftResponse, records: Range<Offset>, bytesMax: Int) {
+        self.withFiles { (files) throws(QuorumError) in
+            try files.batches(in: records, bytesMax: bytesMax)
+        } then: { driver, batches in
+            let payload = batches.map { RecordsPayload.bytes($0) } ?? .null
+            driver.port.respond(driver.translator.wire(response, payload: payload), to: id)
         }
     }
 
-    private func answer(
-        _ header: RaftResponse.Header, _ piece: RaftResponse.SnapshotPiece, bytesMax: Int
-    ) throws(QuorumError) -> (RaftResponse, RecordsPayload) {
-        guard header.error == .noError else { return (.fetchSnapshot(header, piece), .null) }
-        var header = header
-        var piece = piece
-        let id = SnapshotID(piece.snapshotID)
-        guard let size = try self.stored({ () throws(LogError) in try self.log.size(of: id) }) else {
-            header.error = .snapshotNotFound
-            return (.fetchSnapshot(header, piece), .null)
+    private func respond(
+        _ id: InboundRequestID, _ header: RaftResponse.Header, piece: RaftResponse.SnapshotPiece, bytesMax: Int
+    ) {
+        self.withFiles { (files) throws(QuorumError) in
+            try files.piece(of: SnapshotID(piece.snapshotID), at: piece.position, bytesMax: bytesMax)
+        } then: { driver, found in
+            var header = header
+            var piece = piece
+            var payload = RecordsPayload.null
+            if let found, piece.position < found.fileSize {
+                piece.size = found.fileSize
+                payload = .bytes(found.bytes)
+            } else {
+                header.error = found == nil ? .snapshotNotFound : .positionOutOfRange
+            }
+            driver.port.respond(driver.translator.wire(.fetchSnapshot(header, piece), payload: payload), to: id)
         }
-        guard piece.position < size else {
-            header.error = .positionOutOfRange
-            return (.fetchSnapshot(header, piece), .null)
-        }
-        piece.size = size
-        let position = piece.position
-        let region = try self.stored { () throws(LogError) in
-            try self.log.region(of: id, position: position, maxBytes: bytesMax)
-        }
-        return (.fetchSnapshot(header, piece), region.map { .file($0) } ?? .null)
     }
 
     // MARK: The log
@@ -125,17 +119,16 @@ extension QuorumDriver {
             control: records, at: self.endOffset, epoch: self.leaderEpoch, timestamp: self.port.wallClock,
             scratch: self.scratch)
         let lastOffset = self.endOffset + Int64(records.count - 1)
-        try self.append(batch, voterSets: voters.map { [VoterHistory.Entry(offset: lastOffset, voters: $0)] } ?? [])
+        let voterSets = voters.map { [VoterHistory.Entry(offset: lastOffset, voters: $0)] } ?? []
+        self.append(batch, recordCount: records.count, voterSets: voterSets)
     }
 
-    /// Appends a batch of this node's own epoch and reports it to `RaftNode`.
-    func append(_ batch: ByteSlice, voterSets: [VoterHistory.Entry] = []) throws(QuorumError) {
-        let result = try self.stored { () throws(LogError) in
-            try self.log.log.appendAsFollower(batch, now: self.port.wallClock)
-        }
-        precondition(result.logEndOffset > result.previousEndOffset)
+    /// Reports a batch of this node's own epoch to `RaftNode`, and keeps the batch for the next job.
+    func append(_ batch: ByteSlice, recordCount: Int, voterSets: [VoterHistory.Entry] = []) {
+        precondition(recordCount > 0)
         let run = RaftNode.AppendedRun(
-            epoch: self.leaderEpoch, baseOffset: result.previousEndOffset, endOffset: result.logEndOffset)
+            epoch: self.leaderEpoch, baseOffset: self.endOffset, endOffset: self.endOffset + Int64(recordCount))
+        self.unwritten.append(UnwrittenBatch(bytes: batch, offsets: run.baseOffset..<run.endOffset))
         self.ownBatches.append(run)
         self.effects += self.raft.appended([run], voterSets: voterSets, now: self.port.now)
     }
@@ -146,27 +139,27 @@ extension QuorumDriver {
             self.effects += self.raft.appendRefused(now: self.port.now)
             return
         }
+        let bytes = self.payload[0..<batches.byteCount]
         var voterSets: [VoterHistory.Entry] = []
         // The log rejects all batches if a checksum is wrong.
-        for batch in RecordBatchSequence(self.payload[0..<batches.byteCount])
-        where batch.header.isControl && batch.hasValidChecksum {
+        for batch in RecordBatchSequence(bytes) where batch.header.isControl && batch.hasValidChecksum {
             voterSets += try VoterRecords.sets(in: batch, scratch: self.scratch)
         }
-        do throws(LogError) {
-            _ = try self.log.log.appendAsFollower(
-                self.payload[0..<batches.byteCount], now: self.port.wallClock)
-        } catch {
-            guard error.code == .corruptBatch || error.code == .offsetsOutOfOrder else { throw .storage(error) }
-            self.effects += self.raft.appendRefused(now: self.port.now)
-            return
+        let time = self.port.wallClock
+        self.withFiles { (files) throws(QuorumError) in
+            try files.append(fetched: bytes, now: time)
+        } then: { driver, endOffset in
+            guard let endOffset else {
+                driver.effects += driver.raft.appendRefused(now: driver.port.now)
+                return
+            }
+            precondition(endOffset == batches.range?.upperBound)
+            driver.effects += driver.raft.appended(batches.runs, voterSets: voterSets, now: driver.port.now)
         }
-        precondition(self.log.log.logEndOffset == batches.range?.upperBound)
-        self.effects += self.raft.appended(batches.runs, voterSets: voterSets, now: self.port.now)
     }
 
-    private func truncate(to offset: Offset) throws(QuorumError) {
-        try self.stored { () throws(LogError) in try self.log.truncate(to: offset) }
-        precondition(self.log.log.logEndOffset == offset, "the truncation offset is within a batch")
+    private func truncate(to offset: Offset) {
+        self.withFiles { (files) throws(QuorumError) in try files.truncate(to: offset) }
     }
 
     // MARK: Snapshot download
@@ -174,58 +167,43 @@ extension QuorumDriver {
     private func appendPiece(of id: OffsetAndEpoch, at position: Int64) throws(QuorumError) {
         guard !MetadataLeap.separates(self.endOffset, from: id.offset) else { throw .replacedQuorum }
         let payload = self.payload
-        try self.stored { () throws(LogError) in
-            if position == 0 { self.download = try self.log.beginSnapshot(SnapshotID(id)) }
-            try self.download?.append(payload)
+        self.withFiles { (files) throws(QuorumError) in
+            try files.append(piece: payload, of: SnapshotID(id), at: position)
         }
     }
 
-    private func install(_ id: OffsetAndEpoch) throws(QuorumError) {
-        guard let download = self.download.take() else { preconditionFailure("no snapshot is being downloaded") }
-        let snapshotID = SnapshotID(id)
-        do throws(LogError) {
-            try download.finish()
-        } catch {
-            guard error.code == .corruptFile else { throw .storage(error) }
-            self.effects += self.raft.snapshotRefused(now: self.port.now)
-            return
+    private func install(_ id: OffsetAndEpoch) {
+        let time = self.port.wallClock
+        self.withFiles { (files) throws(QuorumError) in
+            try files.installDownload(SnapshotID(id), now: time)
+        } then: { (driver, snapshot) throws(QuorumError) in
+            guard let snapshot else {
+                driver.effects += driver.raft.snapshotRefused(now: driver.port.now)
+                return
+            }
+            try driver.load(snapshot)
+            driver.effects += driver.raft.snapshotInstalled(id, voters: snapshot.voters, now: driver.port.now)
         }
-        self.log.finished(snapshotID)
-        try self.stored { () throws(LogError) in try self.log.install(snapshotID, now: self.port.wallClock) }
-        let snapshot = MetadataSnapshot(id: snapshotID, log: self.log)
-        let voters = try snapshot.voters()
-        try self.port.load(snapshot)
-        self.appliedOffset = snapshotID.offset
-        self.appliedBytes = 0
-        self.effects += self.raft.snapshotInstalled(id, voters: voters, now: self.port.now)
     }
 
     // MARK: Committed records
 
+    func load(_ snapshot: MetadataFiles.Snapshot) throws(QuorumError) {
+        try self.port.load(snapshot.records, of: snapshot.id)
+        self.appliedOffset = snapshot.id.offset
+        self.appliedBytes = 0
+    }
+
     /// Passes all new committed batches below `offset` to the port.
-    ///
-    /// The node cannot continue without reading them. A corrupt batch is read a second time, because the error may have
-    /// occurred while reading.
-    private func apply(upTo offset: Offset) throws(QuorumError) {
+    private func apply(upTo offset: Offset) {
         self.ownBatches.removeAll { $0.endOffset <= offset }
-        var damagedAt = Offset.unknown
-        while self.appliedOffset < offset {
-            let from = self.appliedOffset
-            guard case .bytes(let bytes) = try self.records(from..<offset, bytesMax: QuorumTranslator.bytesMax) else {
-                preconditionFailure("the committed offset is above the log end offset")
-            }
-            for batch in RecordBatchSequence(bytes) where batch.header.nextOffset > self.appliedOffset {
-                let decoded: MetadataBatch
-                do throws(QuorumError) {
-                    decoded = try MetadataBatch(batch, scratch: self.scratch)
-                } catch {
-                    guard damagedAt != self.appliedOffset else { throw error }
-                    damagedAt = self.appliedOffset
-                    break
-                }
-                try self.tell(decoded)
-            }
-            precondition(self.appliedOffset > from || damagedAt == from, "cannot read committed records")
+        guard self.appliedOffset < offset else { return }
+        let range = self.appliedOffset..<offset
+        self.withFiles { (files) throws(QuorumError) in
+            try files.decodedBatches(in: range)
+        } then: { (driver, batches) throws(QuorumError) in
+            for batch in batches { try driver.tell(batch) }
+            driver.apply(upTo: offset)
         }
     }
 

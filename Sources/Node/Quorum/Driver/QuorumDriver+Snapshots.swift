@@ -6,7 +6,7 @@ import Raft
 /// Creates snapshots and deletes the records that they contain.
 extension QuorumDriver {
     func askForSnapshot() {
-        guard !self.isSnapshotPending, self.appliedOffset > self.log.latestSnapshot?.offset ?? 0 else { return }
+        guard !self.isSnapshotPending, self.appliedOffset > self.raft.snapshotID?.offset ?? 0 else { return }
         let interval = self.configuration.snapshotInterval
         let isOld = interval > .zero && self.port.now >= self.lastSnapshotAt + interval
         guard isOld || self.appliedBytes >= self.configuration.snapshotBytes else { return }
@@ -32,7 +32,7 @@ extension QuorumDriver {
     /// The parameters for writing the snapshot that `snapshotIsDue` requested, on any thread.
     package func planSnapshot(_ id: SnapshotID, lastContainedTimestamp: Timestamp) -> MetadataSnapshotPlan {
         MetadataSnapshotPlan(
-            id: id, place: self.log.snapshotPlace, voters: self.snapshotVoters,
+            id: id, place: self.snapshotPlace, voters: self.snapshotVoters,
             lastContainedTimestamp: lastContainedTimestamp, timestamp: self.port.wallClock)
     }
 
@@ -40,9 +40,8 @@ extension QuorumDriver {
     package func snapshotFinished(_ id: SnapshotID) {
         self.work { (driver) throws(QuorumError) in
             driver.isSnapshotPending = false
-            driver.log.finished(id)
             driver.raft.snapshotCreated(OffsetAndEpoch(id))
-            try driver.clean()
+            driver.clean(adding: id)
         }
     }
 
@@ -54,33 +53,19 @@ extension QuorumDriver {
     /// Deletes the oldest snapshots and the records before the next one while they are too large or too old. Then
     /// passes obsolete files to the port for deletion. Call it periodically.
     package func housekeep() {
-        self.work { (driver) throws(QuorumError) in try driver.clean() }
+        self.work { driver in driver.clean() }
     }
 
-    private func clean() throws(QuorumError) {
-        while self.log.snapshots.count >= 2, try self.isOldestSuperfluous() {
-            // After a download, the log starts behind the oldest snapshots.
-            let start = self.log.log.logStartOffset
-            guard let next = self.log.snapshots.dropFirst().first(where: { $0.offset > start }) else { break }
-            let hasMoved = try self.stored { () throws(LogError) in
-                try self.log.deleteBefore(next, now: self.port.wallClock)
-            }
-            guard hasMoved else { break }
-            self.raft.logStartAdvanced(to: next.offset)
+    private func clean(adding snapshot: SnapshotID? = nil) {
+        let configuration = self.configuration
+        let now = self.port.now
+        let time = self.port.wallClock
+        self.withFiles { (files) throws(QuorumError) -> MetadataFiles.Cleaning in
+            if let snapshot { files.log.finished(snapshot) }
+            return try files.clean(configuration, now: now, time: time)
+        } then: { driver, cleaning in
+            if let offset = cleaning.logStartOffset { driver.raft.logStartAdvanced(to: offset) }
+            if let files = cleaning.removable { driver.port.remove(files) }
         }
-        if let files = self.log.log.takeRemovableFiles(now: self.port.now) { self.port.remove(files) }
-    }
-
-    private func isOldestSuperfluous() throws(QuorumError) -> Bool {
-        let size = try self.stored { () throws(LogError) in
-            var size = self.log.log.size
-            for id in self.log.snapshots { size += try self.log.size(of: id) ?? 0 }
-            return size
-        }
-        if self.configuration.retentionBytes >= 0, size > self.configuration.retentionBytes { return true }
-        guard self.configuration.retentionMilliseconds >= 0 else { return false }
-        let timestamp = try MetadataSnapshot(id: self.log.snapshots[0], log: self.log).lastContainedTimestamp()
-        guard let timestamp else { return false }
-        return self.port.wallClock - timestamp > self.configuration.retentionMilliseconds
     }
 }

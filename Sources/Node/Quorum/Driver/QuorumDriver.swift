@@ -8,21 +8,32 @@ package import Raft
 /// Connects `RaftNode` to its environment: passes events to it, and executes its effects in order, with the metadata
 /// log, the quorum state file and a `QuorumPort`. Makes no decisions.
 ///
-/// Confined to the thread of its owner. During a call to the port, the port may call `append`; all other inputs must be
-/// separate calls, except for `upgradeKRaftVersion`.
+/// Confined to the thread of its owner, on which it makes no file call after `init`. An effect that needs a file becomes a
+/// job for another thread. Later effects and all inputs except `append` wait for the job. So a node whose disk hangs is
+/// silent in the quorum, and the other voters replace it as leader.
 ///
 /// Durability: a vote or an epoch is durable before any other node receives it. Records are acknowledged, and counted
 /// by the leader, only after they were flushed. Committed records survive the loss of any minority of voters.
 package final class QuorumDriver {
+    typealias Step = (QuorumDriver) throws(QuorumError) -> Void
+
     let configuration: QuorumConfiguration
     let translator: QuorumTranslator
-    let log: MetadataLog
+    let files: MetadataFiles
+    let snapshotPlace: SnapshotPlace
     let port: any QuorumPort
     let scratch = CompressionScratch()
     var raft: RaftNode
     /// Effects of `RaftNode` that were not executed yet.
     var effects: [RaftEffect] = []
     private var isWorking = false
+    /// What follows the running job; nil if no job is running.
+    var afterJob: Step?
+    /// The inputs that arrived during a job or a call of the port. The owner limits them with `waitingInputCount`.
+    private var waitingInputs: [(QuorumDriver) -> Void] = []
+    private var isTakingInputs = false
+    /// The content of the quorum state file. `state.election` is ahead of it while the file is written.
+    package internal(set) var durableElection: ElectionState
     /// The driver has failed and ignores all inputs.
     package private(set) var isStopped = false
     /// The parameters of pending requests.
@@ -32,8 +43,8 @@ package final class QuorumDriver {
     /// The bytes of the response that `RaftNode` is processing.
     var payload = ByteSlice.empty
     private var isFlushing = false
-    /// The snapshot that is being downloaded.
-    var download: SnapshotWriter?
+    /// The batches that no finished job has written. The next flush or fetch starts a job.
+    var unwritten: [UnwrittenBatch] = []
     /// The batches that this node has appended as leader and not applied yet.
     var ownBatches: [RaftNode.AppendedRun] = []
 
@@ -57,10 +68,13 @@ package final class QuorumDriver {
         translator.fetchBytesMax = configuration.fetchBytesMax
         translator.fetchSnapshotBytesMax = configuration.fetchSnapshotBytesMax
         self.translator = translator
-        self.log = log
+        self.files = MetadataFiles(log)
+        self.snapshotPlace = log.snapshotPlace
         self.port = port
         self.lastSnapshotAt = port.now
-        self.raft = try Self.recovered(configuration.raft, log, wallClock: port.wallClock, seed: seed)
+        let raft = try Self.recovered(configuration.raft, log, wallClock: port.wallClock, seed: seed)
+        self.raft = raft
+        self.durableElection = raft.election
     }
 
     // MARK: State
@@ -74,6 +88,9 @@ package final class QuorumDriver {
     /// The current epoch, in which this node may be leader.
     package var leaderEpoch: LeaderEpoch { self.raft.epoch }
 
+    /// The number of inputs that wait for the disk.
+    package var waitingInputCount: Int { self.waitingInputs.count }
+
     // MARK: Inputs
 
     /// Sets `RaftNode.silenceMax`. The port may call it too.
@@ -82,11 +99,13 @@ package final class QuorumDriver {
     /// The first input: passes the latest snapshot to the port and starts `RaftNode`.
     package func start() {
         self.work { (driver) throws(QuorumError) in
-            if let id = driver.log.latestSnapshot, id.offset > 0 {
-                try driver.port.load(MetadataSnapshot(id: id, log: driver.log))
-                driver.appliedOffset = id.offset
+            driver.withFiles { (files) throws(QuorumError) -> MetadataFiles.Snapshot? in
+                guard let id = files.log.latestSnapshot, id.offset > 0 else { return nil }
+                return try files.snapshot(id)
+            } then: { (driver, snapshot) throws(QuorumError) in
+                if let snapshot { try driver.load(snapshot) }
+                driver.effects += driver.raft.start(now: driver.port.now)
             }
-            driver.effects += driver.raft.start(now: driver.port.now)
         }
     }
 
@@ -161,14 +180,13 @@ package final class QuorumDriver {
     /// A flush requested from the port has completed.
     package func flushed(_ flush: QuorumFlush, failure: LogError? = nil) {
         self.work { (driver) throws(QuorumError) in
-            driver.isFlushing = false
-            if let failure {
-                driver.log.log.fail()
-                throw .storage(failure)
+            if let failure { throw .storage(failure) }
+            driver.withFiles { (files) throws(QuorumError) in
+                try files.complete(flush.log)
+            } then: { driver, _ in
+                driver.isFlushing = false
+                driver.effects += driver.raft.flushed(flush.quorum, now: driver.port.now)
             }
-            driver.log.log.completeFlush(flush.log)
-            try driver.stored { () throws(LogError) in try driver.log.noteFlushed() }
-            driver.effects += driver.raft.flushed(flush.quorum, now: driver.port.now)
         }
     }
 
@@ -189,13 +207,13 @@ package final class QuorumDriver {
     /// Appends records in order, in one batch if `isAtomic` is true, otherwise in as many as necessary.
     ///
     /// - Returns: the offset of the first record; nil if this node is no longer leader or if there are no records. The
-    ///   records are in the page cache, and safe when they are reported as committed.
+    ///   records are only in memory, and safe when they are reported as committed.
     /// - Throws: `records` if a record cannot be encoded or a batch would be too large. Nothing was appended in this
     ///   case, and the node can continue.
     package func append(_ records: [MetadataRecord], isAtomic: Bool) throws(QuorumError) -> Offset? {
-        guard self.raft.isLeader, !self.isStopped, !records.isEmpty else { return nil }
+        guard self.mayAppend, !records.isEmpty else { return nil }
         let baseOffset = self.endOffset
-        var batches: [ByteSlice] = []
+        var batches: [(bytes: ByteSlice, recordCount: Int)] = []
         var rest = records[...]
         while !rest.isEmpty {
             let count = isAtomic ? rest.count : min(rest.count, Self.batchRecordsMax)
@@ -208,14 +226,17 @@ package final class QuorumDriver {
                 throw .records(
                     RecordError(.messageTooLarge, "a batch of metadata has more than \(Self.batchBytesMax) bytes"))
             }
-            batches.append(batch)
+            batches.append((batch, count))
             rest = rest.dropFirst(count)
         }
-        self.work { (driver) throws(QuorumError) in
-            for batch in batches { try driver.append(batch) }
+        self.run { driver in
+            for batch in batches { driver.append(batch.bytes, recordCount: batch.recordCount) }
         }
         return self.isStopped ? nil : baseOffset
     }
+
+    /// The leader change record comes first in an epoch. It is appended when the election is durable.
+    private var mayAppend: Bool { self.raft.isLeader && self.raft.log.lastEpoch == self.raft.epoch && !self.isStopped }
 
     /// The maximum number of records per batch, unless the records are atomic.
     private static let batchRecordsMax = 1000
@@ -224,26 +245,59 @@ package final class QuorumDriver {
 
     // MARK: Execution
 
-    /// Executes an input and then all effects of `RaftNode`. Within another input, only the input is executed, and the
-    /// outer call executes the effects.
-    func work(_ input: (QuorumDriver) throws(QuorumError) -> Void) {
+    /// Calls `body` when all earlier inputs and their effects are executed, unless the driver has failed. The first input
+    /// of `body` does not wait, so `body` can choose it by `state`.
+    package func whenIdle(_ body: @escaping (QuorumDriver) -> Void) {
         guard !self.isStopped else { return }
+        if self.isIdle { body(self) } else { self.waitingInputs.append(body) }
+    }
+
+    private var isIdle: Bool { !self.isWorking && self.afterJob == nil }
+
+    /// Executes an input in its turn.
+    func work(_ input: @escaping Step) {
+        self.whenIdle { $0.run(input) }
+    }
+
+    /// Executes `step` at once, and then effects and waiting inputs until one of them starts a job. Within a call of the
+    /// port, the outer call executes the effects.
+    func run(_ step: Step) {
+        guard !self.isStopped else { return }
+        let isNested = self.isWorking
+        self.isWorking = true
         do throws(QuorumError) {
-            try input(self)
-            guard !self.isWorking else { return }
-            self.isWorking = true
-            defer { self.isWorking = false }
-            repeat {
-                while !self.effects.isEmpty, !self.isStopped { try self.carryOut(self.effects.removeFirst()) }
-                self.payload = .empty
-                try self.startFlush()
-                self.askForSnapshot()
-            } while !self.effects.isEmpty && !self.isStopped
-            self.reportMembership()
+            try step(self)
+            if !isNested { try self.carryOutEffects() }
         } catch {
             self.isStopped = true
             self.effects.removeAll()
+            self.waitingInputs.removeAll()
             self.port.failed(error)
+        }
+        self.isWorking = isNested
+        self.takeWaitingInputs()
+    }
+
+    private func carryOutEffects() throws(QuorumError) {
+        while self.afterJob == nil, !self.isStopped {
+            guard self.effects.isEmpty else {
+                try self.carryOut(self.effects.removeFirst())
+                continue
+            }
+            self.payload = .empty
+            self.askForSnapshot()
+            self.reportMembership()
+            if self.effects.isEmpty { return self.startFlush() }
+        }
+    }
+
+    private func takeWaitingInputs() {
+        guard !self.isTakingInputs else { return }
+        self.isTakingInputs = true
+        defer { self.isTakingInputs = false }
+        while self.isIdle, !self.waitingInputs.isEmpty {
+            let input = self.waitingInputs.removeFirst()
+            input(self)
         }
     }
 
@@ -256,18 +310,18 @@ package final class QuorumDriver {
     }
 
     /// There is only one flush at a time. The next flush covers records appended meanwhile.
-    private func startFlush() throws(QuorumError) {
+    private func startFlush() {
         guard self.raft.needsFlush, !self.isFlushing else { return }
-        do throws(LogError) {
-            let ticket = self.raft.flushTicket
-            guard let flush = try self.log.log.prepareFlush() else {
-                self.effects += self.raft.flushed(ticket, now: self.port.now)
+        let ticket = self.raft.flushTicket
+        self.withFiles { (files) throws(QuorumError) in
+            try files.prepareFlush()
+        } then: { driver, flush in
+            guard let flush else {
+                driver.effects += driver.raft.flushed(ticket, now: driver.port.now)
                 return
             }
-            self.isFlushing = true
-            self.port.perform(QuorumFlush(quorum: ticket, log: flush))
-        } catch {
-            throw .storage(error)
+            driver.isFlushing = true
+            driver.port.perform(QuorumFlush(quorum: ticket, log: flush))
         }
     }
 }

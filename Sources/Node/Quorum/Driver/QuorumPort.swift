@@ -1,4 +1,5 @@
 package import ApusCore
+package import KafkaStoredMessages
 package import LogStorage
 package import Raft
 
@@ -22,6 +23,9 @@ package protocol QuorumPort: AnyObject {
     /// Call `timerFired` at `instant`. The new timer replaces the previous one.
     func setTimer(at instant: Instant)
 
+    /// Call `job` on a thread that may block, then `jobFinished` on the driver's thread. The job must not wait for a flush.
+    func perform(job: @escaping @Sendable () -> Void)
+
     /// Call `flush.perform()` on a thread that may block, then `flushed` on the driver's thread.
     func perform(_ flush: QuorumFlush)
 
@@ -29,7 +33,7 @@ package protocol QuorumPort: AnyObject {
     func remove(_ files: RemovableFiles)
 
     /// A snapshot replaces everything passed before. The committed batches after it follow.
-    func load(_ snapshot: MetadataSnapshot) throws(QuorumError)
+    func load(_ records: [MetadataRecord], of id: SnapshotID) throws(QuorumError)
 
     /// A batch is committed. Batches are passed in order and without gaps, including those that this node appended. The
     /// port may call `append`. If it throws, the driver fails.

@@ -6,6 +6,9 @@ package import ObjectStore
 /// The execution environment of a node: event loops, networks, file system and random seed. `NodeServer` creates the
 /// one of a process; simulations create their own.
 package struct NodePlatform: Sendable {
+    /// Runs work on another thread, and returns immediately.
+    package typealias Executor = @Sendable (@escaping @Sendable () -> Void) -> Void
+
     /// Runs the lifecycle, the quorum and the controller. The network's only loop.
     package let control: EventLoop
     package let controlNetwork: Network
@@ -20,6 +23,8 @@ package struct NodePlatform: Sendable {
     package var computing: BlockingPool
     /// Flushes the metadata log, which must not wait behind the disk work for clients.
     package var quorumFlushes: BlockingPool
+    /// Reads and writes the files of the metadata log, also while a flush hangs.
+    package var onMetadataThread: Executor
     /// Probes the log directories, for the same reason.
     package var diskProbes: BlockingPool
     package let fileSystem: FileSystemPort
@@ -52,6 +57,7 @@ package struct NodePlatform: Sendable {
         self.pool = pool
         self.computing = pool
         self.quorumFlushes = pool
+        self.onMetadataThread = { work in _ = pool.submit(work) }
         self.diskProbes = pool
         self.fileSystem = fileSystem
         self.seed = seed

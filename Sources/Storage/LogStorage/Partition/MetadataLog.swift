@@ -4,7 +4,7 @@ package import KafkaPrimitives
 
 /// The metadata log `__cluster_metadata-0` with its snapshots and the quorum state.
 ///
-/// Not thread-safe: the owner holds a lock. Records are appended and read with `log`. They count as appended only after
+/// Not thread-safe: one thread uses it at a time. Records are appended and read with `log`. They count as appended only after
 /// a flush.
 package final class MetadataLog {
     package let log: PartitionLog

@@ -94,6 +94,57 @@ struct QuorumDriverTests {
         #expect(world.nodes.map(\.names.count) == [10, 10, 10])
     }
 
+    @Test("a leader whose disk hangs is replaced, and later drops the records that it has accepted meanwhile")
+    func hungLeader() throws {
+        let world = QuorumWorld()
+        let first = try Self.led(world)
+        first.isDiskHung = true
+        world.append()
+        world.append()
+        let others = world.nodes.filter { $0 !== first }
+        #expect(try world.run(for: .seconds(20)) { others.contains { !$0.established.isEmpty } })
+        first.resumeDisk()
+        #expect(try world.run(for: .seconds(20)) { first.driver?.state.isLeader == false && world.hasConverged })
+        world.append()
+        #expect(try world.run(for: .seconds(1)) { world.hasConverged })
+        #expect(world.nodes.map(\.names) == Array(repeating: ["topic-3"], count: 3))
+    }
+
+    @Test("records that are appended during a job are committed in their order")
+    func appendsDuringJob() throws {
+        let world = QuorumWorld()
+        _ = try Self.led(world)
+        world.jobDuration = .milliseconds(3)
+        for _ in 0..<20 {
+            world.append()
+            try world.run(for: .milliseconds(1))
+        }
+        #expect(try world.run(for: .seconds(1)) { world.hasConverged })
+        #expect(world.nodes.map(\.names) == Array(repeating: (1...20).map { "topic-\($0)" }, count: 3))
+    }
+
+    @Test("a vote is told only when it is on the disk, also to a candidate that asks again")
+    func voteWaitsForDisk() throws {
+        let world = QuorumWorld()
+        let voter = world[1]
+        try voter.start()
+        try world.run(for: .milliseconds(1))
+        voter.isDiskHung = true
+        var request = VoteRequest()
+        request.voterId = voter.id
+        request.topics = [.init()]
+        request.topics[0].topicName = QuorumTranslator.topicName
+        request.topics[0].partitions = [.init()]
+        request.topics[0].partitions[0].replicaId = 2
+        request.topics[0].partitions[0].replicaEpoch = 5
+        for _ in 0..<2 { _ = voter.ask(.vote(request)) }
+        try world.run(for: .milliseconds(10))
+        #expect(voter.answers.isEmpty)
+        voter.resumeDisk()
+        #expect(try world.run(for: .seconds(1)) { voter.answers.count == 2 })
+        #expect(try voter.log?.quorumState()?.votedID == 2)
+    }
+
     @Test("a cluster keeps all committed records after a complete power loss")
     func powerLoss() throws {
         let world = QuorumWorld()
@@ -132,7 +183,7 @@ struct QuorumDriverTests {
             try world.run(for: .milliseconds(50))
             leader.driver?.housekeep()
         }
-        #expect(leader.removedFiles > 0)
+        #expect(try world.run(for: .seconds(1)) { leader.removedFiles > 0 })
         try away.start()
         #expect(try world.run(for: .seconds(5)) { world.hasConverged })
         #expect(away.loaded.count == 1)
@@ -177,7 +228,7 @@ struct QuorumDriverTests {
         let leader = try Self.led(world)
         (leader.fileSystem as? SimulatedFileSystem)?.fail(.write, errno: 5)
         world.append()
-        #expect(leader.driver?.isStopped == true)
+        #expect(try world.run(for: .seconds(1)) { leader.driver?.isStopped == true })
         #expect(leader.error != nil)
         #expect(try leader.driver?.append([QuorumNode.record("no")], isAtomic: true) == nil)
     }
@@ -261,6 +312,7 @@ struct QuorumDriverTests {
         }
         try world.startAll()
         for _ in 0..<60 {
+            world.jobDuration = world.latency()
             let node = world.nodes[Int.random(in: 0..<4, using: &world.random)]
             switch Int.random(in: 0..<8, using: &world.random) {
             case 0: node.driver == nil ? try node.start() : node.kill()

@@ -25,6 +25,9 @@ final class QuorumNode: QuorumPort {
     private(set) var error: QuorumError?
     /// Whether committed records cannot be applied.
     var refusesRecords = false
+    /// Whether jobs wait until `resumeDisk`.
+    var isDiskHung = false
+    private var hungJob: (@Sendable () -> Void)?
     /// Where the node listens.
     var endpoint: QuorumEndpoint
     /// Changes the configuration for the next start.
@@ -89,12 +92,18 @@ final class QuorumNode: QuorumPort {
         self.driver = nil
         self.log = nil
         self.leader = nil
+        self.hungJob = nil
         for (_, waiter) in self.waiting.sorted(by: { $0.key < $1.key }) {
             self.world.schedule(after: self.world.latency()) {
                 waiter.from.alive(waiter.incarnation)?.requestFailed(waiter.id, .unreachable)
             }
         }
         self.waiting = [:]
+    }
+
+    func resumeDisk() {
+        self.isDiskHung = false
+        if let job = self.hungJob.take() { self.perform(job: job) }
     }
 
     func alive(_ incarnation: Int) -> QuorumDriver? {
@@ -151,6 +160,19 @@ final class QuorumNode: QuorumPort {
         }
     }
 
+    func perform(job: @escaping @Sendable () -> Void) {
+        guard !self.isDiskHung else {
+            self.hungJob = job
+            return
+        }
+        let incarnation = self.incarnation
+        self.world.schedule(after: self.world.jobDuration) { [self] in
+            guard let driver = self.alive(incarnation) else { return }
+            job()
+            driver.jobFinished()
+        }
+    }
+
     func perform(_ flush: QuorumFlush) {
         let incarnation = self.incarnation
         self.world.schedule(after: self.world.latency()) { [self] in
@@ -165,13 +187,12 @@ final class QuorumNode: QuorumPort {
         self.world.schedule(after: .milliseconds(1)) { try files.perform() }
     }
 
-    func load(_ snapshot: MetadataSnapshot) throws(QuorumError) {
-        var names: [String] = []
-        try snapshot.forEachBatch { (batch) throws(QuorumError) in names += Self.names(batch.records) }
+    func load(_ records: [MetadataRecord], of id: SnapshotID) throws(QuorumError) {
+        let names = Self.names(records)
         precondition(names.count >= self.names.count, "a snapshot does not take back what was committed")
         self.names = names
-        self.appliedEnd = snapshot.id.offset
-        self.loaded.append(snapshot.id)
+        self.appliedEnd = id.offset
+        self.loaded.append(id)
     }
 
     func committed(_ batch: MetadataBatch) throws(QuorumError) {

@@ -21,6 +21,8 @@ final class QuorumWorld {
     private var nextName = 0
     /// Appended to every name to make records large.
     var suffix = ""
+    /// How long each job on the files takes.
+    var jobDuration = Interval.zero
 
     struct Violation: Error, CustomStringConvertible {
         var description: String
