@@ -33,8 +33,7 @@ extension QuorumRuntime {
         self.log.error(
             "shutting down because the leader lacks committed metadata, as after a voter got a new or older disk",
             ["from": LogValue(offset), "remedy": LogValue(Self.lostMetadataRemedy)])
-        self.markReplaced()
-        self.halt()
+        self.end { self.markReplaced() }
     }
 
     /// An empty candidate founds the cluster.

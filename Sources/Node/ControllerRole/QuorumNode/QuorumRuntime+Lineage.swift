@@ -38,11 +38,11 @@ extension QuorumRuntime {
                             + "if it exists, and start this node")
                 ])
         }
-        if self.driver.state.isVoter { self.markReplaced() }
-        self.halt()
+        guard self.driver.state.isVoter else { return self.halt() }
+        self.end { self.markReplaced() }
     }
 
-    /// Keeps the node from starting with its metadata log, also after a power loss.
+    /// Keeps the node from starting with its metadata log, also after a power loss. Blocks on the disk.
     func markReplaced() {
         do throws(LogError) {
             try self.disks.directory.writeReplacedMark()
@@ -66,29 +66,36 @@ extension QuorumRuntime {
         self.log.error(
             "shutting down because this node has led alone from an older disk, and the quorum has another leader",
             ["remedy": "remove __cluster_metadata-0 from this node; its partitions then become stray directories"])
-        self.markReplaced()
+        let plan = "fork-\(self.standing.node)"
+        self.end {
+            self.markReplaced()
+            self.markLogDirectories(with: plan)
+        }
+    }
+
+    private func markLogDirectories(with plan: String) {
         for path in self.logDirectories {
             do throws(LogError) {
-                try self.disks.directory.setRecoveryPlan("fork-\(self.standing.node)", of: path)
+                try self.disks.directory.setRecoveryPlan(plan, of: path)
             } catch {
                 self.log.error(
                     "cannot mark a log directory; move its partitions away before this node starts again",
                     ["path": LogValue(path), "error": LogValue(error.message)])
             }
         }
-        self.halt()
     }
 
-    /// Keeps the plan from being applied here again, also after a power loss. Returns false if the voter must not begin.
-    func noteBegunPlan() -> Bool {
-        guard let plan = self.lineage.planID else { return true }
-        do throws(LogError) {
-            if try self.disks.directory.begunPlan() != plan { try self.disks.directory.setBegunPlan(plan) }
-            return true
-        } catch {
-            self.log.error(
-                "shutting down because of an error in the metadata directory", ["error": LogValue(error.message)])
-            return false
+    /// Keeps the plan from being applied here again, also after a power loss. Later inputs of the driver wait for the mark.
+    func noteBegunPlan() {
+        guard let plan = self.lineage.planID else { return }
+        self.driver.inspectLog { _ in
+            do throws(LogError) {
+                if try self.disks.directory.begunPlan() != plan { try self.disks.directory.setBegunPlan(plan) }
+            } catch {
+                self.log.error(
+                    "shutting down because of an error in the metadata directory", ["error": LogValue(error.message)])
+                self.halt()
+            }
         }
     }
 

@@ -166,7 +166,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
 
     /// Joins the quorum. A voter whose standing is `waiting` needs this call after the start.
     package func begin() {
-        if self.isWaiting, !self.noteBegunPlan() { return self.halt() }
+        if self.isWaiting { self.noteBegunPlan() }
         self.isWaiting = false
         self.driver.start()
         self.housekeep()
@@ -180,6 +180,15 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.checkStopped()
         // An unresponsive successor must not delay the shutdown.
         _ = self.loop.schedule(after: .milliseconds(500)) { self.finishStop() }
+    }
+
+    /// Leaves the quorum at once, and terminates the process after `work`, which may block on the disk.
+    func end(after work: @escaping @Sendable () -> Void) {
+        self.driver.stop()
+        self.onMetadataThread {
+            work()
+            self.halt()
+        }
     }
 
     /// The loops of the node were stopped. Releases the driver, which refers to this object.

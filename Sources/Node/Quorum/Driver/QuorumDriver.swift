@@ -34,7 +34,7 @@ package final class QuorumDriver {
     private var isTakingInputs = false
     /// The content of the quorum state file. `state.election` is ahead of it while the file is written.
     package internal(set) var durableElection: ElectionState
-    /// The driver has failed and ignores all inputs.
+    /// The driver has failed or was stopped, and ignores all inputs.
     package private(set) var isStopped = false
     /// The parameters of pending requests.
     var inquiries: [InboundRequestID: (kind: QuorumTranslator.Inquiry, listenerName: String)] = [:]
@@ -204,6 +204,13 @@ package final class QuorumDriver {
         }
     }
 
+    /// Drops all waiting effects and inputs, and ignores later inputs. The port may call it too.
+    package func stop() {
+        self.isStopped = true
+        self.effects.removeAll()
+        self.waitingInputs.removeAll()
+    }
+
     /// Appends records in order, in one batch if `isAtomic` is true, otherwise in as many as necessary.
     ///
     /// - Returns: the offset of the first record; nil if this node is no longer leader or if there are no records. The
@@ -269,9 +276,7 @@ package final class QuorumDriver {
             try step(self)
             if !isNested { try self.carryOutEffects() }
         } catch {
-            self.isStopped = true
-            self.effects.removeAll()
-            self.waitingInputs.removeAll()
+            self.stop()
             self.port.failed(error)
         }
         self.isWorking = isNested

@@ -51,7 +51,13 @@ final class QuorumWorld {
 
     subscript(id: NodeID) -> QuorumNode { self.nodes[Int(id.rawValue) - 1] }
 
-    var leader: QuorumNode? { self.nodes.last { $0.driver?.state.isLeader == true } }
+    /// A leader whose election is on its disk.
+    var leader: QuorumNode? {
+        self.nodes.last { node in
+            guard let driver = node.driver else { return false }
+            return driver.state.isLeader && driver.state.election == driver.durableElection
+        }
+    }
 
     func schedule(after delay: Interval, _ action: @escaping () throws -> Void) {
         self.schedule(at: self.now + delay, action)
