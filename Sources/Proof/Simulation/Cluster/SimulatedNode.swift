@@ -193,6 +193,9 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
             guard let self, let host else { return }
             self.halt(host, "exits")
         }
+        // A thread of its own, which neither the jobs of the pool nor hanging flushes hold up.
+        let metadataThread = host.makeLoop("metadata")
+        platform.onMetadataThread = { work in metadataThread.execute(work) }
         self.objectStore = self.cluster.store?.objects.connect(client: Int(self.id.rawValue))
         platform.objectStore = self.objectStore
         return platform

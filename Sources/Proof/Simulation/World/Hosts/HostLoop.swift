@@ -41,7 +41,7 @@ final class HostLoop {
         let world = self.host.world
         self.host.beginActivity()
         let next = self.loop.turn()
-        self.isBlocked = self.host.isStuck && !(self.host.hasMetadataDisk && self.loop.name == "control")
+        self.isBlocked = self.host.isStuck && !(self.host.hasMetadataDisk && self.loop.name == "metadata")
         self.busyUntil = world.now.nanoseconds + self.host.endActivity()
         world.trace.record(
             Trace.Entry(

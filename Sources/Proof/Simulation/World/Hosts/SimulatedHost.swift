@@ -35,7 +35,7 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
     private var waited: Int64 = 0
     /// Whether the current iteration has met a disk that hangs.
     var isStuck = false
-    /// Whether the control loop writes to a disk of its own, which does not hang.
+    /// Whether the metadata thread writes to a disk of its own, which does not hang.
     var hasMetadataDisk = false
 
     /// The number of threads in the node's pool.
