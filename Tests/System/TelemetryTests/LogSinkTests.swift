@@ -24,6 +24,27 @@ struct LogSinkTests {
         #expect(lines == ["WARN network closed", "DEBUG raft vote"])
     }
 
+    @Test("a line that the writer refuses is dropped, and the next deferred line contains the number")
+    func deferredWrites() throws {
+        let pipe = Pipe()
+        let sink = LogSink(descriptor: pipe.fileHandleForWriting.fileDescriptor)
+        #expect(!sink.isFile)
+        sink.deferWrites { _ in false }
+        sink.logger("node").info("refused")
+        sink.deferWrites { write in
+            write()
+            return true
+        }
+        sink.logger("node").info("deferred")
+        sink.awaitDeferredWrites()
+        sink.deferWrites(to: nil)
+        sink.logger("node").info("direct")
+        try pipe.fileHandleForWriting.close()
+        let text = try #require(String(data: pipe.fileHandleForReading.readToEnd() ?? Data(), encoding: .utf8))
+        let lines = text.split(separator: "\n").map { $0.drop { $0 != " " }.dropFirst() }
+        #expect(lines == ["INFO node deferred lost_lines=1", "INFO node direct"])
+    }
+
     @Test("a full pipe drops lines without blocking, and the next line contains their number")
     func fullPipe() throws {
         let pipe = Pipe()

@@ -13,6 +13,7 @@ package import Telemetry
 package final class NodeServer: Sendable {
     private let configuration: BrokerConfiguration
     private let log: Logger
+    private let logThread: LogThread?
     private let controlLoops: EventLoopGroup
     private let dataLoops: EventLoopGroup
     private let storage: EventLoop
@@ -47,6 +48,7 @@ package final class NodeServer: Sendable {
         do throws(SystemError) {
             // Before any thread is created, because threads inherit the signal mask.
             try ProcessSignal.takeOver()
+            self.logThread = try logs.isFile ? LogThread(logs) : nil
             self.controlLoops = try EventLoopGroup(count: 1, name: "control")
             // Those beyond `counts.loopCount` get no connections until the configuration changes.
             self.dataLoops = try EventLoopGroup(count: processorCount, name: "data")
@@ -71,7 +73,7 @@ package final class NodeServer: Sendable {
         var platform = NodePlatform(
             control: network(self.controlLoops), storage: self.storage, largeRequests: self.largeRequests,
             data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
-            halt: { _exit(1) })
+            halt: { Self.halt(logs) })
         platform.computing = self.computing
         platform.quorumFlushes = self.quorumFlushes
         let metadataThread = self.metadataThread
@@ -102,6 +104,11 @@ package final class NodeServer: Sendable {
         }
     }
 
+    private static func halt(_ logs: LogSink) {
+        logs.awaitDeferredWrites()
+        _exit(1)
+    }
+
     /// Starts serving requests and returns immediately.
     ///
     /// - Parameter endsAtHangUp: whether SIGHUP shuts the node down instead of reloading its certificates.
@@ -115,6 +122,7 @@ package final class NodeServer: Sendable {
             throw StartError(.system, "cannot start the node's threads: \(error)")
         }
         try self.watchSignals(endsAtHangUp: endsAtHangUp)
+        self.logThread?.start()
         self.trimHeap()
         self.node.start()
         let roles = [
@@ -187,6 +195,7 @@ package final class NodeServer: Sendable {
         self.computing.stop()
         self.quorumFlushes.stop()
         self.metadataThread.stop()
+        self.logThread?.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
     }

@@ -4,17 +4,24 @@ import Synchronization
 
 /// The destination of log lines. Any thread may use it.
 ///
-/// Each line is written with one `write(2)` and never buffered, so no line is lost when the process crashes.
+/// Each line is written with one `write(2)` by the thread that logs it, unless writes are deferred.
 package final class LogSink: Sendable {
+    /// Runs writes in their order on another thread. Returns false if it refuses a write.
+    package typealias Writer = @Sendable (@escaping @Sendable () -> Void) -> Bool
+
     private struct State {
         var levels: LogLevels
         var thresholds: [String: LogThreshold] = [:]
+        var writer: Writer?
     }
 
     private let state: Mutex<State>
     package let format: LogFormat
     private let descriptor: CInt
     private let lost = Atomic<Int>(0)
+    /// The lines that were offered to the writer, and those of them that no longer wait.
+    private let deferredCount = Atomic<Int>(0)
+    private let finishedCount = Atomic<Int>(0)
     private let receive: (@Sendable (LogLine) -> Void)?
 
     /// Writes to `descriptor`, which the caller owns and must keep open.
@@ -65,6 +72,28 @@ package final class LogSink: Sendable {
     /// The number of dropped lines that have not been reported yet.
     package var lostLines: Int { self.lost.load(ordering: .relaxed) }
 
+    /// Whether the destination is a file. A write to a file sleeps while the disk is busy, and `poll` does not tell.
+    package var isFile: Bool {
+        var status = stat()
+        return fstat(self.descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
+    /// Passes all later writes to `writer`; nil ends that. A line that `writer` refuses is dropped.
+    package func deferWrites(to writer: Writer?) {
+        self.state.withLock { $0.writer = writer }
+    }
+
+    /// Waits for the lines that were logged so far, but only for 2 seconds, because the disk may hang. Takes no lock, so
+    /// a signal handler may call it.
+    package func awaitDeferredWrites() {
+        let count = self.deferredCount.load(ordering: .relaxed)
+        var milliseconds = 0
+        while self.finishedCount.load(ordering: .relaxed) < count, milliseconds < 2000 {
+            poll(nil, 0, 1)
+            milliseconds += 1
+        }
+    }
+
     func write(_ line: LogLine) {
         if let receive = self.receive {
             receive(line)
@@ -73,7 +102,18 @@ package final class LogSink: Sendable {
         var line = line
         let missing = self.lost.exchange(0, ordering: .relaxed)
         if missing > 0 { line.fields.fields.append(.init(name: "lost_lines", value: .integer(Int64(missing)))) }
-        if !self.write(line.bytes(self.format)) { self.lost.add(missing + 1, ordering: .relaxed) }
+        let bytes = line.bytes(self.format)
+        guard let writer = self.state.withLock({ $0.writer }) else {
+            if !self.write(bytes) { self.lost.add(missing + 1, ordering: .relaxed) }
+            return
+        }
+        @Sendable func finish(isWritten: Bool) {
+            if !isWritten { self.lost.add(missing + 1, ordering: .relaxed) }
+            self.finishedCount.add(1, ordering: .relaxed)
+        }
+        self.deferredCount.add(1, ordering: .relaxed)
+        let isAccepted = writer { finish(isWritten: self.write(bytes)) }
+        if !isAccepted { finish(isWritten: false) }
     }
 
     /// The current wall-clock time.
