@@ -43,8 +43,8 @@ package final class LogStore: Sendable {
     let unknownLogs = Mutex<[Int: [PartitionFolder]]>([:])
     /// The number of completed moves.
     let moveCount = Atomic(0)
-    /// Held while checkpoint files are written.
-    private let checkpointing = Mutex(())
+    /// For each log directory, held while its checkpoint files are written.
+    private let checkpointing: [CheckpointLock]
     /// The indexes of failed log directories. They are used again after a restart.
     private let failed = Mutex<Set<Int>>([])
     /// The indexes of log directories that accept no new replicas: `cordoned.log.dirs`.
@@ -95,6 +95,7 @@ package final class LogStore: Sendable {
         let logs = opened.map(\.logs)
         self.log = log
         self.directories = opened
+        self.checkpointing = opened.map { _ in CheckpointLock() }
         self.offlinePaths = offline
         self.previousBrokerEpoch = isComplete ? Self.commonEpoch(opened.map(\.mark)) : .unknown
         self.untouched = Mutex(logs)
@@ -303,36 +304,60 @@ package final class LogStore: Sendable {
     /// When this returns without an error, the checkpoint files survive a power loss. If writing fails, the log
     /// directory is marked as failed. The first error is thrown after all others were written.
     func writeCheckpoints(_ partitions: [Partition]) throws(LogError) {
-        try self.checkpointing.withLock { _ throws(LogError) in try self.writeAllCheckpoints(partitions) }
+        try self.forEachInService { (index, _) throws(LogError) in
+            try self.checkpointing[index].edit { () throws(LogError) in
+                _ = try self.perform(self.planCheckpoints(of: partitions, in: index))
+            }
+        }
     }
 
-    private func writeAllCheckpoints(_ partitions: [Partition]) throws(LogError) {
-        let outdated = self.outdated.withLock { $0 }
+    /// Selects the logs of log directory `index` from all open `partitions`. Makes no file call.
+    func planCheckpoints(of partitions: [Partition], in index: Int) -> CheckpointPlan {
+        var plan = CheckpointPlan(
+            directoryIndex: index, editCount: self.checkpointing[index].editCount,
+            outdated: self.outdated.withLock { $0[index] })
         // In this order, a copy that replaces its original meanwhile is seen at least once.
         let futures = self.allFutures
         let places = self.places.withLock { $0 }
-        var points = [[(name: TopicPartition, point: PartitionCheckpoint)]](
-            repeating: [], count: self.directories.count)
-        for partition in partitions {
-            guard let index = places[partition.id] else { continue }
-            points[index].append((partition.topicPartition, partition.checkpoint))
+        plan.partitions = partitions.filter { places[$0.id] == index }
+        plan.futures = futures.filter { $0.target == index && places[$0.partition.id] != index }
+        let untouched = self.untouched.withLock { $0[index] }
+        guard !untouched.isEmpty else { return plan }
+        let place = self.directories[index]
+        let known = plan.partitions.map(\.topicPartition) + plan.futures.map(\.partition.topicPartition)
+        for name in untouched.subtracting(known).sorted() where place.hasServed(name) {
+            let point = PartitionCheckpoint(
+                recoveryPoint: place.recoveryPoints[name] ?? 0, highWatermark: place.highWatermarks[name] ?? 0,
+                logStartOffset: place.logStarts[name] ?? 0, compactedEnd: place.compactedEnds[name] ?? 0)
+            plan.untouched.append((name, point))
         }
-        for future in futures where places[future.partition.id] != future.target {
-            points[future.target].append((future.partition.topicPartition, future.progress.checkpoint))
+        return plan
+    }
+
+    /// Like `writeCheckpoints` for one log directory, whose plans must be written in the order in which they were made.
+    ///
+    /// - Returns: what the files contain; nil if the plan is out of date or the log directory has failed.
+    func writeCheckpoints(planned plan: CheckpointPlan) throws(LogError) -> [CheckpointPlan.Entry]? {
+        var written: [CheckpointPlan.Entry]?
+        try self.forEachInService { (index, _) throws(LogError) in
+            guard index == plan.directoryIndex else { return }
+            try self.checkpointing[index].ifCurrent(plan) { () throws(LogError) in written = try self.perform(plan) }
         }
-        try self.forEachInService { (index, place) throws(LogError) in
-            // A partition may have been opened since.
-            let known = Set(self.untouched.withLock { $0[index] }.isEmpty ? [] : points[index].map(\.name))
-            for name in self.untouched.withLock({ $0[index] }).sorted()
-            where !known.contains(name) && place.hasServed(name) {
-                let point = PartitionCheckpoint(
-                    recoveryPoint: place.recoveryPoints[name] ?? 0, highWatermark: place.highWatermarks[name] ?? 0,
-                    logStartOffset: place.logStarts[name] ?? 0, compactedEnd: place.compactedEnds[name] ?? 0)
-                points[index].append((name, point))
-            }
-            try Self.write(points[index], in: place.directory)
-            self.outdated.withLock { $0[index].subtract(outdated[index]) }
+        return written
+    }
+
+    private func perform(_ plan: CheckpointPlan) throws(LogError) -> [CheckpointPlan.Entry] {
+        let index = plan.directoryIndex
+        var entries: [CheckpointPlan.Entry] = plan.partitions.map { ($0.topicPartition, $0.checkpoint) }
+        for future in plan.futures { entries.append((future.partition.topicPartition, future.progress.checkpoint)) }
+        entries += plan.untouched
+        // After the offsets were read, so that no offset is ahead of the files.
+        for partition in plan.partitions where !partition.isRetired && self.directoryIndex(of: partition.id) == index {
+            try partition.settle()
         }
+        try Self.write(entries, in: self.directories[index].directory)
+        self.outdated.withLock { $0[index].subtract(plan.outdated) }
+        return entries
     }
 
     /// The log of a partition in log directory `index` was deleted or renamed.
@@ -347,7 +372,7 @@ package final class LogStore: Sendable {
 
     /// Sets one log start offset in the checkpoint file of log directory `index`. Survives a power loss when it returns.
     func write(logStartOffset: Offset, of name: TopicPartition, in index: Int) throws(LogError) {
-        try self.checkpointing.withLock { _ throws(LogError) in
+        try self.checkpointing[index].edit { () throws(LogError) in
             let directory = self.directories[index].directory
             var offsets = try directory.offsets(.logStart, reportingTo: self.log)
             guard offsets.updateValue(logStartOffset, forKey: name) != logStartOffset else { return }
@@ -364,7 +389,7 @@ package final class LogStore: Sendable {
                 return self.directoryIndex(of: partition.id) == index && partition.checkpoint.highWatermark < stored
             }
             guard !lowered.isEmpty else { return }
-            try self.checkpointing.withLock { _ throws(LogError) in
+            try self.checkpointing[index].edit { () throws(LogError) in
                 var offsets = try place.directory.offsets(.highWatermark, reportingTo: self.log)
                 for partition in lowered { offsets[partition.topicPartition] = partition.checkpoint.highWatermark }
                 try place.directory.write(offsets, .highWatermark)
@@ -376,7 +401,7 @@ package final class LogStore: Sendable {
     /// created. After a crash, the new log would otherwise get the old offsets. Survives a power loss when it returns.
     func removeOutdatedOffsets(of name: TopicPartition, in index: Int) throws(LogError) {
         guard self.outdated.withLock({ $0[index].contains(name) }) else { return }
-        try self.checkpointing.withLock { _ throws(LogError) in
+        try self.checkpointing[index].edit { () throws(LogError) in
             let outdated = self.outdated.withLock { $0[index] }
             let directory = self.directories[index].directory
             for checkpoint in OffsetCheckpoint.allCases {

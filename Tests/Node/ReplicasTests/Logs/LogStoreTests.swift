@@ -2,11 +2,12 @@ import ApusCore
 import FileSystem
 import KafkaRecords
 import LogStorage
-import Replicas
 import Replication
 import SimulatedStorage
 import Telemetry
 import Testing
+
+@testable import Replicas
 
 struct LogStoreTests {
     /// The previous broker epoch for these clean shutdown files in the log directories.
@@ -33,6 +34,21 @@ struct LogStoreTests {
         // A directory was temporarily removed from log.dirs.
         #expect(try self.previousEpoch([7, 5]) == .unknown)
         #expect(try self.previousEpoch([nil]) == .unknown)
+    }
+
+    @Test("A checkpoint that has waited for the disk does not undo a later change of the files")
+    func overtakenCheckpoint() throws {
+        let directory = try LogDirectory(
+            path: "/data", cache: OpenFileCache(fileSystem: SimulatedFileSystem(), capacity: 10))
+        try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 1, low: 1)))
+        let store = try LogStore(directories: [directory], clusterID: "c", nodeID: 1, log: .disabled)
+        let name = TopicPartition(topic: "t", partition: 0)
+        let early = store.planCheckpoints(of: [], in: 0)
+        try store.write(logStartOffset: 7, of: name, in: 0)
+        _ = try store.writeCheckpoints(planned: early)
+        #expect(try directory.offsets(.logStart, reportingTo: .disabled) == [name: 7])
+        _ = try store.writeCheckpoints(planned: store.planCheckpoints(of: [], in: 0))
+        #expect(try directory.offsets(.logStart, reportingTo: .disabled) == [:])
     }
 
     @Test("The files of a deleted log are closed, so that the disk has their space back")
