@@ -6,25 +6,36 @@ import Replication
 import Synchronization
 import Telemetry
 
-/// Periodic work for all logs: checkpoints, flushes by time, retention, compaction, and ISR checks. Runs on the storage
-/// loop, which may block on the disk.
+/// Periodic work for all logs: checkpoints, flushes by time, retention, compaction, and ISR checks. The storage loop
+/// selects the work, and a thread of each disk performs it. So a slow disk delays neither leader changes nor other disks.
 package final class Housekeeping: Sendable {
     private let loop: EventLoop
     private let services: ReplicaServices
     private let store: LogStore
     private let cleaner: LogCleaner
-    // Unsafe, all three: only the storage loop accesses them, in its timers and in functions that assert it.
-    private nonisolated(unsafe) var lastCheckpoints = (
-        partitions: [Partition](), points: [PartitionCheckpoint](), changes: 0
-    )
+    /// For each log directory, its checkpoints, retention and starts of compactions, which must not overlap.
+    private let turns: [WorkInTurn]
+    private let isStopped = Atomic(false)
+    // Unsafe, all four: only the storage loop accesses them, in its timers and in functions that assert it.
+    private nonisolated(unsafe) var lastCheckpoints = (points: [PartitionCheckpoint](), changes: 0)
+    /// The indexes of the log directories whose checkpoint files lack `lastCheckpoints`.
+    private nonisolated(unsafe) var checkpointsDue: Set<Int> = []
+    /// The jobs that have not finished. They are not repeated meanwhile, which limits the queue of a disk that hangs.
+    private nonisolated(unsafe) var pending: Set<Job> = []
     /// When the replicas with `flush.ms` were last flushed, or first checked.
     private nonisolated(unsafe) var lastFlushes: [TopicIDPartition: Instant] = [:]
-    private nonisolated(unsafe) var isStopped = false
+
+    private enum Job: Hashable {
+        case checkpoint(directory: Int)
+        case retainAll(directory: Int)
+        case retain(TopicIDPartition)
+    }
 
     package init(loop: EventLoop, services: ReplicaServices, store: LogStore) {
         self.loop = loop
         self.services = services
         self.store = store
+        self.turns = services.storageWork.disks.map { WorkInTurn(pool: $0.upkeep) }
         self.cleaner = LogCleaner(loop: loop, services: services, store: store)
     }
 
@@ -48,7 +59,7 @@ package final class Housekeeping: Sendable {
 
     package func stop() {
         self.loop.assertInEventLoop()
-        self.isStopped = true
+        self.isStopped.store(true, ordering: .relaxed)
         self.cleaner.stop()
     }
 
@@ -64,35 +75,73 @@ package final class Housekeeping: Sendable {
         let interval = max(interval, Self.intervalMin)
         self.loop.execute {
             _ = self.loop.schedule(after: delay ?? interval) {
-                guard !self.isStopped else { return }
+                guard !self.isStopped.load(ordering: .relaxed) else { return }
                 work()
                 self.repeating(every: interval, work)
             }
         }
     }
 
-    /// Writes the checkpoint files if the values have changed, so that an idle broker does not write to the disk.
-    func checkpoint() {
+    private func submit(_ job: Job, in directory: Int, _ work: @escaping @Sendable () -> Void) {
         self.loop.assertInEventLoop()
-        let changes = self.services.replicas.changes + self.store.moveCount.load(ordering: .relaxed)
-        let partitions = self.services.replicas.all
-        let points = partitions.map(\.checkpoint) + self.store.allFutures.map(\.progress.checkpoint)
-        let last = self.lastCheckpoints
-        guard points != last.points || changes != last.changes else { return }
-        do {
-            try self.store.writeCheckpoints(partitions)
-            self.lastCheckpoints = (partitions, points, changes)
-        } catch {
-            self.services.log.error("cannot write checkpoint files", ["error": LogValue(error)])
-            self.services.storageWork.failures.report(nil)
+        guard self.pending.insert(job).inserted else { return }
+        self.turns[directory].perform {
+            work()
+            self.loop.execute { _ = self.pending.remove(job) }
         }
     }
 
-    /// The recovery point of a log in the checkpoint file.
-    func checkpointedRecoveryPoint(of id: TopicIDPartition) -> Offset {
+    /// Writes the checkpoint files if the values have changed, so that an idle broker does not write to the disk.
+    private func checkpoint() {
+        let changes = self.services.replicas.changes + self.store.moveCount.load(ordering: .relaxed)
+        let partitions = self.services.replicas.all
+        let points = partitions.map(\.checkpoint) + self.store.allFutures.map(\.progress.checkpoint)
+        if points != self.lastCheckpoints.points || changes != self.lastCheckpoints.changes {
+            self.lastCheckpoints = (points, changes)
+            self.checkpointsDue = Set(self.store.directories.indices)
+        }
+        for index in self.checkpointsDue.sorted()
+        where !self.pending.contains(.checkpoint(directory: index)) && !self.store.isFailed(directory: index) {
+            self.checkpointsDue.remove(index)
+            let plan = self.store.planCheckpoints(of: partitions, in: index)
+            self.submit(.checkpoint(directory: index), in: index) {
+                if self.write(plan) == nil { self.loop.execute { _ = self.checkpointsDue.insert(index) } }
+            }
+        }
+    }
+
+    /// Returns what the checkpoint files contain; nil if they were not written. Blocks on the disk.
+    private func write(_ plan: CheckpointPlan) -> [CheckpointPlan.Entry]? {
+        do {
+            return try self.store.writeCheckpoints(planned: plan)
+        } catch {
+            self.services.log.error("cannot write checkpoint files", ["error": LogValue(error)])
+            self.services.storageWork.failures.report(nil)
+            return nil
+        }
+    }
+
+    /// Deletes the expired segments of a log, and writes the checkpoint files of its log directory.
+    ///
+    /// - Parameter completion: gets the recovery point in the checkpoint file, on a thread that may block on the disk. It
+    ///   gets nil, on any thread, if the file was not written or the log has left the directory.
+    func prepareCompaction(of partition: Partition, completion: @escaping @Sendable (Offset?) -> Void) {
         self.loop.assertInEventLoop()
-        return self.lastCheckpoints.partitions.firstIndex { $0.id == id }
-            .map { self.lastCheckpoints.points[$0].recoveryPoint } ?? 0
+        guard let index = self.store.directoryIndex(of: partition.id) else { return completion(nil) }
+        let plan = self.store.planCheckpoints(of: self.services.replicas.all, in: index)
+        self.turns[index].perform {
+            if partition.hasExpiredSegmentsToCompact(time: self.loop.clock.wall) {
+                self.retainNow(partition, in: index)
+            }
+            let entry = self.write(plan)?.first { $0.name == partition.topicPartition }
+            completion(self.isInService(partition, in: index) ? entry?.point.recoveryPoint : nil)
+        }
+    }
+
+    /// A log may be closed, deleted or moved while its work waits for the disk. Thread-safe.
+    private func isInService(_ partition: Partition, in index: Int) -> Bool {
+        !self.isStopped.load(ordering: .relaxed) && !partition.isRetired && !self.store.isFailed(directory: index)
+            && self.store.directoryIndex(of: partition.id) == index
     }
 
     /// The maximum delay of a flush by `flush.ms`. Kafka's default for `log.flush.scheduler.interval.ms` is never,
@@ -150,18 +199,25 @@ package final class Housekeeping: Sendable {
                 self.services.storageWork.failures.report(nil)
             }
         }
-        for partition in self.services.replicas.all
-        where !self.store.isFailed(partition.id) && !self.cleaner.isCompacting(partition.id) {
-            self.retain(partition)
+        let partitions = self.services.replicas.all.filter { !self.cleaner.isCompacting($0.id) }
+        for (index, group) in self.store.byDirectory(partitions).enumerated() where !group.isEmpty {
+            self.submit(.retainAll(directory: index), in: index) {
+                for partition in group { self.retainNow(partition, in: index) }
+            }
         }
     }
 
-    /// Applies the retention settings to a log, unless it is being compacted.
+    /// Applies the retention settings to a log soon, and before its next compaction. No compaction of it may be running.
     func retain(_ partition: Partition) {
-        self.loop.assertInEventLoop()
+        guard let index = self.store.directoryIndex(of: partition.id) else { return }
+        self.submit(.retain(partition.id), in: index) { self.retainNow(partition, in: index) }
+    }
+
+    private func retainNow(_ partition: Partition, in index: Int) {
+        guard self.isInService(partition, in: index) else { return }
         if self.services.isStoreRolledBack, partition.storage != .local { return }
-        do {
-            let result = try partition.retain(now: self.loop.now, time: self.loop.clock.wall)
+        do throws(LogError) {
+            let result = try partition.retain(now: self.loop.clock.monotonic, time: self.loop.clock.wall)
             try result.removable?.perform()
             if result.needsFlush { try self.services.storageWork.flushNow(partition) }
             if result.deletedSegments > 0 {
@@ -170,6 +226,8 @@ package final class Housekeeping: Sendable {
                     ["partition": LogValue(partition.topicPartition), "segments": LogValue(result.deletedSegments)])
             }
         } catch {
+            // An unavailable log is closed, or its failure has been reported.
+            guard error.code != .unavailable, self.isInService(partition, in: index) else { return }
             self.services.log.error(
                 "cannot apply retention",
                 ["partition": LogValue(partition.topicPartition), "error": LogValue(error)])

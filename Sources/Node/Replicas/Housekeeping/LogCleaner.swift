@@ -182,20 +182,28 @@ final class LogCleaner: Sendable {
 
     private func prepare(_ run: Run) {
         guard !self.state.isStopped else { return }
-        // The flush may have taken long.
-        self.deleteExpiredSegments(of: run.partition, run.housekeeping)
-        run.housekeeping.checkpoint()
+        run.housekeeping.prepareCompaction(of: run.partition) { durableEnd in
+            if let durableEnd {
+                self.beginPass(run, durableEnd: durableEnd)
+            } else {
+                self.loop.execute { self.ended(run, nil) }
+            }
+        }
+    }
+
+    /// Blocks on the disk.
+    private func beginPass(_ run: Run, durableEnd: Offset) {
         let threads = run.configuration.threadCount
         let memory = CompactionMemory(
             keyBytes: Int(clamping: run.configuration.dedupeBufferBytes / Int64(threads)),
             loadFactor: run.configuration.dedupeLoadFactor, bufferBytes: run.configuration.ioBufferBytes / threads)
         do throws(LogError) {
             let hasBegun = try run.partition.beginCompaction(
-                durableEnd: run.housekeeping.checkpointedRecoveryPoint(of: run.partition.id), memory: memory,
+                durableEnd: durableEnd, memory: memory,
                 secret: (self.services.seeds.next(), self.services.seeds.next()), time: self.loop.clock.wall)
-            if hasBegun { self.submit(run) } else { self.ended(run, nil) }
+            if hasBegun { self.submit(run) } else { self.loop.execute { self.ended(run, nil) } }
         } catch {
-            self.ended(run, error)
+            self.loop.execute { self.ended(run, error) }
         }
     }
 
