@@ -195,6 +195,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         }
         // A thread of its own, which neither the jobs of the pool nor hanging flushes hold up.
         let metadataThread = host.makeLoop("metadata")
+        metadataThread.allowSleeping()
         platform.onMetadataThread = { work in metadataThread.execute(work) }
         self.objectStore = self.cluster.store?.objects.connect(client: Int(self.id.rawValue))
         platform.objectStore = self.objectStore
