@@ -21,6 +21,8 @@ final class QuorumWorld {
     private var nextName = 0
     /// Appended to every name to make records large.
     var suffix = ""
+    /// How long each job on the files takes.
+    var jobDuration = Interval.zero
 
     struct Violation: Error, CustomStringConvertible {
         var description: String
@@ -49,7 +51,13 @@ final class QuorumWorld {
 
     subscript(id: NodeID) -> QuorumNode { self.nodes[Int(id.rawValue) - 1] }
 
-    var leader: QuorumNode? { self.nodes.last { $0.driver?.state.isLeader == true } }
+    /// A leader whose election is on its disk.
+    var leader: QuorumNode? {
+        self.nodes.last { node in
+            guard let driver = node.driver else { return false }
+            return driver.state.isLeader && driver.state.election == driver.durableElection
+        }
+    }
 
     func schedule(after delay: Interval, _ action: @escaping () throws -> Void) {
         self.schedule(at: self.now + delay, action)
