@@ -79,8 +79,7 @@ final class TierLeader: @unchecked Sendable {
         self.giveWayToRetention()
         self.step()
         self.readReceipts()
-        // The manifest of an older store needs objects that are garbage to this leader.
-        if !self.tier.services.isStoreRolledBack { self.collect() }
+        if self.tier.services.storeAge.allows(.collection) { self.collect() }
     }
 
     func compactionBegins() { self.writer?.compactionBegins() }
@@ -220,8 +219,7 @@ final class TierLeader: @unchecked Sendable {
         precondition(self.isBusy, "only a round writes a manifest")
         precondition(self.ticket == nil, "a manifest follows the upload of its round")
         self.storing = nil
-        // A later manifest could list lost segments, which no successor would upload again. The first continues the store's.
-        if self.tier.services.isStoreRolledBack, self.manifest != nil {
+        guard self.tier.services.storeAge.allows(.manifest(isFirst: self.manifest == nil)) else {
             return self.tier.objects.after(self.tier.checkInterval, for: self.scope) {
                 self.writeManifest(mayContinue: mayContinue)
             }

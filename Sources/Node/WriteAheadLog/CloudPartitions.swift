@@ -8,6 +8,7 @@ package import RemoteTier
 package import Replicas
 package import StoredObjects
 import Telemetry
+import Tiering
 import WriteAhead
 
 /// Follows the cloud partitions that this broker is elected for: takes each over, and then gives it to the write-ahead
@@ -156,7 +157,7 @@ package final class CloudPartitions: TierObserver, @unchecked Sendable {
 
     private func collectLater() {
         self.tier.objects.after(self.tier.taskInterval, for: self.tier.lifetime) {
-            guard !self.services.isStoreRolledBack else { return self.collectLater() }
+            guard self.services.storeAge.allows(.collection) else { return self.collectLater() }
             self.writeAheadLog.collect {
                 guard self.tier.isCollector else { return self.collectLater() }
                 WriteAheadCollector(tier: self.tier, log: self.services.log) { self.collectLater() }.start()

@@ -147,7 +147,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
             let name = "\(self.tier.image.topic(id: id.topicID)?.name ?? "\(id.topicID)")-\(id.partition)"
             return .olderStore(store: self.tier.objects.name, partition: name, absent: absent)
         }
-        self.tier.services.isStoreRolledBack = owners.isRolledBack
+        self.tier.services.storeAge = owners.report.storeAge
         self.tier.problems.report((absent.isEmpty ? self.rollback : self.rollback ?? doubt)?.problem, of: .olderStore)
         self.tier.problems.report(absent.isEmpty ? doubt?.problem : nil, of: .missingLog)
         guard owners.isInformed, let informed = self.informed.take() else { return }

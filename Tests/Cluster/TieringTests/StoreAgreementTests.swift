@@ -192,11 +192,24 @@ struct StoreAgreementTests {
     }
 }
 
-private struct Closed: ClosedLog {
+struct StoreUpkeepTests {
+    @Test(
+        "Only a rollback stops upkeep, and it spares local topics and the first manifest of a leader",
+        arguments: [FormerOwners.StoreAge.current, .older, .unexamined, .rolledBack, .unstamped])
+    func rollback(age: FormerOwners.StoreAge) {
+        let harmless: [StoreUpkeep] = [.retention(.local), .manifest(isFirst: true)]
+        let risky: [StoreUpkeep] = [.retention(.tiered), .retention(.cloud), .manifest(isFirst: false), .collection]
+        for upkeep in harmless { #expect(age.allows(upkeep)) }
+        for upkeep in risky { #expect(age.allows(upkeep) == (age != .rolledBack)) }
+    }
+}
+
+private struct Closed: ClosedLog, Equatable {
     let claim: CacheClaim
     let path = "/a"
+    var store = KafkaUUID.zero
 
-    func isOfOtherStore(than identity: KafkaUUID) -> Bool { false }
+    func isOfOtherStore(than identity: KafkaUUID) -> Bool { self.store != identity }
 }
 
 struct CacheClaimTests {
@@ -231,6 +244,23 @@ struct CacheClaimTests {
         #expect(verdicts(longer, isUnclean: true) == [.success(.keep)])
         #expect(verdicts(self.claim, isOlder: true) == [.success(.keep)])
         #expect(verdicts(CacheClaim(epoch: 3, endOffset: 100, isFinal: true)).isEmpty)
+    }
+
+    @Test("A closed log of another store is replayed only if it is the last log, and the new store has no manifest")
+    func replayable() {
+        let ours = Closed(claim: self.claim)
+        let foreign = Closed(claim: self.claim, store: KafkaUUID(high: 1, low: 2))
+        #expect(StoreAgreement.replayable([ours, foreign], after: nil, store: .zero) == [foreign])
+        #expect(StoreAgreement.replayable([ours, foreign], after: stored(), store: .zero) == [ours])
+        #expect(StoreAgreement.replayable([ours, foreign, ours], after: nil, store: .zero) == [ours, ours])
+    }
+
+    @Test("A takeover that gives records up keeps the logs that claim them, and the logs whose mark proves nothing")
+    func kept() {
+        let emptied = Closed(claim: CacheClaim(epoch: .unknown, endOffset: 0, isFinal: false))
+        let longer = Closed(claim: CacheClaim(epoch: 3, endOffset: 120, isFinal: true))
+        let logs = [emptied, Closed(claim: self.claim), longer]
+        #expect(StoreAgreement.kept(logs, lacking: [longer]) == [longer, emptied])
     }
 
     @Test("A takeover stops at a lost manifest, unless the store of the last closed log was given up")
