@@ -5,6 +5,7 @@ package import EventLoop
 package import Replication
 package import Synchronization
 package import Telemetry
+package import Tiering
 
 /// The delayed requests of clients and followers, which wait for changes of partitions.
 package protocol DelayedRequests: AnyObject, Sendable {
@@ -46,7 +47,7 @@ package final class ReplicaServices: Sendable {
     package let suspicions = PeerSuspicions()
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()
-    private let storeRollback = Atomic(false)
+    private let knownStoreAge = Mutex(FormerOwners.StoreAge.unexamined)
     /// The loops for the connections to leaders.
     let dataLoops: [EventLoop]
     let delayedRequests: any DelayedRequests
@@ -77,11 +78,10 @@ package final class ReplicaServices: Sendable {
         storageWork.pageCache.configure(self.dynamic.withLock { $0 })
     }
 
-    /// Whether the object store has lost objects while this broker ran. Its manifests may list those, so the local segments
-    /// of tiered and cloud topics may be the only copy. Thread-safe.
-    package var isStoreRolledBack: Bool {
-        get { self.storeRollback.load(ordering: .relaxed) }
-        set { self.storeRollback.store(newValue, ordering: .relaxed) }
+    /// What the stamp of this broker has last shown about the object store. Thread-safe.
+    package var storeAge: FormerOwners.StoreAge {
+        get { self.knownStoreAge.withLock { $0 } }
+        set { self.knownStoreAge.withLock { $0 = newValue } }
     }
 
     /// The loops of the node were stopped. Releases all waiting requests.

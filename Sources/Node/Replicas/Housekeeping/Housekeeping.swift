@@ -5,6 +5,7 @@ import LogStorage
 import Replication
 import Synchronization
 import Telemetry
+import Tiering
 
 /// Periodic work for all logs: checkpoints, flushes by time, retention, compaction, and ISR checks. Runs on the storage
 /// loop, which may block on the disk.
@@ -159,7 +160,7 @@ package final class Housekeeping: Sendable {
     /// Applies the retention settings to a log, unless it is being compacted.
     func retain(_ partition: Partition) {
         self.loop.assertInEventLoop()
-        if self.services.isStoreRolledBack, partition.storage != .local { return }
+        guard self.services.storeAge.allows(.retention(partition.storage)) else { return }
         do {
             let result = try partition.retain(now: self.loop.now, time: self.loop.clock.wall)
             try result.removable?.perform()
