@@ -5,6 +5,8 @@ import KafkaProtocol
 import KafkaRecords
 import Mirroring
 import Replication
+import SchemaFormats
+import SchemaRegistry
 import Testing
 
 /// Drives the copy of one partition, whose log commits at once. Each input returns its effects in words.
@@ -48,8 +50,10 @@ private final class Driver: CopyView {
     }
 
     @discardableResult
-    func findLeader() -> [String] {
-        self.machine.leadersFound(self) { _ in SourceRoute(topicID: .zero, leader: 1, leaderEpoch: 5, error: nil) }
+    func findLeader(in clusterID: String? = nil) -> [String] {
+        _ = self.machine.leadersFound(in: clusterID, self) { _ in
+            SourceRoute(topicID: .zero, leader: 1, leaderEpoch: 5, error: nil)
+        }
         return self.advance() + self.advance()
     }
 
@@ -63,7 +67,7 @@ private final class Driver: CopyView {
     private func perform() -> [String] { self.machine.takeEffects().map { self.perform($0) } }
 
     private func perform(_ effect: CopyEffect) -> String {
-        if case .send(_, let line) = effect { self.line = line }
+        if case .send(_, let line, _) = effect { self.line = line }
         switch effect {
         case .append(let batches, let id, let start):
             if self.refusal == .noError { self.endOffset = batches.endOffset }
@@ -72,10 +76,11 @@ private final class Driver: CopyView {
         case .confirm(let verdicts):
             self.verdicts = verdicts
             return "confirm"
-        case .send(.fetch(let request, _), _): return "fetch \(request.topics[0].partitions[0].fetchOffset)"
-        case .send(.retentions, _): return "retentions"
+        case .send(.fetch(let request, _), _, _): return "fetch \(request.topics[0].partitions[0].fetchOffset)"
+        case .send(.retentions, _, _): return "retentions"
         case .findLeaders: return "find leaders"
         case .readTail: return "read tail"
+        case .copySchemas: return "import"
         case .disconnect: return "disconnect"
         case .log: return "log"
         case .wake(let instant): return "wake in \((instant - self.now).milliseconds)"
@@ -86,7 +91,10 @@ private final class Driver: CopyView {
 
 /// A response that lists the partition `count` times, with one batch that ends the source's log.
 private func records(_ offset: Offset, _ letters: String, count: Int = 1) throws -> SourceResponse {
-    let data = sourceAnswer(try batch(offset, letters), end: offset + Int64(letters.count))
+    fetched(sourceAnswer(try batch(offset, letters), end: offset + Int64(letters.count)), count: count)
+}
+
+private func fetched(_ data: FetchResponse.PartitionData, count: Int = 1) -> SourceResponse {
     var topic = FetchResponse.FetchableTopicResponse()
     topic.topic = "t"
     topic.partitions = Array(repeating: data, count: count)
@@ -178,6 +186,35 @@ struct LinkCopyTests {
             #expect(driver.advance() == expected)
             #expect(driver.advance(milliseconds: pause) == ["find leaders"])
         }
+    }
+
+    @Test("the leaders that another cluster names are not asked", arguments: ["other", nil] as [String?])
+    func otherCluster(id: String?) {
+        let driver = Driver()
+        var link = driver.machine.link
+        link.sourceClusterID = "source"
+        driver.machine.follow(link, driver)
+        #expect(driver.findLeader(in: id) == ["log", "wake in 20", "wake in 20"])
+        #expect(driver.advance(milliseconds: 20) == ["find leaders"])
+        #expect(driver.findLeader(in: "source").last == "fetch 0")
+    }
+
+    @Test("after a failed import of schemas, the next import waits for a second")
+    func failedImport() throws {
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        builder.append(timestamp: 1, key: nil, value: ByteSlice([0, 0, 0, 0, 7]))
+        let framed = try #require(try builder.finish(scratch: CompressionScratch()))
+        let response = fetched(sourceAnswer(framed.array, end: 1))
+        let driver = Driver()
+        var link = driver.machine.link
+        link.copiesSchemas = true
+        driver.machine.follow(link, driver)
+        driver.findLeader()
+        #expect(driver.receive(response).contains("import"))
+        driver.machine.schemasCopied([.id(7): .failure(MirrorProblem("down"))], ours: Registry(), driver)
+        try #require(driver.advance(milliseconds: 999).contains("fetch 0"))
+        #expect(driver.receive(response) == ["wake in 1"])
+        #expect(driver.advance(milliseconds: 1).contains("import"))
     }
 
     @Test("a leader without a connection is looked up again")

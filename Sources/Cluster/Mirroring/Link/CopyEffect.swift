@@ -10,11 +10,11 @@ package enum CopyEffect: Equatable {
     /// Close the client of the source, and drop the result of its lookup.
     case disconnect
     /// Ask any broker of the source: `leadersFound` or `lookupFailed`.
-    case findLeaders(topics: [String])
+    case findLeaders(topics: [String], deadline: Instant)
     /// Ask a leader of the source: `receive`.
-    case send(SourceRequest, on: LineID)
+    case send(SourceRequest, on: LineID, timeout: Interval)
     /// Read the last batch of our log: `tailRead`.
-    case readTail(CopyID, endOffset: Offset)
+    case readTail(CopyID, endOffset: Offset, deadline: Instant)
     /// Append to our log: `appended`, before any other kind of input.
     case append(MirroredBatches, to: CopyID, after: Offset)
     /// Delete the committed records of our log below this offset.

@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import Replication
 
 /// Finds the leaders at the source, and keeps a line to each leader.
@@ -14,6 +14,7 @@ extension LinkCopy {
 
     /// After this time without a connection, a leader of the source is reported.
     private static let connectPatience = Interval.seconds(5)
+    private static let lookupTimeout = Interval.seconds(5)
 
     /// The brokers of the source to which the driver must keep connections, in ascending order.
     package var leaders: [NodeID] { self.lines.keys.sorted() }
@@ -77,20 +78,29 @@ extension LinkCopy {
             return soonest
         }
         self.lookup.inFlight = (topics, now)
-        self.effects.append(.findLeaders(topics: topics.sorted()))
+        self.effects.append(.findLeaders(topics: topics.sorted(), deadline: now + Self.lookupTimeout))
         return nil
     }
 
     /// The source has answered the lookup. `route` reads a partition from the answer.
-    package mutating func leadersFound(_ view: some CopyView, route: (TopicPartition) -> SourceRoute) {
+    ///
+    /// - Returns: whether the driver may connect to the brokers of the answer; false if another cluster has answered.
+    package mutating func leadersFound(
+        in clusterID: String?, _ view: some CopyView, route: (TopicPartition) -> SourceRoute
+    ) -> Bool {
+        if let problem = MirrorProblem(otherCluster: clusterID, self.link) {
+            self.lookupFailed(problem, now: view.now)
+            return false
+        }
         let topics = self.endLookup(now: view.now)
         self.reporting.sourceProblem = nil
         for name in self.lookup.names.sorted() where topics.contains(name.topic) {
             self.assign(route(name), to: name, view)
         }
+        return true
     }
 
-    /// The source has not answered the lookup, or another cluster has.
+    /// The source has not answered the lookup.
     package mutating func lookupFailed(_ problem: MirrorProblem, now: Instant) {
         _ = self.endLookup(now: now)
         self.note(problem)
@@ -126,5 +136,15 @@ extension LinkCopy {
             self.waiting[name] = view.now
         }
         self.lookup.names.remove(name)
+    }
+}
+
+extension MirrorProblem {
+    /// Nil if `clusterID` is the id of the link's source.
+    package init?(otherCluster clusterID: String?, _ link: MirrorLink) {
+        guard let expected = link.sourceClusterID, clusterID != expected else { return nil }
+        self.init(
+            "\(link.file) leads to cluster \(clusterID?.excerpt ?? "without an id"), and not to \(expected); correct its bootstrap.servers",
+            isRefusal: true)
     }
 }

@@ -25,6 +25,8 @@ extension LinkCopy {
     private static let waitMin = Interval.milliseconds(10)
     /// The pause after our log or the source's session has refused.
     static let refusalPause = Interval.milliseconds(250)
+    /// For a request to a leader of the source, and for a read of our own log.
+    private static let responseTimeout = Interval.seconds(30)
 
     /// Makes all requests that are due, and asks for a wake-up for the rest.
     package mutating func advance(_ view: some CopyView) {
@@ -34,7 +36,8 @@ extension LinkCopy {
         for name in self.waiting.filter({ $0.value <= now }).keys.sorted() { self.place(name, view) }
         let joinAt = self.waiting.values.min() ?? .distantFuture
         let wait = self.tailReads.count > 0 ? Self.waitMin : min(max(joinAt - now, Self.waitMin), Self.waitMax)
-        var wakeAt = min(lookupAt, joinAt)
+        let importAt = self.schemas.beginImport(now: now, effects: &self.effects) ?? .distantFuture
+        var wakeAt = min(lookupAt, joinAt, importAt)
         for node in self.leaders {
             guard let due = self.lines[node]?.nextRequestAt(throttledUntil: self.throttle.until) else { continue }
             if due > now { wakeAt = min(wakeAt, due) } else { self.send(to: node, wait: wait, view) }
@@ -48,7 +51,7 @@ extension LinkCopy {
         guard let id = self.lines[node]?.id,
             let request = self.lines[node]?.nextRequest(partitions, wait: wait, throttle: throttle, view)
         else { return }
-        self.effects.append(.send(request, on: id))
+        self.effects.append(.send(request, on: id, timeout: Self.responseTimeout))
     }
 
     /// Puts a partition where its next step belongs. It stays in the fetch session only if that step is a fetch.
@@ -66,7 +69,7 @@ extension LinkCopy {
             self.lines[route.leader]?.session.set(position, of: name)
             return
         case .locate: self.lines[route.leader]?.locating.insert(name)
-        case .readTail(let id, let endOffset): self.readTail(of: id, endOffset: endOffset)
+        case .readTail(let id, let endOffset): self.readTail(of: id, endOffset: endOffset, now: view.now)
         case .wait(let pause): self.waiting[name] = view.now + pause
         case .idle: break
         }
@@ -87,11 +90,11 @@ extension LinkCopy {
 
     // MARK: - The tails of our logs
 
-    private mutating func readTail(of id: CopyID, endOffset: Offset) {
+    private mutating func readTail(of id: CopyID, endOffset: Offset, now: Instant) {
         guard !self.tailReads.isFull else { return self.tailReads.queue.append(id.name) }
         self.tailReads.count += 1
         self.partitions[id.name]?.isReadingTail = true
-        self.effects.append(.readTail(id, endOffset: endOffset))
+        self.effects.append(.readTail(id, endOffset: endOffset, deadline: now + Self.responseTimeout))
     }
 
     /// Takes the last batch of our log. The last of many reads advances the machine, so the driver need not.

@@ -129,7 +129,6 @@ extension LinkCopy {
         {
             let problem = self.schemas.problems[name]
             self.partitions[name]?.problem = problem
-            self.schemas.beginImport(effects: &self.effects)
         } else {
             self.partitions[name]?.append(batches, effects: &self.effects)
         }
@@ -155,10 +154,10 @@ extension LinkCopy {
         if self.partitions[id.name]?.id == id { self.partitions[id.name]?.isDiskBehind = false }
     }
 
-    /// An import has ended, and `ours` is our registry after it.
-    package mutating func schemasCopied(_ outcomes: SchemaOutcomes, ours: Registry, now: Instant) {
-        self.schemas.endImport(outcomes, ours: ours, now: now, effects: &self.effects)
-        self.schemas.beginImport(effects: &self.effects)
+    /// An import has ended, and `ours` is our registry after it. Advances the machine.
+    package mutating func schemasCopied(_ outcomes: SchemaOutcomes, ours: Registry, _ view: some CopyView) {
+        self.schemas.endImport(outcomes, ours: ours, now: view.now, effects: &self.effects)
+        self.advance(view)
     }
 }
 

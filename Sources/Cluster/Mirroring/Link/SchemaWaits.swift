@@ -24,6 +24,10 @@ struct SchemaWaits {
     private(set) var unknown: [TopicPartition: String] = [:]
     /// The partitions for which an id that is not credible was logged.
     private var logged: Set<TopicPartition> = []
+    private var pausedUntil = Instant(nanoseconds: 0)
+
+    /// The pause after a failed import.
+    private static let failurePause = Interval.seconds(1)
 
     mutating func tick(now: Instant) { self.watch.tick(now: now) }
 
@@ -50,13 +54,16 @@ struct SchemaWaits {
         return needs.isEmpty
     }
 
-    mutating func beginImport(effects: inout [CopyEffect]) {
-        guard !self.pending.isEmpty, self.inFlight.isEmpty else { return }
+    /// Imports the schemas that partitions wait for. Returns when the import is due, if it must wait for a pause.
+    mutating func beginImport(now: Instant, effects: inout [CopyEffect]) -> Instant? {
+        guard !self.pending.isEmpty, self.inFlight.isEmpty else { return nil }
+        guard now >= self.pausedUntil else { return self.pausedUntil }
         self.inFlight = self.pending.sorted { $0.key < $1.key }
         let names = self.inFlight.flatMap(\.value).map(\.name)
         // After a new connection, the source may have another `_schemas` than before.
         effects.append(.copySchemas(names, rereads: self.askedConnection != self.connection))
         self.askedConnection = self.connection
+        return nil
     }
 
     mutating func endImport(_ outcomes: SchemaOutcomes, ours: Registry, now: Instant, effects: inout [CopyEffect]) {
@@ -70,6 +77,7 @@ struct SchemaWaits {
                     self.watch.settle(need, isCopied: isCopied, connection: self.askedConnection, now: now)
                     if !isCopied { self.noteAbsence(of: need, in: partition, ours, effects: &effects) }
                 case .failure(let problem):
+                    self.pausedUntil = now + Self.failurePause
                     self.problems[partition] = MirrorProblem(
                         "its records wait for the schema with \(need.name) (\(problem)); 'apus mirror alter --no-schemas' copies them without it"
                     )

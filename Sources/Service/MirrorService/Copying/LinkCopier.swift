@@ -38,9 +38,6 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
     private var schemas: SchemaCopy?
     private var wakeUp: (timer: TimerID, at: Instant)?
 
-    private static let lookupTimeout = Interval.seconds(5)
-    private static let answerTimeout = Interval.seconds(30)
-
     init(_ link: MirrorLink, services: CopyServices) {
         self.machine = LinkCopy(link)
         self.services = services
@@ -124,9 +121,10 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         switch effect {
         case .readFile(let name): self.readFile(name)
         case .disconnect: self.source.take()?.client.close()
-        case .findLeaders(let topics): self.findLeaders(of: topics)
-        case .send(let request, let line): self.send(request, on: line)
-        case .readTail(let id, let endOffset): self.readTail(of: id, endOffset: endOffset)
+        case .findLeaders(let topics, let deadline): self.findLeaders(of: topics, deadline: deadline)
+        case .send(let request, let line, let timeout): self.send(request, on: line, timeout: timeout)
+        case .readTail(let id, let endOffset, let deadline):
+            self.readTail(of: id, endOffset: endOffset, deadline: deadline)
         case .append(let batches, let id, let endOffset): self.append(batches, to: id, after: endOffset)
         case .followStart(let start, let id): self.partitions[id.name]?.followSourceStart(start, in: id.leaderEpoch)
         case .copySchemas(let names, let rereads): self.copySchemas(names, rereads: rereads)
@@ -170,42 +168,44 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         }
     }
 
-    private func findLeaders(of topics: [String]) {
+    private func findLeaders(of topics: [String], deadline: Instant) {
         guard let client = self.source?.client else { preconditionFailure("a lookup needs a client") }
-        client.ask(MetadataRequest(describing: topics), of: .anyBroker, deadline: self.now + Self.lookupTimeout) {
+        client.ask(MetadataRequest(describing: topics), of: .anyBroker, deadline: deadline) {
             [weak self, weak client] result in
             guard let self, let client, client === self.source?.client else { return }
-            do throws(MirrorProblem) {
+            switch result {
+            case .success(let response):
                 var metadata = ClientMetadata()
-                metadata.apply(try result.mapError(MirrorProblem.init(source:)).get())
-                if let problem = MirrorProblem(otherClusterIn: metadata, self.link) { throw problem }
-                client.learn(Array(metadata.brokers.values))
-                self.input { $0.leadersFound(self, route: metadata.route(of:)) }
-            } catch {
-                self.input { $0.lookupFailed(error, now: self.now) }
+                metadata.apply(response)
+                let isSource = self.input { $0.leadersFound(in: metadata.clusterID, self, route: metadata.route(of:)) }
+                if isSource { client.learn(Array(metadata.brokers.values)) }
+            case .failure(let error):
+                self.input { $0.lookupFailed(MirrorProblem(source: error), now: self.now) }
             }
             self.advance()
         }
     }
 
-    private func send(_ request: SourceRequest, on line: LineID) {
+    private func send(_ request: SourceRequest, on line: LineID, timeout: Interval) {
         switch request {
         case .fetch(let fetch, let version):
-            self.ask(fetch, newest: version, on: line) { .fetch($0) }
+            self.ask(fetch, newest: version, on: line, timeout: timeout) { .fetch($0) }
         case .starts(let epochs):
             let partitions = epochs.sorted { $0.key < $1.key }.map { (name: $0.key, leaderEpoch: $0.value) }
-            self.ask(ListOffsetsRequest(.start, of: partitions), on: line) { .starts($0.offsets) }
+            self.ask(ListOffsetsRequest(.start, of: partitions), on: line, timeout: timeout) { .starts($0.offsets) }
         case .retentions(let topics):
-            self.ask(DescribeConfigsRequest(tombstonesOf: topics), on: line) { .retentions($0.tombstoneMilliseconds) }
+            self.ask(DescribeConfigsRequest(tombstonesOf: topics), on: line, timeout: timeout) {
+                .retentions($0.tombstoneMilliseconds)
+            }
         }
     }
 
     private func ask<Message: KafkaRequest>(
-        _ message: Message, newest: Int16 = Message.validVersions.upperBound, on line: LineID,
+        _ message: Message, newest: Int16 = Message.validVersions.upperBound, on line: LineID, timeout: Interval,
         read: @escaping (Message.Response) -> SourceResponse
     ) {
         guard let channel = self.source?.client.channel(to: line.node) else { return self.receive(.failure, on: line) }
-        channel.send(message, newest: newest, timeout: Self.answerTimeout) { [weak self] result in
+        channel.send(message, newest: newest, timeout: timeout) { [weak self] result in
             guard let self else { return }
             guard case .success(let response) = result else { return self.receive(.failure, on: line) }
             self.receive(read(response), on: line)
@@ -220,11 +220,10 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
     // MARK: - Our logs
 
     /// Reads like a consumer, because the last batch may be in the object store.
-    private func readTail(of id: CopyID, endOffset: Offset) {
+    private func readTail(of id: CopyID, endOffset: Offset, deadline: Instant) {
         var request = FetchRequest(id.name, id: id.partition.topicID, from: endOffset - 1, bytesMax: 1)
         request.maxWaitMs = Int32(LinkCopy.waitMax.milliseconds)
         request.minBytes = 1
-        let deadline = self.now + Self.answerTimeout
         self.services.ownClient.ask(request, of: .broker(self.services.localID), deadline: deadline) {
             [weak self] result in
             guard let self else { return }
@@ -263,7 +262,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
             let ours = await self.services.mirrors.registry()
             self.post { [schemas] machine in
                 self.schemas = schemas
-                machine.schemasCopied(outcomes, ours: ours, now: self.now)
+                machine.schemasCopied(outcomes, ours: ours, self)
             }
         }
     }

@@ -6,8 +6,6 @@ import SchemaFormats
 
 /// The effects of a `LinkCopy` that need clients of their own.
 extension Mirrors {
-    private static let importPause = Interval.seconds(1)
-
     /// Fails the topics whose verdict comes from the true leader. Returns the other verdicts.
     func confirm(_ verdicts: [CopyVerdict], of link: MirrorLink) async -> Result<[CopyVerdict], MirrorProblem> {
         do {
@@ -31,7 +29,7 @@ extension Mirrors {
         }
     }
 
-    /// Copies schemas into our registry. It pauses after a failure, because the next attempt follows at once.
+    /// Copies schemas into our registry.
     func importSchemas(
         _ names: [SchemaFrame.Name], of link: MirrorLink, _ schemas: inout SchemaCopy
     ) async -> SchemaOutcomes {
@@ -49,9 +47,6 @@ extension Mirrors {
             }
         } catch {
             for name in names where outcomes[name] == nil { outcomes[name] = .failure(MirrorProblem("\(error)")) }
-        }
-        if outcomes.values.contains(where: { if case .failure = $0 { true } else { false } }) {
-            _ = await self.pause(for: Self.importPause)
         }
         return outcomes
     }

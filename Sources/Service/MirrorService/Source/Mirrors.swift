@@ -187,7 +187,7 @@ struct LinkClients: Sendable {
         }
         // A broker with ZooKeeper knows nothing right after its start.
         guard !metadata.brokers.isEmpty else { throw MirrorProblem("the source knows no brokers yet") }
-        if let problem = MirrorProblem(otherClusterIn: metadata, link) { throw problem }
+        if let problem = MirrorProblem(otherCluster: metadata.clusterID, link) { throw problem }
         return metadata
     }
 

@@ -103,12 +103,4 @@ extension MirrorProblem {
             self.init("the source: \(error)", isRefusal: error.code == .unauthenticated)
         }
     }
-
-    /// Nil if the metadata is that of the link's source.
-    init?(otherClusterIn metadata: ClientMetadata, _ link: MirrorLink) {
-        guard let expected = link.sourceClusterID, metadata.clusterID != expected else { return nil }
-        self.init(
-            "\(link.file) leads to cluster \(metadata.clusterID?.excerpt ?? "without an id"), and not to \(expected); correct its bootstrap.servers",
-            isRefusal: true)
-    }
 }
