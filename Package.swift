@@ -709,7 +709,7 @@ let targets: [Target] =
                 "Mirroring",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage",
-                    "SchemaRegistry", "KafkaProtocol", "Replication",
+                    "SchemaRegistry", "KafkaProtocol", "Replication", "SchemaFormats",
                 ]),
             tests("Replication", ["ApusCore"]),
             tests(
