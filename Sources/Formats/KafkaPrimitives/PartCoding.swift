@@ -29,6 +29,19 @@ package struct PartReader {
         return value
     }
 
+    /// A plain number in four bytes.
+    package mutating func int32() throws(DecodeError) -> Int32 { try self.bytes.readInt32() }
+
+    /// A value for each of some partitions. The count and the partition indexes have four bytes.
+    package mutating func byPartition<Part: ReportPart>() throws(DecodeError) -> [TopicIDPartition: Part] {
+        var parts: [TopicIDPartition: Part] = [:]
+        for _ in 0..<(try self.bytes.readArrayCount(compact: false) ?? 0) {
+            let id = TopicIDPartition(topicID: try TopicID(from: &self), partition: try self.fixed())
+            parts[id] = try Part(from: &self)
+        }
+        return parts
+    }
+
     /// Four bytes, so up to 71 minutes.
     package mutating func microseconds() throws(DecodeError) -> Interval {
         .microseconds(Int64(try self.bytes.readUInt32()))
@@ -73,6 +86,17 @@ package struct PartWriter: ~Copyable {
 
     package mutating func put(fixed value: some RawRepresentable<some FixedWidthInteger>) {
         self.bytes.writeInteger(value.rawValue)
+    }
+
+    package mutating func put(int32 value: Int32) { self.bytes.writeInt32(value) }
+
+    package mutating func put(byPartition parts: [TopicIDPartition: some ReportPart]) {
+        self.bytes.writeCount(parts.count, compact: false)
+        for (id, part) in parts.sorted(by: { $0.key < $1.key }) {
+            id.topicID.encode(into: &self)
+            self.put(fixed: id.partition)
+            part.encode(into: &self)
+        }
     }
 
     package mutating func put(microseconds interval: Interval) {

@@ -6,6 +6,8 @@ package import ApusCore
 /// A payload is the version of its outermost type, the fields in their order, and any tagged fields.
 package protocol ReportPart: Sendable {
     static var layoutVersion: Int8 { get }
+    /// False only for a type whose payload has always been sent without its version.
+    static var sendsVersion: Bool { get }
 
     init(from reader: inout PartReader) throws(DecodeError)
     func encode(into writer: inout PartWriter)
@@ -13,11 +15,12 @@ package protocol ReportPart: Sendable {
 
 extension ReportPart {
     package static var layoutVersion: Int8 { 0 }
+    package static var sendsVersion: Bool { true }
 
     /// Decodes a payload. Throws `unsupportedVersion` if it is from a release with another layout.
     package init(payload: ByteSlice) throws(DecodeError) {
         var reader = PartReader(bytes: ByteReader(payload))
-        guard try reader.bytes.readInt8() == Self.layoutVersion else { throw reader.unknownLayout }
+        if Self.sendsVersion, try reader.bytes.readInt8() != Self.layoutVersion { throw reader.unknownLayout }
         let start = reader.bytes
         self = try Self(from: &reader)
         try reader.readTags()
@@ -29,7 +32,7 @@ extension ReportPart {
 
     package var payload: ByteSlice {
         var writer = PartWriter()
-        writer.bytes.writeInt8(Self.layoutVersion)
+        if Self.sendsVersion { writer.bytes.writeInt8(Self.layoutVersion) }
         self.encode(into: &writer)
         return writer.finish()
     }

@@ -17,8 +17,8 @@ public struct GeneratedTarget: Sendable {
     /// The folders in `Sources` that have a `Schemas/Values.schema`.
     private static let withCodecs = [
         "Formats/KafkaPrimitives", "Cluster/Alerts", "Cluster/BrokerReports", "Cluster/ClientMetrics",
-        "Cluster/ClusterMetadata",
-        "Cluster/Inspection", "Cluster/Liveness", "Cluster/LossReports", "Cluster/Mirroring", "Service/Inspector",
+        "Cluster/ClusterMetadata", "Cluster/Inspection", "Cluster/Liveness", "Cluster/LossReports", "Cluster/Mirroring",
+        "Cluster/SchemaRegistry", "Cluster/Shares", "Cluster/Tiering", "Service/Inspector",
     ]
 
     /// The targets of the package at `root`.

@@ -7,7 +7,10 @@ import Lag
 import Liveness
 import LossReports
 import Mirroring
+import SchemaRegistry
+import Shares
 import Testing
+import Tiering
 
 /// The bytes follow the encoders of 0.2.0 and 0.3.0. Never change them.
 struct ReleasedPayloadTests {
@@ -120,6 +123,29 @@ struct ReleasedPayloadTests {
             MirrorReport.self,
             keeps: "000200000000000000010000000000000002060204060800010a010c010e1012140001027001161801000202741a0204"
                 + "61636c026e02720101")
+    }
+
+    @Test("Calls about the store keep their bytes") func store() throws {
+        var report = FormerOwners.Report()
+        report.isInformed = true
+        report.claims[self.id] = .init(broker: 4, log: CacheClaim(epoch: 5, endOffset: 6, isFinal: true), store: .zero)
+        try self.check(
+            report,
+            is: "00010000000100000000000000010000000000000002000000030000000400000005000000000000000601"
+                + "00000000000000000000000000000000", appending: "00")
+        let ages = try (0...5).map { try FormerOwners.Report(payload: self.bytes("0000000000000\($0)")).storeAge }
+        #expect(ages == [.current, .older, .unexamined, .rolledBack, .unstamped, .unexamined])
+        try self.check(
+            TrialStep(store: self.id.topicID.uuid, initiator: 3, writer: 4, token: .zero),
+            is: "000000000000000000010000000000000002000000030000000400000000000000000000000000000000")
+        try self.check(TrialStep.Finding.altered, is: "03")
+    }
+
+    @Test("Claims on members and positions of the registry keep their bytes") func claimsAndPositions() throws {
+        let member = ShareSessions.Key(group: "g", member: "m")
+        let claim = MemberGate.Claim(broker: 1, number: 2)
+        try self.check(ClaimCall(member: member, claim: claim, hasEnded: true), is: "000267026d020401")
+        try self.check(RegistryPosition.self, keeps: "00000000000000000500000007")
     }
 
     /// - Parameter later: the fields that were appended after 0.3.0, which does not read them.

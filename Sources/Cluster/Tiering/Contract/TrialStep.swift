@@ -1,11 +1,9 @@
 package import ApusCore
 package import KafkaPrimitives
 
-/// What a broker does with the object of a trial, for itself or for a peer.
-///
-/// Layout of version 0: version 1, is put 1, store 16, initiator 4, writer 4, token 16. The reply is a `Finding` 1.
+/// What a broker does with the object of a trial, for itself or for a peer. The reply is a `Finding`.
 package struct TrialStep: Equatable, Sendable {
-    /// The raw values are sent.
+    /// The raw values are stored with the breaches.
     package enum Finding: Int8, Sendable {
         /// The object was put, or it is listed and has its bytes.
         case whole = 0
@@ -13,28 +11,20 @@ package struct TrialStep: Equatable, Sendable {
         case unreadable = 2
         case altered = 3
 
-        package init(payload: ByteSlice) throws(DecodeError) {
-            var reader = ByteReader(payload)
-            guard let finding = Finding(rawValue: try reader.readInt8()) else {
-                throw reader.failure(.unsupportedVersion)
-            }
-            self = finding
-        }
-
-        package var payload: ByteSlice { ByteSlice([UInt8(self.rawValue)]) }
+        package static let sendsVersion = false
     }
 
     /// Otherwise the broker lists and reads the object.
     package var isPut = false
     /// The identity of the initiator's store. A broker without it has no part in the trial.
     package let store: KafkaUUID
-    private let initiator: NodeID
-    private let writer: NodeID
+    let initiator: NodeID
+    let writer: NodeID
     /// Random, and the same in both directions of a trial.
-    private let token: KafkaUUID
+    let token: KafkaUUID
 
     package static let prefix = "trials/"
-    private static let version: Int8 = 0
+    private static let contentVersion: UInt8 = 0
 
     package init(store: KafkaUUID, initiator: NodeID, writer: NodeID, token: KafkaUUID) {
         self.store = store
@@ -43,33 +33,12 @@ package struct TrialStep: Equatable, Sendable {
         self.token = token
     }
 
-    package init(payload: ByteSlice) throws(DecodeError) {
-        var reader = ByteReader(payload)
-        guard try reader.readInt8() == Self.version else { throw reader.failure(.unsupportedVersion) }
-        self.isPut = try reader.readBoolean()
-        self.store = try reader.readUUID()
-        self.initiator = NodeID(try reader.readInt32())
-        self.writer = NodeID(try reader.readInt32())
-        self.token = try reader.readUUID()
-    }
-
-    package var payload: ByteSlice {
-        var writer = ByteWriter()
-        writer.writeInt8(Self.version)
-        writer.writeBoolean(self.isPut)
-        writer.writeUUID(self.store)
-        writer.writeInt32(self.initiator.rawValue)
-        writer.writeInt32(self.writer.rawValue)
-        writer.writeUUID(self.token)
-        return writer.finish()
-    }
-
     /// Each writer has its own, because a put of the reader could refresh its cache of the folder.
     package var folder: String { "\(Self.folder(of: self.initiator))\(self.writer)/" }
 
     package var key: String { "\(self.folder)\(self.token)" }
 
-    package var content: ByteSlice { ByteSlice([UInt8(Self.version)] + Array(self.key.utf8)) }
+    package var content: ByteSlice { ByteSlice([Self.contentVersion] + Array(self.key.utf8)) }
 
     /// The objects that a broker deletes when its trials have ended.
     package static func folder(of initiator: NodeID) -> String { "\(Self.prefix)\(initiator)/" }

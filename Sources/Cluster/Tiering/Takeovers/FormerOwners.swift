@@ -1,5 +1,4 @@
 package import ApusCore
-package import KafkaPrimitives
 package import StoredObjects
 
 /// Which brokers have served the cloud partitions last, as their closed logs showed when they started.
@@ -23,15 +22,15 @@ package struct FormerOwners: Sendable {
         }
     }
 
-    /// What the `StoreStamp` of a broker shows. The raw values are sent.
-    package enum StoreAge: Int8, Sendable {
-        case current = 0
-        case older = 1
-        case unexamined = 2
+    /// What the `StoreStamp` of a broker shows.
+    package enum StoreAge: Sendable {
+        case current
+        case older
+        case unexamined
         /// It has become older since the broker was informed. The logs that it serves make claims only after a restart.
-        case rolledBack = 3
+        case rolledBack
         /// The store has stamps, but the disks of this broker have none.
-        case unstamped = 4
+        case unstamped
     }
 
     /// What one broker tells another.
@@ -199,46 +198,5 @@ package struct FormerOwners: Sendable {
     private mutating func add(_ claim: Claim, of id: TopicIDPartition) {
         let known = self.report.claims[id].map { ($0.log.epoch, $0.log.endOffset) } ?? (.unknown, Offset(0))
         if (claim.log.epoch, claim.log.endOffset) > known { self.report.claims[id] = claim }
-    }
-}
-
-/// Layout of version 0: version 1, informed 1, count 4, and for each claim topic id 16, partition 4, broker 4, leader epoch 4,
-/// end offset 8, final 1, store 16. The age of the store 1 follows, which release 0.3.0 neither sends nor reads.
-extension FormerOwners.Report {
-    private static let version: Int8 = 0
-
-    package init(payload: ByteSlice) throws(DecodeError) {
-        var reader = ByteReader(payload)
-        guard try reader.readInt8() == Self.version else { throw reader.failure(.unsupportedVersion) }
-        self.isInformed = try reader.readBoolean()
-        for _ in 0..<(try reader.readArrayCount(compact: false) ?? 0) {
-            let id = TopicIDPartition(
-                topicID: TopicID(try reader.readUUID()), partition: PartitionIndex(try reader.readInt32()))
-            let broker = NodeID(try reader.readInt32())
-            let log = CacheClaim(
-                epoch: LeaderEpoch(try reader.readInt32()), endOffset: Offset(try reader.readInt64()),
-                isFinal: try reader.readBoolean())
-            self.claims[id] = FormerOwners.Claim(broker: broker, log: log, store: try reader.readUUID())
-        }
-        guard reader.remaining > 0 else { return }
-        self.storeAge = FormerOwners.StoreAge(rawValue: try reader.readInt8()) ?? .unexamined
-    }
-
-    package var payload: ByteSlice {
-        var writer = ByteWriter()
-        writer.writeInt8(Self.version)
-        writer.writeBoolean(self.isInformed)
-        writer.writeCount(self.claims.count, compact: false)
-        for (id, claim) in self.claims.sorted(by: { $0.key < $1.key }) {
-            writer.writeUUID(id.topicID.uuid)
-            writer.writeInt32(id.partition.rawValue)
-            writer.writeInt32(claim.broker.rawValue)
-            writer.writeInt32(claim.log.epoch.rawValue)
-            writer.writeInt64(claim.log.endOffset.rawValue)
-            writer.writeBoolean(claim.log.isFinal)
-            writer.writeUUID(claim.store)
-        }
-        writer.writeInt8(self.storeAge.rawValue)
-        return writer.finish()
     }
 }

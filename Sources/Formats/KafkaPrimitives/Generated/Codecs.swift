@@ -49,3 +49,13 @@ extension TopicIDPartition: ReportPart {
         (self.partition as PartitionIndex).encode(into: &writer)
     }
 }
+
+extension ExactText: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        let text = try String(from: &reader)
+        self.init(text)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.text as String).encode(into: &writer)
+    }
+}

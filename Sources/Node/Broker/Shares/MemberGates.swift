@@ -28,42 +28,17 @@ final class MemberGates: Sendable {
     }
 }
 
-/// Tells another broker that a claim lasts or has ended. The response has one byte if the member is busy, and is otherwise empty.
-private struct ClaimCall {
-    let member: ShareSessions.Key
-    let claim: MemberGate.Claim
-    let hasEnded: Bool
-
-    static let kind = NodeCallKind(90, "share-claims")
-    private static let version: Int8 = 0
-
-    var payload: ByteSlice {
-        var writer = ByteWriter()
-        writer.writeInt8(Self.version)
-        writer.writeLongString(self.member.group.text)
-        writer.writeLongString(self.member.member.text)
-        writer.writeVarint(self.claim.broker.rawValue)
-        writer.writeVarlong(self.claim.number)
-        writer.writeBoolean(self.hasEnded)
-        return writer.finish()
-    }
-
-    static func decode(_ payload: ByteSlice) throws(DecodeError) -> ClaimCall {
-        var reader = ByteReader(payload)
-        guard try reader.readInt8() == Self.version else { throw reader.failure(.unsupportedVersion) }
-        return ClaimCall(
-            member: ShareSessions.Key(group: try reader.readLongString(), member: try reader.readLongString()),
-            claim: MemberGate.Claim(broker: NodeID(try reader.readVarint()), number: try reader.readVarlong()),
-            hasEnded: try reader.readBoolean())
-    }
+extension NodeCallKind {
+    /// The payload is a `ClaimCall`. The response has one byte if the member is busy, and is otherwise empty.
+    fileprivate static let shareClaims = NodeCallKind(90, "share-claims")
 }
 
 // The driver of the gates.
 extension ShareLeader {
     func serveClaims() {
-        self.calls.serve(ClaimCall.kind) { payload, reply in
+        self.calls.serve(.shareClaims) { payload, reply in
             do {
-                reply(.success(self.isBusy(after: try ClaimCall.decode(payload)) ? ByteSlice([1]) : .empty))
+                reply(.success(self.isBusy(after: try ClaimCall(payload: payload)) ? ByteSlice([1]) : .empty))
             } catch {
                 reply(.failure(.unsupported))
             }
@@ -126,7 +101,7 @@ extension ShareLeader {
         guard !brokers.isEmpty else { return completion(.idle) }
         let answers = CollectedParts<MemberGate.Answer>(count: brokers.count) { completion($0.max() ?? .idle) }
         for (index, broker) in brokers.enumerated() {
-            self.calls.call(ClaimCall.kind, call.payload, to: broker, timeout: MemberGate.timeout) { result in
+            self.calls.call(.shareClaims, call.payload, to: broker, timeout: MemberGate.timeout) { result in
                 let answer: MemberGate.Answer
                 switch result {
                 case .success(let payload): answer = payload.isEmpty ? .idle : .busy

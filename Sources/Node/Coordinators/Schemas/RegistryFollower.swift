@@ -161,7 +161,7 @@ final class RegistryFollower: @unchecked Sendable {
         let question = ByteSlice([0, callers.contains(where: \.isConfirmed) ? 1 : 0])
         self.calls.call(.registryPosition, question, to: leader, timeout: Self.timeout) { result in
             self.loop.execute {
-                if case .success(let payload) = result, let position = RegistryPosition(payload: payload) {
+                if case .success(let position) = Result(catching: { try RegistryPosition(payload: result.get()) }) {
                     self.waiting.append((position, self.loop.now + Self.timeout, callers.map(\.completion)))
                     self.completeWaiting()
                     if !self.waiting.isEmpty {
@@ -186,40 +186,5 @@ final class RegistryFollower: @unchecked Sendable {
             }
             for completion in entry.completions { completion(isReached ? .success(registry) : .failure(.noLeader)) }
         }
-    }
-}
-
-/// How far a registry has come. Layout: version 0, the end offset 8, the floor of its ids 4.
-struct RegistryPosition: Sendable {
-    private let endOffset: Offset
-    /// It changes when records may have been lost, and offsets may therefore mean other records than before.
-    private let floor: Int32
-
-    init(_ registry: Registry) {
-        self.endOffset = registry.endOffset
-        self.floor = registry.floorID
-    }
-
-    init?(payload: ByteSlice) {
-        var reader = ByteReader(payload)
-        do {
-            guard try reader.readInt8() == 0 else { return nil }
-            self.endOffset = Offset(try reader.readInt64())
-            self.floor = try reader.readInt32()
-        } catch {
-            return nil
-        }
-    }
-
-    var payload: ByteSlice {
-        var writer = ByteWriter(capacity: 16)
-        writer.writeInt8(0)
-        writer.writeInt64(self.endOffset.rawValue)
-        writer.writeInt32(self.floor)
-        return writer.finish()
-    }
-
-    func isReached(by registry: Registry) -> Bool {
-        registry.endOffset >= self.endOffset && registry.floorID == self.floor
     }
 }
