@@ -234,8 +234,10 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "ClusterMetadata",
-                ]),
-            target("Tiering", ["ApusCore", "Configuration", "Replication", "StoredObjects", "KafkaPrimitives"]),
+                ], exclude: ["Schemas"]),
+            target(
+                "Tiering", ["ApusCore", "Configuration", "Replication", "StoredObjects", "KafkaPrimitives"],
+                exclude: ["Schemas"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
@@ -245,7 +247,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "KafkaPrimitives", "SchemaLanguage",
                     "StateMachine",
-                ]),
+                ], exclude: ["Schemas"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
             target(
                 "Mirroring",
@@ -810,7 +812,8 @@ let targets: [Target] =
                 name: "ReleasedValueTests",
                 dependencies: [
                     "Alerts", "ApusCore", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Inspection",
-                    "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring",
+                    "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring", "SchemaRegistry",
+                    "Shares", "Tiering",
                 ], swiftSettings: settings),
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
             tests(
