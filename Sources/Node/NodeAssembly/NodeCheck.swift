@@ -3,7 +3,6 @@ package import Configuration
 import FileSystem
 import Logins
 import Networking
-import Serving
 import Telemetry
 
 /// Checks the configuration of a node beyond the syntax of its properties, without starting it.

@@ -2,7 +2,7 @@ import CommandLineArguments
 import Configuration
 import Glibc
 import LocalCluster
-import Logins
+import SecurityConfigs
 
 extension Properties {
     /// Reads a file or a pipe, applies `overrides` (`key=value`), and resolves variables. Does not validate the values.

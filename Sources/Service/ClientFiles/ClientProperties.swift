@@ -1,9 +1,9 @@
 package import ApusCore
 package import CommandLineArguments
 package import Configuration
-import Logins
 package import Networking
 package import SASL
+import SecurityConfigs
 
 /// Kafka's client configs.
 package struct ClientProperties {
@@ -76,7 +76,7 @@ package struct ClientProperties {
                 throw CommandFailure("\(source): \(error)")
             }
         }
-        guard let module = try ListenerSecurity.loginFile().sections["KafkaClient"]?.first else {
+        guard let module = try LoginFile.ofProcess().sections["KafkaClient"]?.first else {
             throw CommandFailure(
                 "\(self.file): sasl.jaas.config is required, or a JAAS file with a KafkaClient section in "
                     + "KAFKA_OPTS=-Djava.security.auth.login.config=FILE")
@@ -93,7 +93,7 @@ package struct ClientProperties {
                 "\(LoginCallback.key) is \(handler), which is Java code; use \(LoginCallback.issued.rawValue)")
         }
         let bearer = BearerLoginConfiguration(
-            client: configs, options: module.options, javaOptions: ListenerSecurity.javaOptions)
+            client: configs, options: module.options, javaOptions: JavaOption.ofProcess)
         return ClientLogin(try bearer.login())
     }
 

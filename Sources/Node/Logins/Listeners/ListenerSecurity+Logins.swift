@@ -1,11 +1,11 @@
 import ApusCore
 package import Configuration
 package import EventLoop
-import Glibc
 import KafkaPrimitives
 package import Networking
 package import SASL
-package import Serving
+import SecurityConfigs
+import Serving
 import Synchronization
 package import Telemetry
 
@@ -56,10 +56,10 @@ extension ListenerSecurity {
     ) throws(StartError) -> LoginPolicy {
         if let known = self.policies.withLock({ $0[listener.name] }) { return known }
         let tokens = BearerConfiguration(
-            configuration: self.configuration, listener: listener, javaOptions: Self.javaOptions,
+            configuration: self.configuration, listener: listener, javaOptions: JavaOption.ofProcess,
             threads: network.downloads, loop: network.loops.loops[0], log: self.log)
         let policy = try LoginPolicy(
-            listener, self.configuration, file: try Self.loginFile(), credentials: credentials
+            listener, self.configuration, file: try LoginFile.ofProcess(), credentials: credentials
         ) { module throws(StartError) in try tokens.rules(module) }
         self.policies.withLock { $0[listener.name] = policy }
         return policy
@@ -80,7 +80,7 @@ extension ListenerSecurity {
             throw StartError(.listener, "\(key) is \(text); for listener \(name) use one of \(served)")
         }
         let listener = ListenerEndpoint(name: name, host: "", port: 0, securityProtocol: security)
-        let file = try Self.loginFile()
+        let file = try LoginFile.ofProcess()
         let module: LoginModule?
         do throws(ConfigurationError) {
             module = try self.configuration.loginModule(
@@ -91,7 +91,7 @@ extension ListenerSecurity {
         if mechanism == .oauthBearer {
             let bearer = BearerLoginConfiguration(
                 configuration: self.configuration, listener: listener, options: module?.options ?? [:],
-                javaOptions: Self.javaOptions, clock: clock, log: self.log)
+                javaOptions: JavaOption.ofProcess, clock: clock, log: self.log)
             return ClientLogin(try bearer.login())
         }
         guard let module else { throw StartError.missingLogin(listener, mechanism) }
@@ -110,7 +110,7 @@ extension ListenerSecurity {
     /// Throws if the listener has PLAIN, and its users cannot be read. Blocks on the disk.
     package func checkPasswords(of listener: ListenerEndpoint) throws(StartError) {
         guard listener.securityProtocol.usesSASL else { return }
-        let file = try Self.loginFile()
+        let file = try LoginFile.ofProcess()
         let mechanisms = ConfigValue.entries(self.configuration.value("sasl.enabled.mechanisms", listener: listener))
         guard mechanisms.contains(Mechanism.plain.rawValue) else { return }
         let module: LoginModule?
@@ -122,26 +122,5 @@ extension ListenerSecurity {
             throw StartError(.listener, "listener \(listener.name): \(error)")
         }
         if module == nil { throw StartError.missingLogin(listener, .plain) }
-    }
-
-    /// The options that Java would get in the environment of this process.
-    package static var javaOptions: String { JavaOption.options { getenv($0).map { String(cString: $0) } } }
-
-    private static let loginFileBytesMax = 1 << 20
-
-    /// The JAAS file specified in KAFKA_OPTS; empty if there is none.
-    package static func loginFile() throws(StartError) -> LoginFile {
-        guard let path = LoginFile.path(in: self.javaOptions) else { return LoginFile() }
-        let contents: [UInt8]
-        do throws(SystemError) {
-            contents = try InputFile.contents(of: path, bytesMax: self.loginFileBytesMax)
-        } catch {
-            throw StartError(.listener, error.number == ENOENT ? "\(path) is missing; KAFKA_OPTS names it" : "\(error)")
-        }
-        do throws(ConfigurationError) {
-            return try LoginFile(bytes: contents, javaOptions: self.javaOptions)
-        } catch {
-            throw StartError(.listener, "\(path): \(error.message)")
-        }
     }
 }

@@ -3,6 +3,7 @@ import ClusterMetadata
 package import Configuration
 import EventLoop
 package import Networking
+import SecurityConfigs
 package import Serving
 import Synchronization
 package import Telemetry
@@ -296,7 +297,7 @@ extension ListenerConfiguration {
         self.init(name: listener.name, host: listener.host, port: listener.port)
         // A listener for IPv4 and one for IPv6 may share a port (KIP-797).
         let sharesPort = configuration.listeners.listeners.count { $0.port == listener.port && $0.port != 0 } > 1
-        let prefersIPv4 = JavaOption.value(of: "java.net.preferIPv4Stack", in: ListenerSecurity.javaOptions) == "true"
+        let prefersIPv4 = JavaOption.value(of: "java.net.preferIPv4Stack", in: JavaOption.ofProcess) == "true"
         self.isDualStack = !sharesPort && !prefersIPv4
         self.security = listener.securityProtocol
         self.tls = try security.server(listener)

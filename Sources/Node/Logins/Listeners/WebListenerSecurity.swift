@@ -3,7 +3,8 @@ package import Configuration
 import EventLoop
 package import Networking
 import SASL
-package import Serving
+import SecurityConfigs
+import Serving
 package import Telemetry
 
 /// An authenticated user of a management listener.

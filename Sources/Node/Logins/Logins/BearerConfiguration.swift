@@ -4,7 +4,7 @@ import EventLoop
 import Glibc
 import Networking
 import SASL
-import Serving
+import SecurityConfigs
 import Telemetry
 
 /// The token validation rules of a listener, from Kafka's `sasl.oauthbearer.*` settings.

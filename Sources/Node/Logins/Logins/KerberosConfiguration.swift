@@ -1,6 +1,5 @@
 import Configuration
 import SASL
-import Serving
 
 /// The Kerberos keys of a listener, from its JAAS entry and Kafka's `sasl.kerberos.*` settings.
 struct KerberosConfiguration {

@@ -1,7 +1,6 @@
 package import ApusCore
 import Configuration
 package import SASL
-import Serving
 
 /// The SASL configuration of a listener.
 package final class LoginPolicy: Sendable {

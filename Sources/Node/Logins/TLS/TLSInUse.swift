@@ -2,7 +2,7 @@ import ApusCore
 import Configuration
 import EventLoop
 import Networking
-import Serving
+import SecurityConfigs
 import Synchronization
 
 /// The TLS context of a listener, or of the connections to a listener of that name on other nodes, and how new settings

@@ -7,7 +7,7 @@ import KafkaProtocol
 package import LossReports
 package import Networking
 import RequestChannels
-package import Serving
+import Serving
 
 /// Asks the controller at an address for its `QuorumStanding`, once and on a connection of its own. Runs on one loop.
 final class StandingCall: RequestChannelObserver {

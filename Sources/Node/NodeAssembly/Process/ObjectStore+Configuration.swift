@@ -3,7 +3,6 @@ import EventLoop
 import Glibc
 package import ObjectStore
 import S3Store
-package import Serving
 import StoredObjects
 package import Telemetry
 

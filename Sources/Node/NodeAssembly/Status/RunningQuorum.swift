@@ -3,7 +3,6 @@ package import Configuration
 package import EventLoop
 import Logins
 package import Networking
-package import Serving
 import Telemetry
 
 /// What the other controllers know about the cluster of a node that has no metadata log. Such a node must neither start a

@@ -6,9 +6,9 @@ import EventLoop
 import FileSystem
 import KafkaClient
 import KafkaPrimitives
-import Logins
 import Mirroring
 import Networking
+import SecurityConfigs
 import Serving
 
 /// The client file of a link, as it was read last.

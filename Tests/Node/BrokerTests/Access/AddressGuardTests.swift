@@ -1,4 +1,5 @@
 import ApusCore
+import Configuration
 import KafkaPrimitives
 import KafkaProtocol
 import Serving

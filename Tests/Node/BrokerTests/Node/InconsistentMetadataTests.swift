@@ -1,4 +1,5 @@
 import ApusCore
+import Configuration
 import FileSystem
 import KafkaStoredMessages
 import LogStorage

@@ -1,8 +1,7 @@
 import Configuration
 import Networking
+import SecurityConfigs
 import Testing
-
-@testable import Logins
 
 /// The `ssl.*` settings reach the TLS configuration, whose effect on handshakes `TLSTests` checks.
 @Suite struct TLSSettingsTests {

@@ -1,5 +1,5 @@
+package import Configuration
 package import Networking
-package import Serving
 
 /// Finds the key store and the trust store in Kafka's `ssl.keystore.*` and `ssl.truststore.*` configs, for nodes and for
 /// commands. Text takes precedence over a file. A node refuses such combinations before; see `TLSSettings`.

@@ -1,19 +1,18 @@
 import ApusCore
-import Configuration
-import Networking
-import Serving
+package import Configuration
+package import Networking
 
 /// The TLS configuration of a listener from Kafka's `ssl.*` settings.
-struct TLSSettings {
+package struct TLSSettings {
     /// Settings that are valid or invalid together, independently of the others.
-    enum Part: String, CaseIterable {
+    package enum Part: String, CaseIterable, Sendable {
         case clientAuthentication = "client authentication"
         case protocols
         case keyStore = "key store"
         case trustStore = "trust store"
 
         /// The part that the config `name`, without a listener prefix, belongs to.
-        init?(config name: String) {
+        package init?(config name: String) {
             switch name {
             case "ssl.client.auth": self = .clientAuthentication
             case "ssl.cipher.suites", "ssl.enabled.protocols", "ssl.endpoint.identification.algorithm":
@@ -30,7 +29,7 @@ struct TLSSettings {
     /// Whether `ssl.client.auth` applies.
     private let mayAskClients: Bool
 
-    init(configuration: BrokerConfiguration, listener: ListenerEndpoint) {
+    package init(configuration: BrokerConfiguration, listener: ListenerEndpoint) {
         self.owner = .listener(name: listener.name)
         self.value = { configuration.value($0, listener: listener) }
         // A client that authenticates with SASL needs no certificate, unless the setting of this listener requires one.
@@ -46,12 +45,12 @@ struct TLSSettings {
     }
 
     /// - Throws: if settings are contradictory or not supported. The messages are Kafka's where it has them.
-    func tls() throws(StartError) -> TLSConfiguration {
+    package func tls() throws(StartError) -> TLSConfiguration {
         try self.replacing(Set(Part.allCases), in: TLSConfiguration())
     }
 
     /// `current` with these settings for `parts`. Throws like `tls`.
-    func replacing(_ parts: Set<Part>, in current: TLSConfiguration) throws(StartError) -> TLSConfiguration {
+    package func replacing(_ parts: Set<Part>, in current: TLSConfiguration) throws(StartError) -> TLSConfiguration {
         var tls = current
         if parts.contains(.keyStore) { tls.identity = try self.identity() }
         if parts.contains(.trustStore) { tls.trust = try self.trust() }
@@ -61,7 +60,7 @@ struct TLSSettings {
     }
 
     /// The files of the stores, whether or not they can be used.
-    var paths: [String] { [self["ssl.keystore.location"], self["ssl.truststore.location"]].compactMap(\.self) }
+    package var paths: [String] { [self["ssl.keystore.location"], self["ssl.truststore.location"]].compactMap(\.self) }
 
     private func clientAuthentication() throws(StartError) -> TLSConfiguration.ClientAuthentication {
         guard self.mayAskClients, let text = self["ssl.client.auth"] else { return .none }

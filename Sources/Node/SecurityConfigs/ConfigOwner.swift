@@ -1,7 +1,7 @@
-import Serving
+import Configuration
 
 /// Whose configs for TLS or for a login are read.
-enum ConfigOwner {
+package enum ConfigOwner: Sendable {
     case listener(name: String)
     /// A command, which adds the name of its file to errors itself.
     case command

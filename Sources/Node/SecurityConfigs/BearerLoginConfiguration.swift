@@ -1,9 +1,8 @@
 import ApusCore
-import Configuration
-import EventLoop
+package import Configuration
+package import EventLoop
 package import SASL
-package import Serving
-import Telemetry
+package import Telemetry
 
 /// How this node gets its token for a listener on other nodes, from the listener's JAAS entry and Kafka's
 /// `sasl.oauthbearer.*` settings (KIP-255, KIP-768).
@@ -21,7 +20,7 @@ package struct BearerLoginConfiguration {
 
     private static let urlKey = "sasl.oauthbearer.token.endpoint.url"
 
-    init(
+    package init(
         configuration: BrokerConfiguration, listener: ListenerEndpoint, options: [String: String], javaOptions: String,
         clock: NodeClock, log: Logger
     ) {

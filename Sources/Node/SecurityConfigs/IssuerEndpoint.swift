@@ -1,18 +1,17 @@
 import ApusCore
-import Configuration
+package import Configuration
 import EventLoop
 import Glibc
 import KafkaPrimitives
 import Networking
 import SASL
-import Serving
-import Telemetry
+package import Telemetry
 import WebClient
 
 /// An allowed URL of an identity provider, from which a node reads key sets or tokens.
-struct IssuerEndpoint: Sendable {
+package struct IssuerEndpoint: Sendable {
     /// The body of a POST request, and the credentials for it.
-    struct Form: Sendable {
+    package struct Form: Sendable {
         let text: String
         let user: String
         let password: String
@@ -23,7 +22,7 @@ struct IssuerEndpoint: Sendable {
         }
     }
 
-    let url: String
+    package let url: String
     private let authorities: WebRequest.Authorities
     /// They select the proxy.
     private let javaOptions: String
@@ -39,7 +38,7 @@ struct IssuerEndpoint: Sendable {
     ///   - key: the config that contains the URL.
     ///   - options: those of the JAAS entry, which may have `ssl.truststore.*` settings.
     /// - Throws: if `javaOptions` do not allow the URL (CVE-2025-27817).
-    init(
+    package init(
         _ url: String, key: String, of owner: ConfigOwner, options: [String: String], javaOptions: String,
         log: Logger
     ) throws(StartError) {
@@ -79,10 +78,10 @@ struct IssuerEndpoint: Sendable {
         }
     }
 
-    var isFile: Bool { self.url.hasPrefix("file:") }
+    package var isFile: Bool { self.url.hasPrefix("file:") }
 
     /// Reads the document. Blocks on the disk or the network.
-    func read(posting form: Form? = nil) throws(StartError) -> [UInt8] {
+    package func read(posting form: Form? = nil) throws(StartError) -> [UInt8] {
         if self.isFile { return try Self.read(file: "/\(self.url.dropFirst("file:".count).drop { $0 == "/" })") }
         do throws(StartError) {
             return try self.follow(form)
