@@ -54,7 +54,7 @@ let cold: Set = [
     "Alerts", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration", "Console",
     "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns", "KafkaAdmin",
     "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient", "Scaling",
-    "ServiceAssembly",
+    "SecurityConfigs", "ServiceAssembly",
     "StorageFormat", "StoreAdministration", "StoreKeeping", "ThroughputAPI", "TimeZones",
 ]
 
@@ -312,9 +312,15 @@ let targets: [Target] =
                     "Telemetry", "ObjectStore", "AccessRequests",
                 ]),
             target(
+                "SecurityConfigs",
+                [
+                    "ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "Networking", "SASL", "Telemetry",
+                    "WebClient",
+                ]),
+            target(
                 "Logins",
                 [
-                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "EventLoop",
+                    "ApusCore", "Authorization", "SecurityConfigs", "ClusterMetadata", "Configuration", "EventLoop",
                     "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL", "Serving", "Telemetry",
                     "AccessRequests",
                 ]),
@@ -499,7 +505,7 @@ let targets: [Target] =
                 ]),
             target(
                 "ClientFiles",
-                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL"]),
+                ["ApusCore", "CommandLineArguments", "Configuration", "Networking", "SASL", "SecurityConfigs"]),
             target(
                 "RegistryClient",
                 [
@@ -514,7 +520,7 @@ let targets: [Target] =
                     "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LogStorage",
                     "Mirroring", "Networking", "RegistryClient", "RegularExpressions", "Replicas", "Replication",
                     "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving", "Telemetry",
-                    "CommandLineArguments", "Logins",
+                    "CommandLineArguments", "SecurityConfigs",
                 ]),
             target(
                 "MirrorAPI",
@@ -619,7 +625,7 @@ let targets: [Target] =
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
-                    "ClientFiles", "RegistryClient", "Logins",
+                    "ClientFiles", "RegistryClient", "SecurityConfigs",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -777,7 +783,7 @@ let targets: [Target] =
                     "KafkaRecords", "Raft", "Authorization", "ClusterMetadata", "LogStorage", "Networking",
                     "Replication", "KafkaClient", "StorageFormat", "CSystem", "Fuzz", "Groups", "Transactions",
                     "ControllerRole", "Coordinators", "Logins", "NodeAssembly", "RequestChannels", "Serving",
-                    "TestSupport", "Shares",
+                    "TestSupport", "Shares", "SecurityConfigs",
                 ]),
             tests("Monitoring", ["ApusCore", "Configuration", "Telemetry", "TestSupport"]),
         ])

@@ -1,7 +1,7 @@
 import AdministrationAPI
 import ApusCore
 import Broker
-import Configuration
+package import Configuration
 import Coordinators
 import Elasticity
 package import EventLoop

@@ -1,10 +1,10 @@
 package import ApusCore
 import ClusterMetadata
+package import Configuration
 import KafkaStoredMessages
 import LogStorage
 package import Logins
 import Quorum
-package import Serving
 import Telemetry
 
 extension QuorumRuntime {

@@ -5,7 +5,7 @@ import FileSystem
 import Glibc
 import Networking
 import ObjectStore
-package import Serving
+import Serving
 import Synchronization
 package import Telemetry
 

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Configuration
 import EventLoop
 import FileSystem
 import Glibc
