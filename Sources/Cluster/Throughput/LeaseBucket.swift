@@ -8,7 +8,9 @@ package struct Lease: Equatable, Sendable {
     package let assuredRate: Double
 
     package init(rate: Double, assuredRate: Double) {
-        (self.rate, self.assuredRate) = (max(rate, 1), max(assuredRate, rate, 1))
+        precondition(rate.isFinite && assuredRate.isFinite, "a lease has no limit")
+        self.rate = max(rate, 1)
+        self.assuredRate = max(assuredRate, rate, 1)
     }
 }
 
@@ -58,6 +60,7 @@ package struct LeaseBucket: Sendable {
         self.tokens =
             lease.map { self.lease == nil ? $0.rate : max(min(self.tokens, $0.rate), Self.floor(of: $0)) } ?? 0
         self.lease = lease
+        self.checkInvariants()
     }
 
     /// Counts served bytes. Returns how long their client must wait.
@@ -86,6 +89,7 @@ package struct LeaseBucket: Sendable {
     /// The traffic since the previous call.
     package mutating func takeUse(now: Instant) -> Use {
         self.fill(now)
+        self.checkInvariants()
         defer { self.use = Use(wasThrottled: self.tokens < 0) }
         return self.use
     }
@@ -110,6 +114,12 @@ package struct LeaseBucket: Sendable {
             self.credit = first.value
             self.debtors[first.key] = nil
         }
+    }
+
+    private func checkInvariants() {
+        guard let lease else { return precondition(self.tokens == 0, "tokens or debts outlive their lease") }
+        precondition(self.tokens <= lease.rate, "the bucket holds more than a second of the lease")
+        precondition(self.tokens >= Self.floor(of: lease), "the debt exceeds its limit")
     }
 
     private static func floor(of lease: Lease) -> Double { -Self.debtSecondsMax * lease.assuredRate }

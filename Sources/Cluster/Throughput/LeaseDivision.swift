@@ -30,6 +30,7 @@ package struct LeaseDivision: Sendable {
     /// Max-min fairness: small demands are met, and the large ones get equal shares. What no broker demands is spread
     /// equally.
     package static func shares(for demands: [Double]) -> [Double] {
+        precondition(!demands.isEmpty, "a ceiling is divided among no brokers")
         let count = Double(demands.count)
         var shares = demands.map { max($0, Self.floors / count) }
         var rest = 1.0
@@ -37,6 +38,7 @@ package struct LeaseDivision: Sendable {
             shares[index] = min(shares[index], rest / (count - Double(served)))
             rest -= shares[index]
         }
+        precondition(rest >= 0, "the shares exceed the ceiling")
         return shares.map { $0 + rest / count }
     }
 }

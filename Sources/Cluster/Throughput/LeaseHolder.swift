@@ -24,6 +24,7 @@ package struct LeaseHolder: Sendable {
     package mutating func renew(
         ceilings: ByDirection<Int64?>, used: ByDirection<LeaseBucket.Use>, brokers: [NodeID], now: Instant
     ) -> (request: LeaseMessage, to: NodeID)? {
+        for direction in Direction.allCases { precondition(ceilings[direction] != 0, "a ceiling allows no traffic") }
         let seconds = max(now.seconds(since: self.renewedAt ?? now - Self.interval), 0.1)
         (self.ceilings, self.renewedAt) = (ceilings, now)
         self.equalShare = 1 / Double(max(brokers.count, 1))

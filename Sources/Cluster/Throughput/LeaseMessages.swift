@@ -16,6 +16,8 @@ package struct LeaseFigures: Equatable, Sendable {
     static let rateMax: Int64 = 1 << 50
 
     package init(share: Double, rate: Int64, wasThrottled: Bool = false) {
+        precondition(share >= 0, "a share is negative or not a number")
+        precondition(rate <= Self.rateMax, "a sum of rates could overflow")
         self.share = share
         self.rate = rate
         self.wasThrottled = wasThrottled
