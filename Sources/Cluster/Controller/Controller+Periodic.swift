@@ -76,10 +76,12 @@ extension Controller {
     mutating func finish<Response>(
         _ draft: consuming RecordDraft, _ response: Response, now: Instant, isAtomic: Bool = true
     ) -> CommandResult<MetadataRecord, Response> {
+        let elections = draft.lossReports.filter { $0.isOfAutomaticElection }.map(LossNotice.automaticElection)
         // A replica that sees an unclean election must see its report too, so that it keeps what it truncates.
         let hasReports = draft.storeLossReports() && draft.records.count <= RecordDraft.userRecordsMax
-        let (endOffset, dropped) = (draft.nextOffset, draft.lossReports)
-        for report in dropped { self.droppedReports.append((endOffset: endOffset, report: report)) }
+        let dropped = draft.lossReports.map(LossNotice.droppedReport)
+        let endOffset = draft.nextOffset
+        for notice in elections + dropped { self.lossNotices.append((endOffset: endOffset, notice: notice)) }
         if !draft.records.isEmpty { self.schedule.wrote(now: now) }
         return draft.result(response, isAtomic: isAtomic || hasReports)
     }

@@ -31,8 +31,8 @@ package struct Controller: ReplicatedStateMachine {
     private(set) var suspected: Set<NodeID>
     var schedule: Schedule
     var answers = ReplicaAnswers()
-    /// The reports that the metadata has no room for, until their elections are committed. Not replicated.
-    var droppedReports: [(endOffset: Offset, report: LossReport)] = []
+    /// What the log should say about unclean elections, until the elections are committed. Not replicated.
+    var lossNotices: [(endOffset: Offset, notice: LossNotice)] = []
     var random: SeededRandom
     let rules: any ConfigurationRules
     /// Topic names by collision key, for names with characters that can collide.

@@ -1,5 +1,5 @@
 package import ApusCore
-package import ClusterMetadata
+import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
 package import LossReports
@@ -155,16 +155,16 @@ extension Controller {
         return change
     }
 
-    // MARK: - Reports without room
+    // MARK: - Notices for the log
 
-    /// Whether `takeDroppedReports` may return any.
-    package var hasDroppedReports: Bool { !self.droppedReports.isEmpty }
+    /// Whether `takeLossNotices` may return any.
+    package var hasLossNotices: Bool { !self.lossNotices.isEmpty }
 
-    /// Returns once the reports that the metadata had no room for, if their elections are below `endOffset`.
-    package mutating func takeDroppedReports(upTo endOffset: Offset) -> [LossReport] {
-        let reports = self.droppedReports.prefix(while: { $0.endOffset <= endOffset }).map { $0.report }
-        self.droppedReports.removeFirst(reports.count)
-        return reports
+    /// Returns once the notices of the elections below `endOffset`.
+    package mutating func takeLossNotices(upTo endOffset: Offset) -> [LossNotice] {
+        let notices = self.lossNotices.prefix(while: { $0.endOffset <= endOffset }).map { $0.notice }
+        self.lossNotices.removeFirst(notices.count)
+        return notices
     }
 
     // MARK: - The choice

@@ -29,21 +29,29 @@ extension ControllerService {
         }
     }
 
-    /// Logs and counts the elections below `endOffset` whose reports the metadata had no room for.
-    func logDroppedReports(upTo endOffset: Offset) {
-        guard self.runtime.read({ $0.hasDroppedReports }) == true else { return }
-        var reports: [LossReport] = []
-        self.runtime.update { reports = $0.takeDroppedReports(upTo: endOffset) }
-        for report in reports {
-            self.droppedReports.increment()
-            let endOffset: Offset = report.endOffset ?? Offset(-1)
-            self.log.warn(
-                "the metadata has no room for the loss report of an unclean election",
-                [
-                    "partition": LogValue(report.name), "leader": LogValue(report.leader),
-                    "end": LogValue(endOffset), "loss": LogValue(report.verdict.rawValue),
-                ])
+    /// Logs the notices of the unclean elections below `endOffset`, and counts the dropped reports.
+    func logLossNotices(upTo endOffset: Offset) {
+        guard self.runtime.read({ $0.hasLossNotices }) == true else { return }
+        var notices: [LossNotice] = []
+        self.runtime.update { notices = $0.takeLossNotices(upTo: endOffset) }
+        for notice in notices {
+            switch notice {
+            case .automaticElection(let report):
+                self.log.warn("elected a leader uncleanly", Self.fields(of: report))
+            case .droppedReport(let report):
+                self.droppedReports.increment()
+                self.log.warn(
+                    "the metadata has no room for the loss report of an unclean election", Self.fields(of: report))
+            }
         }
+    }
+
+    private static func fields(of report: LossReport) -> LogFields {
+        let endOffset: Offset = report.endOffset ?? Offset(-1)
+        return [
+            "partition": LogValue(report.name), "leader": LogValue(report.leader), "end": LogValue(endOffset),
+            "loss": LogValue(report.verdict.rawValue), "trigger": LogValue(report.trigger.rawValue),
+        ]
     }
 
     func receive(_ statements: BrokerStatements, reply: @escaping NodeCalls.Reply) {

@@ -207,9 +207,9 @@ struct UncleanRecoveryTests {
         _ = try outage.test.tick()
         #expect(Set(try outage.test.leaders(outage.topic)) == [2])
         #expect(outage.reports.count == LossReportStore.countMax)
-        let dropped = [Offset(0), Offset(.max), Offset(.max)].map {
-            outage.test.controller.takeDroppedReports(upTo: $0).count
-        }
-        #expect(dropped == [0, 200, 0])
+        let notices = [Offset(0), Offset(.max), Offset(.max)].map { outage.test.controller.takeLossNotices(upTo: $0) }
+        let elections = notices[1].filter { if case .automaticElection = $0 { true } else { false } }
+        #expect(notices.map(\.count) == [0, 1400, 0])
+        #expect(elections.count == 1200)
     }
 }
