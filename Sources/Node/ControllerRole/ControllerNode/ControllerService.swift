@@ -88,7 +88,7 @@ package final class ControllerService {
     /// All records below `endOffset` are committed.
     package func committed(upTo endOffset: Offset) {
         self.runtime.committed(upTo: endOffset)
-        self.logDroppedReports(upTo: endOffset)
+        self.logLossNotices(upTo: endOffset)
     }
 
     // MARK: - Commands
