@@ -234,8 +234,8 @@ def test_a_damaged_segment_is_named_and_never_served(apus, tmp_path, damage):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("damage", ["missing", "cut"])
-def test_an_unreadable_segment_fails_health_until_it_is_back_or_given_up(apus, tmp_path, damage):
+@pytest.mark.parametrize("damage, remedy", [("missing", "give up"), ("missing", "restore"), ("cut", "restore")])
+def test_an_unreadable_segment_fails_health_until_it_is_back_or_given_up(apus, tmp_path, damage, remedy):
     with new_node(apus, tmp_path, None).start() as node:
         topic = cold_topic(node, numbered(100))
         segment = max(node.store.glob("topics/*/*/segments/*"))
@@ -248,7 +248,7 @@ def test_an_unreadable_segment_fails_health_until_it_is_back_or_given_up(apus, t
             wait_until(lambda: node.metric("apus_cloud_store_failing") == 1, 15, "the alarm is raised")
         reason = node.run("health", f"127.0.0.1:{node.port + 250}", status=1).stdout
         assert segment.name in reason and "delete the records before 100," in reason
-        if damage == "missing":
+        if remedy == "give up":
             admin = AdminClient({"bootstrap.servers": node.address})
             [deletion] = admin.delete_records([TopicPartition(topic, 0, 100)]).values()
             deletion.result()

@@ -17,7 +17,7 @@ extension MetadataImage {
         self.recentLossReports(of: partition, after: .unknown).contains { $0.awaits(broker: broker) }
     }
 
-    /// The brokers that a report waits for, without those whose replicas were removed since.
+    /// The brokers that a report waits for. A broker no longer counts once a reassignment has removed its replica.
     package func brokers(awaitedBy report: LossReport) -> [NodeID] {
         let replicas = self.partition(report.partition)?.replicas ?? []
         return report.replicas.filter { report.awaits($0) && replicas.contains($0.id) }.map(\.id)

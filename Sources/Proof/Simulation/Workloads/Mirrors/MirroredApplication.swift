@@ -41,6 +41,7 @@ final class MirroredApplication {
                 draft.settings = [.init(name: "min.insync.replicas", value: "\(min(2, factor))")]
                 // A cluster of cloud topics loses all its disks, and a loss excuses the failure of the topic's mirror.
                 if self.context.cluster.shape.hasOnlyCloudTopics {
+                    // `WorkloadTopic.cloud` also sets a segment size, which is too small for the padded record.
                     draft.settings.append(.init(name: CloudConfigKey.storage, value: CloudConfigKey.cloud))
                 }
                 try await self.source.createTopic(draft)
