@@ -12,7 +12,7 @@ package import NodeAssembly
 import ObjectStore
 import Replicas
 import ServiceAssembly
-package import Serving
+import Serving
 package import SimulatedStorage
 import StorageFormat
 import Telemetry
