@@ -54,7 +54,7 @@ let cold: Set = [
     "Alerts", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration", "Console",
     "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns", "KafkaAdmin",
     "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient", "Scaling",
-    "ServiceAssembly",
+    "SecurityConfigs", "ServiceAssembly",
     "StorageFormat", "StoreAdministration", "StoreKeeping", "ThroughputAPI", "TimeZones",
 ]
 
@@ -234,8 +234,10 @@ let targets: [Target] =
                 [
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "StateMachine",
                     "ClusterMetadata",
-                ]),
-            target("Tiering", ["ApusCore", "Configuration", "Replication", "StoredObjects", "KafkaPrimitives"]),
+                ], exclude: ["Schemas"]),
+            target(
+                "Tiering", ["ApusCore", "Configuration", "Replication", "StoredObjects", "KafkaPrimitives"],
+                exclude: ["Schemas"]),
             target("Metering", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
@@ -245,7 +247,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "ClusterMetadata", "KafkaPrimitives", "SchemaLanguage",
                     "StateMachine",
-                ]),
+                ], exclude: ["Schemas"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
             target(
                 "Mirroring",
@@ -310,9 +312,15 @@ let targets: [Target] =
                     "Telemetry", "ObjectStore", "AccessRequests",
                 ]),
             target(
+                "SecurityConfigs",
+                [
+                    "ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "Networking", "SASL", "Telemetry",
+                    "WebClient",
+                ]),
+            target(
                 "Logins",
                 [
-                    "ApusCore", "Authorization", "WebClient", "ClusterMetadata", "Configuration", "EventLoop",
+                    "ApusCore", "Authorization", "SecurityConfigs", "ClusterMetadata", "Configuration", "EventLoop",
                     "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL", "Serving", "Telemetry",
                     "AccessRequests",
                 ]),
@@ -497,7 +505,7 @@ let targets: [Target] =
                 ]),
             target(
                 "ClientFiles",
-                ["ApusCore", "CommandLineArguments", "Configuration", "Logins", "Networking", "SASL"]),
+                ["ApusCore", "CommandLineArguments", "Configuration", "Networking", "SASL", "SecurityConfigs"]),
             target(
                 "RegistryClient",
                 [
@@ -512,7 +520,7 @@ let targets: [Target] =
                     "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LogStorage",
                     "Mirroring", "Networking", "RegistryClient", "RegularExpressions", "Replicas", "Replication",
                     "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving", "Telemetry",
-                    "CommandLineArguments", "Logins",
+                    "CommandLineArguments", "SecurityConfigs",
                 ]),
             target(
                 "MirrorAPI",
@@ -617,7 +625,7 @@ let targets: [Target] =
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
-                    "ClientFiles", "RegistryClient", "Logins",
+                    "ClientFiles", "RegistryClient", "SecurityConfigs",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -709,7 +717,7 @@ let targets: [Target] =
                 "Mirroring",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage",
-                    "SchemaRegistry", "KafkaProtocol", "Replication",
+                    "SchemaRegistry", "KafkaProtocol", "Replication", "SchemaFormats",
                 ]),
             tests("Replication", ["ApusCore"]),
             tests(
@@ -775,7 +783,7 @@ let targets: [Target] =
                     "KafkaRecords", "Raft", "Authorization", "ClusterMetadata", "LogStorage", "Networking",
                     "Replication", "KafkaClient", "StorageFormat", "CSystem", "Fuzz", "Groups", "Transactions",
                     "ControllerRole", "Coordinators", "Logins", "NodeAssembly", "RequestChannels", "Serving",
-                    "TestSupport", "Shares",
+                    "TestSupport", "Shares", "SecurityConfigs",
                 ]),
             tests("Monitoring", ["ApusCore", "Configuration", "Telemetry", "TestSupport"]),
         ])
@@ -810,7 +818,8 @@ let targets: [Target] =
                 name: "ReleasedValueTests",
                 dependencies: [
                     "Alerts", "ApusCore", "BrokerReports", "ClientMetrics", "ClusterMetadata", "Inspection",
-                    "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring",
+                    "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring", "SchemaRegistry",
+                    "Shares", "Tiering",
                 ], swiftSettings: settings),
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
             tests(

@@ -5,6 +5,7 @@ import LogStorage
 import Replication
 import Synchronization
 import Telemetry
+import Tiering
 
 /// Periodic work for all logs: checkpoints, flushes by time, retention, compaction, and ISR checks. The storage loop
 /// selects the work, and a thread of each disk performs it. So a slow disk delays neither leader changes nor other disks.
@@ -218,7 +219,7 @@ package final class Housekeeping: Sendable {
 
     private func retainNow(_ partition: Partition, in index: Int) {
         guard self.isInService(partition, in: index) else { return }
-        if self.services.isStoreRolledBack, partition.storage != .local { return }
+        guard self.services.storeAge.allows(.retention(partition.storage)) else { return }
         do throws(LogError) {
             let result = try partition.retain(now: self.loop.clock.monotonic, time: self.loop.clock.wall)
             try result.removable?.perform()

@@ -6,9 +6,9 @@ import EventLoop
 import FileSystem
 import KafkaClient
 import KafkaPrimitives
-import Logins
 import Mirroring
 import Networking
+import SecurityConfigs
 import Serving
 
 /// The client file of a link, as it was read last.
@@ -102,13 +102,5 @@ extension MirrorProblem {
         } else {
             self.init("the source: \(error)", isRefusal: error.code == .unauthenticated)
         }
-    }
-
-    /// Nil if the metadata is that of the link's source.
-    init?(otherClusterIn metadata: ClientMetadata, _ link: MirrorLink) {
-        guard let expected = link.sourceClusterID, metadata.clusterID != expected else { return nil }
-        self.init(
-            "\(link.file) leads to cluster \(metadata.clusterID?.excerpt ?? "without an id"), and not to \(expected); correct its bootstrap.servers",
-            isRefusal: true)
     }
 }
