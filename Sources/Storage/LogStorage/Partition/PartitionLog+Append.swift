@@ -108,7 +108,8 @@ extension PartitionLog {
         _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, now: Timestamp
     ) throws(LogError) -> AppendResult {
         let startOffset = self.logStartOffset
-        let base = try self.baseOfBatchAroundStart(bytes) ?? self.logEndOffset
+        let restartOffset = self.changes.isDeferred ? nil : try self.baseOfBatchAroundStart(bytes)
+        let base = restartOffset ?? self.logEndOffset
         let (count, gaps) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
         if count > 0, base < self.logEndOffset { try self.truncateFully(startingAt: base, now: now) }
         let result = try self.append(replicated: bytes, count: count, gaps: gaps, now: now)
@@ -119,8 +120,8 @@ extension PartitionLog {
     /// The base offset of the first batch, if the log is empty and starts within that batch; otherwise nil.
     ///
     /// DeleteRecords can put the leader's log start offset there, and a new replica begins at that offset. Its segment must
-    /// begin with the whole batch. `appendAsFollower` blocks on the disk for that, unless the caller has restarted the log at
-    /// the returned offset.
+    /// begin with the whole batch. `appendAsFollower` blocks on the disk for that. With deferred changes it refuses the batch
+    /// instead, so the caller must first restart the log at the returned offset.
     package func baseOfBatchAroundStart(_ bytes: ByteSlice) throws(LogError) -> Offset? {
         guard self.segments.count == 1, self.active.size == 0, self.logEndOffset > 0 else { return nil }
         let header: RecordBatchHeader?
