@@ -273,9 +273,11 @@ package final class ReplicaMover: Sendable {
                 ["path": LogValue(self.store.directories[source].directory.path(of: folder))])
         }
         _ = self.loop.schedule(after: Self.deleteDelay) {
-            files.discard()
-            guard !self.state.isStopped else { return }
-            self.deletions.perform { [store = self.store] in store.deleteRenamed(folder, in: source) }
+            guard !self.state.isStopped else { return files.discard() }
+            self.deletions.perform { [store = self.store] in
+                files.discard()
+                store.deleteRenamed(folder, in: source)
+            }
         }
     }
 
