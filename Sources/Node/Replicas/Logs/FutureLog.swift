@@ -59,12 +59,9 @@ package final class FutureLog: Sendable {
     private let state = Mutex(State())
     private let published: Mutex<Progress>
 
-    /// The most that one round copies while truncations and changes of the leader wait.
-    private static let tailBytesMax = 1 << 20
-    /// Each round copies what was appended during the round before, so the rounds get shorter until one meets no append.
-    private static let tailRoundsMax = 32
-    /// The most steps in which a swap tries to get within reach of the original, while flushes wait.
-    private static let swapStepsMax = 4
+    /// The most steps in which a swap tries to get within reach of the original, while flushes wait. They must make up for
+    /// the appends during a flush of the copy.
+    private static let swapStepsMax = 32
     /// A read can return wrong data from a correct file.
     private static let readsMax = 3
 
@@ -98,19 +95,21 @@ package final class FutureLog: Sendable {
     /// is acknowledged in a log that a power loss could put out of use.
     package func swap(in store: LogStore, time: Timestamp) -> Step {
         self.step(in: store, time: time) { (copy, remains) throws(Failure) in
+            self.partition.withState { $0.log.keepLatestAppends(true) }
+            defer { self.partition.withState { $0.log.keepLatestAppends(false) } }
             try self.prepareSwap(copy, in: store)
             return try self.partition.flushing.withLock { _ throws(Failure) -> Step in
                 var bytes = 0
                 for _ in 0..<Self.swapStepsMax {
-                    if copy.position.recoveryPoint < self.partition.checkpoint.recoveryPoint {
-                        bytes += try self.follow(copy, bytesMax: ReplicaMoves.stepBytesMax, time: time)
+                    bytes += try self.follow(copy, bytesMax: ReplicaMoves.stepBytesMax, time: time)
+                    let (position, durableEnd) = (copy.position, self.partition.checkpoint.recoveryPoint)
+                    if position.recoveryPoint < durableEnd, durableEnd <= position.endOffset {
                         try Self.inTarget { () throws(LogError) in try copy.flush() }
                     }
                     if let old = try self.switchFiles(to: copy, in: store, time: time) {
                         remains = .both
                         return self.completeSwap(old, &remains, in: store)
                     }
-                    bytes += try self.follow(copy, bytesMax: ReplicaMoves.stepBytesMax, time: time)
                 }
                 return .copied(bytes: bytes, isCaughtUp: false)
             }
@@ -235,52 +234,25 @@ package final class FutureLog: Sendable {
         }
     }
 
-    /// Copies the last records, and continues the log in the files of the copy at a moment when the copy lacks nothing.
-    /// Appends go on meanwhile. Returns nil if the copy is too far behind; otherwise the rename of the original is queued.
-    private func switchFiles(
-        to copy: LogCopy, in store: LogStore, time: Timestamp
-    ) throws(Failure) -> Original? {
+    /// Continues the log in the files of the copy, and queues the copy's last writes and the rename of the original. Returns
+    /// nil if the copy is too far behind.
+    private func switchFiles(to copy: LogCopy, in store: LogStore, time: Timestamp) throws(Failure) -> Original? {
         let original = store.directories[self.source].directory
         let current = PartitionFolder(self.partition.topicPartition)
-        return try self.partition.withTruncationLock { (_) throws(Failure) -> Original? in
-            // Until the lock was taken, a truncation could set records aside.
-            let isKept = try Self.inSource { () throws(LogError) in try !original.foreignEntries(of: current).isEmpty }
+        let files = try Self.inTarget { () throws(LogError) in try copy.files() }
+        do throws(LogError) {
+            // A truncation that sets records aside after this look also makes the log refuse the files.
+            let isKept = try !original.foreignEntries(of: current).isEmpty
             let folder = current.renamed(to: isKept ? .stray : .deleted, id: self.id)
             let path = original.path(of: folder)
-            for _ in 0..<Self.tailRoundsMax {
-                let position = copy.position
-                guard self.partition.withState({ $0.log.isWithinReach(of: position, bytesMax: Self.tailBytesMax) })
-                else { return nil }
-                let piece = try self.read(after: position, bytesMax: Self.tailBytesMax, time: time)
-                guard let files = try Self.complete(copy, with: piece, time: time) else { return nil }
-                if let old = try self.replaceFiles(with: files, renamingOldTo: path) { return (folder, old) }
+            let old = try self.partition.changeBetweenTruncations { (state, _) throws(LogError) in
+                try state.log.replaceFiles(with: files, renamingOldTo: path, now: time)
             }
-            return nil
-        }
-    }
-
-    /// Returns nil if the log has changed since the copy's last read.
-    private func replaceFiles(with files: LogCopy.Files, renamingOldTo path: String) throws(Failure) -> ReleasedFiles? {
-        try Self.inSource { () throws(LogError) in
-            try self.partition.withState { (state) throws(LogError) -> ReleasedFiles? in
-                guard state.log.isReplaceable(by: files) else { return nil }
-                return try state.log.replaceFiles(with: files, renamingOldTo: path)
-            }
-        }
-    }
-
-    /// Appends the last records. Returns nil if that has not made the copy complete.
-    private static func complete(
-        _ copy: LogCopy, with piece: CopyPiece?, time: Timestamp
-    ) throws(Failure) -> LogCopy.Files? {
-        guard let piece else { return nil }
-        do throws(LogError) {
-            _ = try copy.apply(piece, now: time)
+            guard let old else { return nil }
+            return (folder, old)
         } catch {
-            guard error.code == .corruptBatch else { throw .target(error) }
+            throw .source(error)
         }
-        guard copy.position.isCaughtUp else { return nil }
-        return try Self.inTarget { () throws(LogError) -> LogCopy.Files in try copy.files() }
     }
 
     /// Gives the copy the name of the partition. The original must have lost that name for good, or a start could find both.

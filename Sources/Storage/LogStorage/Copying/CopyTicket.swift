@@ -99,47 +99,64 @@ extension PartitionLog {
     /// Allows compaction again, after a copy was given up or has replaced the files.
     package func resumeCompaction() { self.isCompactionPaused = false }
 
-    /// Whether a copy is flushed as far as this log, and lacks at most `bytesMax` bytes at the end of the active segment.
-    package func isWithinReach(of copy: LogCopy.Position, bytesMax: Int) -> Bool {
-        guard copy.truncations == self.truncations, copy.recoveryPoint >= self.recoveryPoint,
-            let missing = copy.reached.flatMap({ self.endPosition.bytes(since: $0) })
-        else { return false }
-        return missing <= bytesMax
+    /// Begins or ends keeping the latest appends in memory for `replaceFiles`. Only a log with deferred changes keeps any.
+    package func keepLatestAppends(_ isKept: Bool) {
+        self.latestAppends = isKept ? LatestAppends(truncations: self.truncations) : nil
     }
 
-    /// Whether the original's files and the copy's both have everything, and the copy is as durable.
-    package func isReplaceable(by copy: LogCopy.Files) -> Bool {
-        !self.isFailed && self.isWithinReach(of: copy.position, bytesMax: 0)
-            && copy.position.endOffset == self.logEndOffset && copy.image.storeMark == self.storeMark
-            && self.changes.isSettled
-    }
-
-    /// Continues the log in the files of a complete copy. The leader epochs, the producer state and the offsets stay as they
-    /// are. No flush or truncation may be in progress.
+    /// Gives a copy the batches that it lacks, and continues the log in its files. The leader epochs, the producer state and
+    /// the offsets stay as they are. No flush or truncation may be in progress.
     ///
-    /// The old directory is renamed before any later append is written, so after `kill -9` the original has all written
-    /// records as long as it has its name.
+    /// The old directory is renamed after those batches are written to the copy, and before any later append is written. So
+    /// after `kill -9`, the original has all written records if it has its name, and otherwise the copy has them.
     ///
-    /// - Returns: the old files. Reads that began earlier may still need them.
-    package func replaceFiles(with copy: LogCopy.Files, renamingOldTo path: String) throws(LogError) -> ReleasedFiles {
-        precondition(self.isReplaceable(by: copy), "the copy must have all records, and be as durable")
-        self.noteWritten()
+    /// - Returns: the old files, which earlier reads may still need; nil, without a change, if the copy is too far behind.
+    package func replaceFiles(
+        with files: LogCopy.Files, renamingOldTo path: String, now: Timestamp
+    ) throws(LogError) -> ReleasedFiles? {
+        guard !self.isFailed, files.truncations == self.truncations, files.image.storeMark == self.storeMark,
+            files.image.offsets.recoveryPoint >= self.recoveryPoint,
+            let missing = self.latestBatches(from: files.image.offsets.end)
+        else { return nil }
+        let copy = PartitionLog(files.image, changes: self.changes)
+        // In one call, so that a damaged batch is found before a write is queued.
+        if !missing.isEmpty { _ = try copy.appendAsFollower(missing, now: now) }
+        precondition(copy.logEndOffset == self.logEndOffset, "the copy must have all records")
         try self.renameFolder(to: path)
-        let (image, replaced) = (copy.image, self.currentFiles)
-        var producers = image.producers
+        let replaced = self.currentFiles
+        self.takeFiles(of: copy)
+        return replaced
+    }
+
+    /// The batches from `offset` on; nil if they are not in memory.
+    private func latestBatches(from offset: Offset) -> ByteSlice? {
+        guard offset != self.logEndOffset else { return ByteSlice.empty }
+        guard let latest = self.latestAppends, latest.truncations == self.truncations else { return nil }
+        return latest.batches(from: offset)
+    }
+
+    private func takeFiles(of copy: PartitionLog) {
+        var producers = copy.producers
         (producers.table, producers.expected) = (self.producers.table, self.producers.expected)
         self.producers = producers
-        self.folder = image.folder
-        self.segments = image.segments.map { LogSegment($0) }
-        self.deletions = image.deletions
-        self.recoveryPoint = image.offsets.recoveryPoint
+        self.folder = copy.folder
+        self.segments = copy.segments
+        // The original gets these batches first, so their second write does not hold back `writtenEnd`.
+        for batches in copy.unwritten {
+            self.unwritten.append(
+                UnwrittenBatches(
+                    segment: batches.segment, byteCount: batches.byteCount, startOffset: self.logEndOffset,
+                    changeNumber: batches.changeNumber))
+        }
+        self.queuedByteCount += copy.queuedByteCount
+        self.deletions = copy.deletions
+        self.recoveryPoint = copy.recoveryPoint
         self.compactedEnd = min(self.compactedEnd, self.active.baseOffset)
-        self.lowered = image.lowered
-        (self.copiedGapsEnd, self.areCopiedGapsChanged) = (image.gaps.copiedEnd, image.gaps.areChanged)
+        self.lowered = copy.lowered
+        (self.copiedGapsEnd, self.areCopiedGapsChanged) = (copy.copiedGapsEnd, copy.areCopiedGapsChanged)
         self.listedTransactionIndexes = []
         (self.isFolderChanged, self.areEpochsChanged, self.isLatestEpochUnwritten) = (true, true, true)
         self.closedSegmentChanges += 1
-        return replaced
     }
 
     /// The size of the batches with these offsets. May block on the disk.

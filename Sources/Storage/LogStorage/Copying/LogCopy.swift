@@ -20,22 +20,20 @@ package final class LogCopy {
         let epochs: LeaderEpochCache
         /// The number of truncations of the original that the copy has followed; nil before the first comparison.
         let truncations: Int?
-        /// The end of the original at the latest read, if the copy has got there.
-        let reached: LogPosition?
-
         /// Whether the latest read has got to the end of the original.
-        package var isCaughtUp: Bool { self.reached != nil }
+        package let isCaughtUp: Bool
     }
 
     /// The files of a copy, for `PartitionLog.replaceFiles`.
     package struct Files: Sendable {
         let image: PartitionLog.Image
-        let position: Position
+        /// As in `Position`.
+        let truncations: Int?
     }
 
     private let log: PartitionLog
     private var truncations: Int?
-    private var reached: LogPosition?
+    private var isCaughtUp = false
     /// The base offset of the original's first segment.
     private var keptOffset: Offset = 0
     private var unflushedByteCount = 0
@@ -53,7 +51,7 @@ package final class LogCopy {
         Position(
             logStartOffset: self.log.logStartOffset, endOffset: self.log.logEndOffset,
             recoveryPoint: self.log.recoveryPoint, firstOffset: self.log.segments[0].baseOffset,
-            epochs: self.log.epochs, truncations: self.truncations, reached: self.reached)
+            epochs: self.log.epochs, truncations: self.truncations, isCaughtUp: self.isCaughtUp)
     }
 
     /// The size of all batches in bytes.
@@ -62,20 +60,19 @@ package final class LogCopy {
     /// May block on the disk.
     package func files() throws(LogError) -> Files {
         try self.log.active.prepareAppends()
-        return Files(image: self.log.image, position: self.position)
+        return Files(image: self.log.image, truncations: self.truncations)
     }
 
     /// Appends the batches of a piece, or removes what the original does not have. Returns the number of appended bytes.
     ///
-    /// Appended batches survive `kill -9` when this returns, and a power loss after `flush`. It synchronizes no file
-    /// if `PartitionLog.isWithinReach` was true for the ticket. Throws `corruptBatch` without appending anything if a batch
-    /// is damaged.
+    /// Appended batches survive `kill -9` when this returns, and a power loss after `flush`. Throws `corruptBatch` without
+    /// appending anything if a batch is damaged.
     package func apply(_ piece: CopyPiece, now: Timestamp) throws(LogError) -> Int {
         let original = piece.original
         self.log.configuration = original.configuration
         self.log.configuration.fileDeleteDelay = .zero
         self.keptOffset = original.firstOffset
-        self.reached = nil
+        self.isCaughtUp = false
         try self.log.setStoreMark(original.storeMark)
         switch piece.content {
         case .comparison(let common, let producers):
@@ -95,7 +92,7 @@ package final class LogCopy {
             let count = try self.append(bytes, segmentBaseOffset: segmentBaseOffset, end: original.end.offset, now: now)
             _ = try self.log.advanceLogStart(to: min(original.logStartOffset, self.log.logEndOffset))
             self.log.highWatermarkAdvanced(to: self.log.logEndOffset)
-            if self.log.logEndOffset == original.end.offset { self.reached = original.end }
+            self.isCaughtUp = self.log.logEndOffset == original.end.offset
             return count
         }
     }

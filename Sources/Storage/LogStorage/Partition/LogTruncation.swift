@@ -124,13 +124,18 @@ extension PartitionLog {
     /// Creates a second log on the same files, which changes them immediately. Blocks on the disk.
     static func settled(_ image: Image) throws(LogError) -> PartitionLog {
         try image.fileChanges.settleLog()
-        let log = PartitionLog(
+        return PartitionLog(image, changes: .immediate)
+    }
+
+    /// Creates a second log on files that match `image`. Uses no file.
+    convenience init(_ image: Image, changes: FileChanges) {
+        self.init(
             folder: image.folder, configuration: image.configuration, cache: image.cache,
             segments: image.segments.map { LogSegment($0) }, logStartOffset: image.offsets.start,
             logEndOffset: image.offsets.end, recoveryPoint: image.offsets.recoveryPoint, epochs: image.epochs.cache,
             producers: image.producers, isFolderNew: false, random: image.random)
-        log.take(image)
-        return log
+        self.take(image)
+        self.changes = changes
     }
 
     private func take(_ image: Image) {

@@ -79,6 +79,8 @@ package final class PartitionLog {
     package internal(set) var isBeingTruncated = false
     /// Whether a `LogCopy` follows the log, so that its batches must stay as they are.
     var isCompactionPaused = false
+    /// Nil unless a `LogCopy` is about to replace the files.
+    var latestAppends: LatestAppends?
     /// The contents of the file that lists the transaction indexes.
     var listedTransactionIndexes: [ListedTransactionIndex] = []
     /// Set if the truncation that works on this copy of the log keeps segments; see `keepTail`.
@@ -184,10 +186,5 @@ package struct LogPosition: Hashable, Sendable {
         self.offset = offset
         self.segmentBaseOffset = segmentBaseOffset
         self.positionInSegment = positionInSegment
-    }
-
-    /// The number of bytes from `other` to this position, or nil if they are in different segments.
-    package func bytes(since other: LogPosition) -> Int? {
-        self.segmentBaseOffset == other.segmentBaseOffset ? self.positionInSegment - other.positionInSegment : nil
     }
 }

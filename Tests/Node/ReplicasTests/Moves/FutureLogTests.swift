@@ -8,25 +8,46 @@ import KafkaStoredMessages
 import LogStorage
 import Replication
 import SimulatedStorage
+import Synchronization
 import Telemetry
 import TestSupport
 import Testing
 
 @testable import Replicas
 
+/// Appends a batch during every read, write and synchronization of a disk.
+private final class RestlessProducer: DiskObserver {
+    let partition = Mutex<Partition?>(nil)
+    let errors = Mutex<Set<ErrorCode>>([])
+
+    func diskWorks(_ operation: FileSystemError.Operation, bytes: Int) -> Int64 {
+        guard let partition = self.partition.withLock({ $0 }) else { return 0 }
+        do {
+            let error = try TwoDisks.queueBatch(in: partition).error
+            self.errors.withLock { _ = $0.insert(error) }
+        } catch {
+            Issue.record(error)
+        }
+        return 0
+    }
+
+    func diskReturns(_ bytes: UnsafeMutableRawBufferPointer, at offset: Int, of path: String) {}
+}
+
 /// The logs of a broker with the log directories `/a` and `/b`, and the only replica of a partition.
 private final class TwoDisks {
     static let time: Timestamp = 1_700_000_000_000
     static let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 9)), partition: 0)
 
-    let disk = SimulatedFileSystem()
+    let disk: SimulatedFileSystem
     let name: TopicPartition
     var random = SeededRandom(seed: 1)
     var storage = LogConfiguration.Storage.local
     /// The number of records that were appended, and of those that were flushed.
     private(set) var counts = (appended: Offset(0), flushed: Offset(0))
 
-    init(topic: String = "t") throws {
+    init(topic: String = "t", observer: (any DiskObserver)? = nil) throws {
+        self.disk = SimulatedFileSystem(observer: observer)
         self.name = TopicPartition(topic: topic, partition: 0)
         for (index, directory) in try self.directories(["/a", "/b"]).enumerated() {
             try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: Self.directoryID(index)))
@@ -93,6 +114,17 @@ private final class TwoDisks {
         return partition
     }
 
+    static func queueBatch(in partition: Partition, _ options: RecordBatchBuilder.Options = .init()) throws
+        -> AppendReply
+    {
+        var builder = RecordBatchBuilder(options)
+        builder.append(timestamp: Self.time, key: nil, value: ByteSlice(Array("value".utf8)))
+        let batch = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
+        return partition.append(
+            LeaderBatch(header: batch.header, records: batch.records), requiredAcks: 1, waiter: nil,
+            now: Instant(nanoseconds: 0), time: Self.time)
+    }
+
     func append(_ count: Int, to partition: Partition, flushing: Bool, producer: ProducerID = .none) throws {
         for index in 0..<count {
             var options = RecordBatchBuilder.Options()
@@ -100,12 +132,7 @@ private final class TwoDisks {
                 (options.producerID, options.producerEpoch) = (producer, 0)
                 options.baseSequence = SequenceNumber(Int32(index))
             }
-            var builder = RecordBatchBuilder(options)
-            builder.append(timestamp: Self.time, key: nil, value: ByteSlice(Array("value".utf8)))
-            let batch = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
-            let reply = partition.append(
-                LeaderBatch(header: batch.header, records: batch.records), requiredAcks: 1, waiter: nil,
-                now: Instant(nanoseconds: 0), time: Self.time)
+            let reply = try Self.queueBatch(in: partition, options)
             guard reply.error == .noError else { throw LogError(.storage, "\(reply.error)") }
             try partition.write(now: Instant(nanoseconds: 0))
             self.counts.appended = reply.baseOffset + 1
@@ -196,6 +223,36 @@ struct FutureLogTests {
         #expect(store.usage(by: [partition]).map { $0.replicas.map(\.isFuture) } == [[], [false]])
         try disks.append(1, to: partition, flushing: false)
         #expect(try disks.open(in: disks.start().store).figures.logEndOffset == 8)
+    }
+
+    @Test("arrives beside a producer that never pauses, and loses no written record if it is killed")
+    func restlessProducer() throws {
+        for operations in stride(from: 0, to: Int.max, by: scaled(7, thorough: 1)) {
+            let producer = RestlessProducer()
+            let disks = try TwoDisks(observer: producer)
+            let (store, partition, future) = try disks.moving()
+            disks.disk.crash(afterOperations: operations)
+            producer.partition.withLock { $0 = partition }
+            let step = future.swap(in: store, time: TwoDisks.time)
+            producer.partition.withLock { $0 = nil }
+            if disks.disk.isCrashed {
+                partition.releaseWrittenBatches()
+                let found = try disks.open(in: disks.start(named: 1).store, epoch: 2).figures.logEndOffset
+                let written = partition.withState { $0.log.writtenEnd }
+                #expect(found >= written, "operation \(operations)")
+                continue
+            }
+            disks.disk.crash(afterOperations: nil)
+            try partition.write(now: Instant(nanoseconds: 0))
+            let (errors, unwritten) = (
+                producer.errors.withLock { $0 }, partition.withState { $0.log.unwrittenByteCount }
+            )
+            #expect(step == .swapped && errors == [.noError] && unwritten == 0)
+            let records = try Self.records(of: partition)
+            let reopened = try disks.open(in: disks.start(named: 1).store, epoch: 2)
+            #expect(try Self.records(of: reopened) == records && reopened.folder == "/b/t-0")
+            return
+        }
     }
 
     @Test("of a tiered topic keeps its log start through a crash", arguments: [false, true])

@@ -103,9 +103,9 @@ struct DeferredUpkeepTests {
         try catchUp()
         if isMark { try log.setStoreMark(StoreMark()) } else { try log.append() }
         try log.changes.settle()
-        #expect(try !log.isReplaceable(by: copy.files()))
+        #expect(try log.replaceFiles(with: copy.files(), renamingOldTo: "/data/old-0", now: 0) == nil)
         try catchUp()
-        #expect(try log.isReplaceable(by: copy.files()))
+        #expect(try log.replaceFiles(with: copy.files(), renamingOldTo: "/data/old-0", now: 0) != nil)
     }
 
     @Test("reads the age of its oldest dirty record once after a restart")
