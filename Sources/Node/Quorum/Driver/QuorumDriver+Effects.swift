@@ -120,17 +120,20 @@ extension QuorumDriver {
             scratch: self.scratch)
         let lastOffset = self.endOffset + Int64(records.count - 1)
         let voterSets = voters.map { [VoterHistory.Entry(offset: lastOffset, voters: $0)] } ?? []
-        self.append(batch, recordCount: records.count, voterSets: voterSets)
+        self.append(
+            batches: [UnwrittenBatch(batch, at: self.endOffset, recordCount: records.count)], voterSets: voterSets)
     }
 
-    /// Reports a batch of this node's own epoch to `RaftNode`, and keeps the batch for the next job.
-    func append(_ batch: ByteSlice, recordCount: Int, voterSets: [VoterHistory.Entry] = []) {
-        precondition(recordCount > 0)
-        let run = RaftNode.AppendedRun(
-            epoch: self.leaderEpoch, baseOffset: self.endOffset, endOffset: self.endOffset + Int64(recordCount))
-        self.unwritten.append(UnwrittenBatch(bytes: batch, offsets: run.baseOffset..<run.endOffset))
-        self.ownBatches.append(run)
-        self.effects += self.raft.appended([run], voterSets: voterSets, now: self.port.now)
+    /// Keeps batches of this node's own epoch for the next job. `RaftNode` learns of all batches in one call, because it
+    /// may resign in any call.
+    func append(batches: [UnwrittenBatch], voterSets: [VoterHistory.Entry] = []) {
+        let runs = batches.map { batch in
+            RaftNode.AppendedRun(
+                epoch: self.leaderEpoch, baseOffset: batch.offsets.lowerBound, endOffset: batch.offsets.upperBound)
+        }
+        self.unwritten += batches
+        self.ownBatches += runs
+        self.effects += self.raft.appended(runs, voterSets: voterSets, now: self.port.now)
     }
 
     private func appendFetched() throws(QuorumError) {

@@ -9,6 +9,12 @@ extension QuorumDriver {
     struct UnwrittenBatch: Sendable {
         let bytes: ByteSlice
         let offsets: Range<Offset>
+
+        init(_ bytes: ByteSlice, at baseOffset: Offset, recordCount: Int) {
+            precondition(recordCount > 0)
+            self.bytes = bytes
+            self.offsets = baseOffset..<(baseOffset + Int64(recordCount))
+        }
     }
 
     private final class Outcome<Value: Sendable>: Sendable {

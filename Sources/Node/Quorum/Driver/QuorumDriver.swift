@@ -220,25 +220,23 @@ package final class QuorumDriver {
     package func append(_ records: [MetadataRecord], isAtomic: Bool) throws(QuorumError) -> Offset? {
         guard self.mayAppend, !records.isEmpty else { return nil }
         let baseOffset = self.endOffset
-        var batches: [(bytes: ByteSlice, recordCount: Int)] = []
+        var batches: [UnwrittenBatch] = []
         var rest = records[...]
         while !rest.isEmpty {
             let count = isAtomic ? rest.count : min(rest.count, Self.batchRecordsMax)
             var part = rest.prefix(count)
+            let offset = batches.last?.offsets.upperBound ?? baseOffset
             let batch = try MetadataBatchBuilding.batch(
-                taking: &part, bytes: Self.batchBytesMax, at: baseOffset + Int64(records.count - rest.count),
-                epoch: self.leaderEpoch,
+                taking: &part, bytes: Self.batchBytesMax, at: offset, epoch: self.leaderEpoch,
                 timestamp: self.port.wallClock, scratch: self.scratch)
             guard batch.count <= Self.batchBytesMax else {
                 throw .records(
                     RecordError(.messageTooLarge, "a batch of metadata has more than \(Self.batchBytesMax) bytes"))
             }
-            batches.append((batch, count))
+            batches.append(UnwrittenBatch(batch, at: offset, recordCount: count))
             rest = rest.dropFirst(count)
         }
-        self.run { driver in
-            for batch in batches { driver.append(batch.bytes, recordCount: batch.recordCount) }
-        }
+        self.run { driver in driver.append(batches: batches) }
         return self.isStopped ? nil : baseOffset
     }
 

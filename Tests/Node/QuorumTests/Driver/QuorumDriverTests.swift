@@ -110,6 +110,17 @@ struct QuorumDriverTests {
         #expect(world.nodes.map(\.names) == Array(repeating: ["topic-3"], count: 3))
     }
 
+    @Test("a leader whose timer waits for the disk resigns in an append of several batches")
+    func resignsInAppend() throws {
+        let world = QuorumWorld()
+        let leader = try Self.led(world)
+        leader.isDiskHung = true
+        world.append()
+        try world.run(for: .seconds(10))
+        _ = try leader.driver?.append(Array(repeating: QuorumNode.record("late"), count: 1001), isAtomic: false)
+        #expect(leader.driver?.state.isLeader == false)
+    }
+
     @Test("records that are appended during a job are committed in their order")
     func appendsDuringJob() throws {
         let world = QuorumWorld()
