@@ -5,7 +5,7 @@ package import Raft
 package struct QuorumFigures: Equatable, Sendable {
     package let id: NodeID
     package let role: RaftRole.Name
-    /// The vote and the known leader of this replica, as they are on its disk.
+    /// The vote and the known leader of this replica, which must survive a crash.
     package let election: ElectionState
     /// The leader of the epoch if this replica is or follows it.
     package let leader: NodeID?

@@ -32,7 +32,7 @@ package final class QuorumDriver {
     /// The inputs that arrived during a job or a call of the port. The owner limits them with `waitingInputCount`.
     private var waitingInputs: [(QuorumDriver) -> Void] = []
     private var isTakingInputs = false
-    /// The content of the quorum state file. `state.election` is ahead of it while the file is written.
+    /// The election state that must survive a crash. `state.election` is ahead of it only while effects wait for a job.
     package internal(set) var durableElection: ElectionState
     /// The driver has failed or was stopped, and ignores all inputs.
     package private(set) var isStopped = false
@@ -287,6 +287,7 @@ package final class QuorumDriver {
                 try self.carryOut(self.effects.removeFirst())
                 continue
             }
+            self.durableElection = self.raft.election
             self.payload = .empty
             self.askForSnapshot()
             self.reportMembership()
