@@ -30,6 +30,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private let configuration: BrokerConfiguration
     private let control: EventLoop
     private let storage: EventLoop
+    private let onMetadataThread: NodePlatform.Executor
     package let store: LogStore
     /// The error of the latest registration.
     package let refusal = Mutex(ErrorCode.noError)
@@ -71,6 +72,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.configuration = configuration
         self.control = platform.control
         self.storage = platform.storage
+        self.onMetadataThread = platform.onMetadataThread
         self.store = store
         self.components = components
         self.log = log
@@ -254,7 +256,9 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         case .sendRegistration:
             self.sendRegistration()
         case .sendHeartbeat(let epoch, let offset, let wantFence, let wantShutDown):
-            self.sendHeartbeat(epoch, offset, wantFence: wantFence, wantShutDown: wantShutDown)
+            self.afterMetadataJob {
+                self.sendHeartbeat(epoch, offset, wantFence: wantFence, wantShutDown: wantShutDown)
+            }
         case .setTimer(let instant):
             if let timer = self.timer { self.control.cancel(timer) }
             self.timer = self.control.schedule(at: instant) {
@@ -316,6 +320,15 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             self.perform(
                 self.lifecycle.registrationAnswered(
                     response.errorCode, epoch: response.brokerEpoch, now: self.control.now))
+        }
+    }
+
+    /// Calls `send` when the metadata thread is free, unless the connection was lost meanwhile. A broker whose metadata
+    /// disk hangs learns of no new leaders, so its session must expire.
+    private func afterMetadataJob(_ send: @escaping @Sendable () -> Void) {
+        let channel = self.channel
+        self.onMetadataThread {
+            self.control.execute { if self.channel === channel { send() } }
         }
     }
 

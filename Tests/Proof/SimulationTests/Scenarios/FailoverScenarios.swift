@@ -199,6 +199,20 @@ struct FailoverScenarios {
         }
     }
 
+    @Test("Without the fast failover, a broker whose metadata log hangs is fenced when its session expires")
+    func hungMetadataLogEndsSession() throws {
+        var shape = self.combined.with(ClusterShape.silenceKey, "0")
+        for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
+        try Scenario.run(shape) { s in
+            let node = try self.follower(s)
+            try s.wait(until: "it is ready") { self.problem(of: node, s) == nil }
+            try s.inflict(.hangWrites(node))
+            try s.wait(until: "it is fenced") { s.committedMetadata.brokers[node]?.isFenced == true }
+            try s.heal()
+            try s.wait(until: "it is back") { s.committedMetadata.isActive(node) }
+        }
+    }
+
     @Test("A node that was fenced during a pause is not ready with the metadata from before it")
     func readyAfterPause() throws {
         try Scenario.run(self.combined) { s in
