@@ -45,6 +45,23 @@ struct LogSinkTests {
         #expect(lines == ["INFO node deferred lost_lines=1", "INFO node direct"])
     }
 
+    @Test("the writer reports dropped lines when it has caught up")
+    func droppedBehindLastLine() throws {
+        let pipe = Pipe()
+        let sink = LogSink(descriptor: pipe.fileHandleForWriting.fileDescriptor)
+        sink.deferWrites { write in
+            sink.deferWrites { _ in false }
+            sink.logger("node").info("refused")
+            write()
+            return true
+        }
+        sink.logger("node").info("waited")
+        try pipe.fileHandleForWriting.close()
+        let text = try #require(String(data: pipe.fileHandleForReading.readToEnd() ?? Data(), encoding: .utf8))
+        let lines = text.split(separator: "\n").map { $0.drop { $0 != " " }.dropFirst() }
+        #expect(lines == ["INFO node waited", "WARN node dropped log lines lost_lines=1"])
+    }
+
     @Test("a full pipe drops lines without blocking, and the next line contains their number")
     func fullPipe() throws {
         let pipe = Pipe()

@@ -19,7 +19,7 @@ package final class LogSink: Sendable {
     package let format: LogFormat
     private let descriptor: CInt
     private let lost = Atomic<Int>(0)
-    /// The lines that were offered to the writer, and those of them that no longer wait.
+    /// How many lines the writer has accepted, and how many of them no longer wait.
     private let deferredCount = Atomic<Int>(0)
     private let finishedCount = Atomic<Int>(0)
     private let receive: (@Sendable (LogLine) -> Void)?
@@ -88,7 +88,7 @@ package final class LogSink: Sendable {
     package func awaitDeferredWrites() {
         let count = self.deferredCount.load(ordering: .relaxed)
         var milliseconds = 0
-        while self.finishedCount.load(ordering: .relaxed) < count, milliseconds < 2000 {
+        while self.finishedCount.load(ordering: .relaxed) < count, self.waitingCount > 0, milliseconds < 2000 {
             poll(nil, 0, 1)
             milliseconds += 1
         }
@@ -107,13 +107,29 @@ package final class LogSink: Sendable {
             if !self.write(bytes) { self.lost.add(missing + 1, ordering: .relaxed) }
             return
         }
-        @Sendable func finish(isWritten: Bool) {
-            if !isWritten { self.lost.add(missing + 1, ordering: .relaxed) }
+        self.deferredCount.add(1, ordering: .relaxed)
+        let isAccepted = writer {
+            if !self.write(bytes) { self.lost.add(missing + 1, ordering: .relaxed) }
+            if self.waitingCount == 1 { self.reportLostLines() }
             self.finishedCount.add(1, ordering: .relaxed)
         }
-        self.deferredCount.add(1, ordering: .relaxed)
-        let isAccepted = writer { finish(isWritten: self.write(bytes)) }
-        if !isAccepted { finish(isWritten: false) }
+        guard !isAccepted else { return }
+        self.lost.add(missing + 1, ordering: .relaxed)
+        self.deferredCount.subtract(1, ordering: .relaxed)
+    }
+
+    private var waitingCount: Int {
+        self.deferredCount.load(ordering: .relaxed) - self.finishedCount.load(ordering: .relaxed)
+    }
+
+    /// Follows the last waiting line, because a quiet or ending process may log no further line.
+    private func reportLostLines() {
+        let missing = self.lost.exchange(0, ordering: .relaxed)
+        guard missing > 0 else { return }
+        let line = LogLine(
+            time: Self.now(), level: .warn, subsystem: "node", event: "dropped log lines",
+            fields: ["lost_lines": .integer(Int64(missing))])
+        if !self.write(line.bytes(self.format)) { self.lost.add(missing, ordering: .relaxed) }
     }
 
     /// The current wall-clock time.
