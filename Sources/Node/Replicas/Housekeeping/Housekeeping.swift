@@ -29,6 +29,8 @@ package final class Housekeeping: Sendable {
         case checkpoint(directory: Int)
         case retainAll(directory: Int)
         case retain(TopicIDPartition)
+        case removeStrays(directory: Int)
+        case readAge(TopicIDPartition)
     }
 
     package init(loop: EventLoop, services: ReplicaServices, store: LogStore) {
@@ -138,6 +140,21 @@ package final class Housekeeping: Sendable {
         }
     }
 
+    /// Reads the age of a log's oldest dirty record, so that `compactionNeed` finds it in memory.
+    ///
+    /// - Parameter failed: called on the storage loop.
+    func readAge(of partition: Partition, failed: @escaping @Sendable (LogError) -> Void) {
+        guard let index = self.store.directoryIndex(of: partition.id) else { return }
+        self.submit(.readAge(partition.id), in: index) {
+            guard self.isInService(partition, in: index) else { return }
+            do throws(LogError) {
+                _ = try partition.compactionNeed(time: self.loop.clock.wall)
+            } catch {
+                self.loop.execute { if self.isInService(partition, in: index) { failed(error) } }
+            }
+        }
+    }
+
     /// A log may be closed, deleted or moved while its work waits for the disk. Thread-safe.
     private func isInService(_ partition: Partition, in index: Int) -> Bool {
         !self.isStopped.load(ordering: .relaxed) && !partition.isRetired && !self.store.isFailed(directory: index)
@@ -190,13 +207,21 @@ package final class Housekeeping: Sendable {
         self.countProducers()
     }
 
+    private func removeStrays(before time: Timestamp, in index: Int) {
+        guard !self.isStopped.load(ordering: .relaxed) else { return }
+        do throws(LogError) {
+            try self.store.removeStrays(before: time, in: index)
+        } catch {
+            self.services.log.error("cannot delete stray partition directories", ["error": LogValue(error)])
+            self.services.storageWork.failures.report(nil)
+        }
+    }
+
     private func retain() {
         if let delay = self.services.configuration.log.strayDeleteDelay {
-            do throws(LogError) {
-                try self.store.removeStrays(before: self.loop.clock.wall - delay.milliseconds)
-            } catch {
-                self.services.log.error("cannot delete stray partition directories", ["error": LogValue(error)])
-                self.services.storageWork.failures.report(nil)
+            let time: Timestamp = self.loop.clock.wall - delay.milliseconds
+            for index in self.store.directories.indices {
+                self.submit(.removeStrays(directory: index), in: index) { self.removeStrays(before: time, in: index) }
             }
         }
         let partitions = self.services.replicas.all.filter { !self.cleaner.isCompacting($0.id) }

@@ -125,8 +125,14 @@ final class LogCleaner: Sendable {
                 continue
             }
             self.deleteExpiredSegments(of: partition, housekeeping)
+            let time = self.loop.clock.wall
+            guard partition.withState({ $0.log.prepareFirstBatchRead(now: time) == nil }) else {
+                // The log waits for the next look, so that the storage loop does not wait for the disk.
+                housekeeping.readAge(of: partition) { self.failed(partition, $0) }
+                continue
+            }
             do throws(LogError) {
-                guard let need = try partition.compactionNeed(time: self.loop.clock.wall) else { continue }
+                guard let need = try partition.compactionNeed(time: time) else { continue }
                 dirtyRatioMax = max(dirtyRatioMax, need.dirtyRatio)
                 delayMax = max(delayMax, need.delayMilliseconds)
                 if need.isDue { due.append((partition, need.dirtyRatio)) }

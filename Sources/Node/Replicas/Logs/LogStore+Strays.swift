@@ -285,10 +285,10 @@ extension LogStore {
 
     /// Deletes the stray directories that the metadata explained before `time`. Blocks on the disk.
     ///
-    /// - Throws: the first I/O error. Its log directory was marked as failed, and the other log directories were
-    ///   processed.
-    func removeStrays(before time: Timestamp) throws(LogError) {
-        try self.forEachInService { (_, place) throws(LogError) in
+    /// - Throws: an I/O error. The log directory was marked as failed.
+    func removeStrays(before time: Timestamp, in directoryIndex: Int) throws(LogError) {
+        try self.forEachInService { (index, place) throws(LogError) in
+            guard index == directoryIndex else { return }
             for folder in try place.directory.partitionFolders() where folder.state == .stray {
                 if let since = try place.directory.deletableSince(folder, .log), since < time {
                     self.delete(folder, in: place.directory)
