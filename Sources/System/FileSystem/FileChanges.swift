@@ -54,8 +54,7 @@ public final class FileChanges: Sendable {
     /// - Throws: the error of `work`, unless the changes are deferred.
     public func add(to slots: [FileSlot] = [], _ work: @escaping Work) throws(FileSystemError) {
         guard self.isDeferred else { return try work() }
-        let number = self.add([.other(work)])
-        for slot in slots { slot.awaits(number, of: self) }
+        self.add([.other(work)], of: slots)
     }
 
     /// Adds the creation of a file, unless it exists.
@@ -76,15 +75,16 @@ public final class FileChanges: Sendable {
             defer { end += piece.count }
             return Change.write(piece, to: slot, position: end)
         }
-        slot.awaits(self.add(writes), of: self)
+        self.add(writes, of: CollectionOfOne(slot))
     }
 
-    private func add(_ changes: [Change]) -> Int {
+    private func add(_ changes: [Change], of slots: some Sequence<FileSlot> & Sendable) {
         self.queue.withLock { queue in
             if queue.failure == nil { queue.changes += changes }
             queue.addedCount += 1
             self.addedCount.store(queue.addedCount, ordering: .relaxed)
-            return queue.addedCount
+            // With the lock, or another thread could rename a directory before its slots know what to wait for.
+            for slot in slots { slot.awaits(queue.addedCount, of: self) }
         }
     }
 
