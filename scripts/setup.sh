@@ -31,7 +31,7 @@ case ${1:-} in
 --build) tools= ;;
 --bundle) tools="" packagers=$bundle ;;
 --release) tools="" packagers=$release ;;
---packaging) tools+=" $release debian-archive-keyring golang-go iproute2 lintian mmdebstrap python3-yaml socat strace systemd umoci" ;;
+--packaging) tools+=" $release debian-archive-keyring e2fsprogs golang-go iproute2 lintian mmdebstrap python3-yaml socat strace systemd umoci xfsprogs" ;;
 *) fail "usage: setup.sh [--build | --bundle | --release | --packaging]" ;;
 esac
 # Other distributions have other names for the packages. The build names a library that is missing.

@@ -100,6 +100,8 @@ def parts(sources: str) -> dict[str, Part]:
             f"from-{Path(group[0]).stem}": f"{clients} --rest -k '{' or '.join(group)}'" for group in groups},
             needs=("setup-verify", "release")),
         "proxy": Part({"all": f"{clients} --proxy"}, needs=("setup-verify", "release")),
+        "file-systems": Part({kind: f"APUS={PROGRAM} scripts/file_systems.sh {kind}"
+                              for kind in ("ext4", "xfs", "tmpfs", "overlay")}, needs=("setup-verify", "release")),
         "upgrades": Part({"all": f"APUS={PROGRAM} scripts/upgrades.sh"}, needs=("setup", "release")),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),

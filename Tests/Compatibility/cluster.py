@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -157,12 +158,15 @@ class Cluster:
     # Further options of `apus server`.
     options = ()
     certificate_days = 2
+    serves_metrics = False
 
-    def __init__(self, program, folder, port, extra=(), directories=("data",)):
+    def __init__(self, program, folder, port, extra=(), directories=("data",), serves_metrics=False):
         """`extra` contains additional configuration lines for all nodes, or maps a node id to such lines."""
         self.program, self.folder, self.port = str(program), pathlib.Path(folder), port
         self.extra = extra if callable(extra) else lambda node: list(extra)
         self.directories = directories
+        self.serves_metrics = serves_metrics
+        self.reported_file_calls = collections.Counter()
         self.processes = {}
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
@@ -217,6 +221,8 @@ class Cluster:
             "log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=1000", "apus.log.stray.delete.delay.ms=4000", "log.segment.delete.delay.ms=1000",
             "ssl.keystore.type=PEM", f"ssl.keystore.location={self.folder}/node.pem",
         ]
+        if self.serves_metrics:
+            lines.append(f"apus.http.listener=127.0.0.1:{self.port + 250 + node}")
         (folder / "server.properties").write_text("\n".join(lines + list(self.extra(node))) + "\n")
 
     def _make_certificates(self):
@@ -275,6 +281,14 @@ class Cluster:
         """The metrics of a node whose `apus.http.listener` is on port + 250 + i."""
         with urllib.request.urlopen(f"http://127.0.0.1:{self.port + 250 + node}/metrics", timeout=15 * PATIENCE) as answer:
             return answer.read().decode()
+
+    def check_file_calls(self):
+        """Fails if a running node has made a file call that can stall an event loop. Reports each call once."""
+        counts = collections.Counter({
+            (node, process.pid): float(count) for node, process in self.processes.items() if process.poll() is None
+            for count in re.findall(r"^apus_loop_file_calls_total (\S+)", self.scrape(node), re.M)})
+        new, self.reported_file_calls = counts - self.reported_file_calls, counts
+        assert not new, f"file calls on loops, by node and pid: {dict(new)}; see Sources/System/FileSystem/README.md"
 
     def kill(self, node):
         self.processes[node].send_signal(signal.SIGKILL)

@@ -44,9 +44,11 @@ def running(kind, apus, request, extra=()):
     folder = pathlib.Path(tempfile.mkdtemp(prefix="apus-compatibility-"))
     print(f"cluster in {folder}")
     # Leaders must not move back by themselves during a test.
-    cluster = kind(apus, folder, free_port(), extra=["leader.imbalance.check.interval.seconds=86400", *extra])
+    cluster = kind(apus, folder, free_port(), extra=["leader.imbalance.check.interval.seconds=86400", *extra],
+                   serves_metrics=True)
     with cluster.running():
         yield cluster
+        cluster.check_file_calls()
     if request.session.testsfailed == 0:
         shutil.rmtree(folder)
 
@@ -55,6 +57,15 @@ def running(kind, apus, request, extra=()):
 def cluster(apus, request):
     """A cluster that all tests share."""
     yield from running(SharedCluster, apus, request)
+
+
+@pytest.fixture(autouse=True)
+def checked_file_calls(request):
+    """Fails the test during which an event loop of the shared cluster has made a file call."""
+    used = request.getfixturevalue("cluster") if "cluster" in request.fixturenames else None
+    yield
+    if isinstance(used, SharedCluster):
+        used.check_file_calls()
 
 
 @pytest.fixture

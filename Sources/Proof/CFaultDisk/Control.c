@@ -24,6 +24,7 @@
 // As a delay, these last as long as the fault.
 #define HUNG_WRITE WAIT_MAX
 #define HUNG_FSYNC (WAIT_MAX - 1)
+#define HUNG_ALL UINT32_MAX
 
 static const char *control_path;
 static const char *prefix;
@@ -33,6 +34,7 @@ static const char *store;
 // full.
 static _Atomic uint64_t faults_word;
 static _Atomic uint32_t slow_store;
+static _Atomic uint32_t slow_all;
 static _Atomic int64_t next_check;
 static atomic_flag is_checking = ATOMIC_FLAG_INIT;
 
@@ -74,7 +76,7 @@ static uint32_t milliseconds(const char *text) {
 }
 
 /// Parses a line of the control file. Reports an invalid line once and ignores it.
-static void read_line(char *line, struct fault_disk_faults *faults, uint32_t *store_delay) {
+static void read_line(char *line, struct fault_disk_faults *faults, uint32_t *store_delay, uint32_t *call_delay) {
     char *rest = line;
     char *word = strtok_r(rest, " \t\r", &rest);
     if (word == NULL || *word == '#') return;
@@ -85,6 +87,10 @@ static void read_line(char *line, struct fault_disk_faults *faults, uint32_t *st
         faults->slow_write = HUNG_WRITE;
     } else if (strcmp(word, "hang-fsync") == 0 && value == NULL) {
         faults->slow_fsync = HUNG_FSYNC;
+    } else if (strcmp(word, "hang-all") == 0 && value == NULL) {
+        *call_delay = HUNG_ALL;
+    } else if (strcmp(word, "slow-all") == 0 && value != NULL) {
+        *call_delay = milliseconds(value);
     } else if (strcmp(word, "slow-write") == 0 && value != NULL) {
         faults->slow_write = milliseconds(value);
     } else if (strcmp(word, "slow-fsync") == 0 && value != NULL) {
@@ -98,17 +104,17 @@ static void read_line(char *line, struct fault_disk_faults *faults, uint32_t *st
     }
 }
 
-static struct fault_disk_faults read_control(uint32_t *store_delay) {
+static struct fault_disk_faults read_control(uint32_t *store_delay, uint32_t *call_delay) {
     struct fault_disk_faults faults = {0};
     char text[1024];
     // Use the system call, because this library intercepts `open`.
     int descriptor = (int)syscall(SYS_openat, AT_FDCWD, control_path, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0) return faults;
-    ssize_t count = read(descriptor, text, sizeof text - 1);
-    close(descriptor);
+    ssize_t count = syscall(SYS_read, descriptor, text, sizeof text - 1);
+    syscall(SYS_close, descriptor);
     text[count > 0 ? count : 0] = 0;
     char *rest = text;
-    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) read_line(line, &faults, store_delay);
+    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) read_line(line, &faults, store_delay, call_delay);
     return faults;
 }
 
@@ -120,10 +126,11 @@ static void check_control(void) {
     if (atomic_flag_test_and_set_explicit(&is_checking, memory_order_acquire)) return;
     atomic_store_explicit(&next_check, nanoseconds + CHECK_NANOSECONDS, memory_order_relaxed);
     struct stat status;
-    if (stat(control_path, &status) != 0) {
+    if (fstatat(AT_FDCWD, control_path, &status, 0) != 0) {
         is_seen = false;
         atomic_store(&faults_word, 0);
         atomic_store(&slow_store, 0);
+        atomic_store(&slow_all, 0);
     } else if (
         !is_seen || status.st_mtim.tv_sec != seen_time.tv_sec || status.st_mtim.tv_nsec != seen_time.tv_nsec
         || status.st_size != seen_size || status.st_ino != seen_inode) {
@@ -132,7 +139,9 @@ static void check_control(void) {
         seen_size = status.st_size;
         seen_inode = status.st_ino;
         uint32_t store_delay = 0;
-        struct fault_disk_faults faults = read_control(&store_delay);
+        uint32_t call_delay = 0;
+        struct fault_disk_faults faults = read_control(&store_delay, &call_delay);
+        atomic_store(&slow_all, call_delay);
         atomic_store(&slow_store, store_delay);
         atomic_store(&faults_word, packed(&faults));
     }
@@ -207,7 +216,7 @@ bool fault_disk_covers_path(int folder, const char *path) {
         if (opened >= 0) {
             snprintf(parent, sizeof parent, "/proc/self/fd/%d", opened);
             ssize_t count = readlink(parent, resolved, sizeof resolved - 1);
-            close(opened);
+            syscall(SYS_close, opened);
             resolved[count > 0 ? count : 0] = 0;
             covers = is_below(resolved);
         }
@@ -237,4 +246,24 @@ void fault_disk_wait(uint32_t milliseconds) {
     while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL) == EINTR) {
     }
     errno = before;
+}
+
+static uint32_t delay_of_all(void) {
+    struct fault_disk_faults ignored;
+    fault_disk_active(&ignored);
+    return atomic_load(&slow_all);
+}
+
+static void delay_call(void) {
+    uint32_t delay;
+    while ((delay = delay_of_all()) == HUNG_ALL) fault_disk_wait(CHECK_NANOSECONDS / 1000000);
+    fault_disk_wait(delay);
+}
+
+void fault_disk_delay(int descriptor) {
+    if (delay_of_all() != 0 && fault_disk_covers(descriptor)) delay_call();
+}
+
+void fault_disk_delay_path(int folder, const char *path) {
+    if (delay_of_all() != 0 && path != NULL && (is_below(path) || fault_disk_covers_path(folder, path))) delay_call();
 }

@@ -31,6 +31,12 @@ bool fault_disk_covers_path(int folder, const char *path);
 /// The delay in milliseconds of a request that opens this path of the object store; 0 for other paths.
 uint32_t fault_disk_store_delay(const char *path);
 
+/// Delays a call on an open file for `slow-all` and `hang-all`. Preserves `errno`.
+void fault_disk_delay(int descriptor);
+
+/// The same for a call with a path.
+void fault_disk_delay_path(int folder, const char *path);
+
 /// Waits, also if signals arrive. Preserves `errno`.
 void fault_disk_wait(uint32_t milliseconds);
 

@@ -7,7 +7,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
+#include <stdio.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -49,6 +52,7 @@ static off_t position(int descriptor) {
 /// Delays a write, and returns whether it fails because the disk is full. A negative `offset` means the current
 /// position.
 static bool refuses_write(int descriptor, off_t offset, size_t count) {
+    fault_disk_delay(descriptor);
     struct fault_disk_faults faults;
     if (!fault_disk_active(&faults) || (faults.slow_write == 0 && !faults.full)) return false;
     if (!fault_disk_covers(descriptor)) return false;
@@ -59,6 +63,7 @@ static bool refuses_write(int descriptor, off_t offset, size_t count) {
 
 /// Delays a flush, and returns its errno; 0 for none.
 static int synchronization_error(int descriptor) {
+    fault_disk_delay(descriptor);
     struct fault_disk_faults faults;
     if (!fault_disk_active(&faults) || (faults.slow_fsync == 0 && faults.fail_fsync == 0)) return 0;
     if (!fault_disk_covers(descriptor)) return 0;
@@ -153,6 +158,7 @@ static bool refuses_creation(int folder, const char *path) {
 int open(const char *path, int flags, ...) {
     mode_t mode = 0;
     READ_MODE(flags, mode);
+    fault_disk_delay_path(AT_FDCWD, path);
     if (flags & O_CREAT && refuses_creation(AT_FDCWD, path)) return errno = ENOSPC, -1;
     if (!(flags & O_DIRECTORY)) fault_disk_wait(fault_disk_store_delay(path));
     return NEXT(open)(path, flags, mode);
@@ -163,6 +169,7 @@ ALIAS(open, open64);
 int openat(int folder, const char *path, int flags, ...) {
     mode_t mode = 0;
     READ_MODE(flags, mode);
+    fault_disk_delay_path(folder, path);
     if (flags & O_CREAT && refuses_creation(folder, path)) return errno = ENOSPC, -1;
     return NEXT(openat)(folder, path, flags, mode);
 }
@@ -171,11 +178,40 @@ ALIAS(openat, openat64);
 
 // A listing of the store scans a directory twice.
 DIR *opendir(const char *path) {
+    fault_disk_delay_path(AT_FDCWD, path);
     fault_disk_wait(fault_disk_store_delay(path) / 2);
     return NEXT(opendir)(path);
 }
 
 int mkdir(const char *path, mode_t mode) {
+    fault_disk_delay_path(AT_FDCWD, path);
     if (refuses_creation(AT_FDCWD, path)) return errno = ENOSPC, -1;
     return NEXT(mkdir)(path, mode);
 }
+
+// Only `slow-all` and `hang-all` affect the remaining functions, by their parameter `file` or `path`.
+#define ON_FILE(type, name, parameters, ...) \
+    type name parameters { return fault_disk_delay(file), NEXT(name)(__VA_ARGS__); }
+#define ON_PATH(name, parameters, ...) \
+    int name parameters { return fault_disk_delay_path(AT_FDCWD, path), NEXT(name)(__VA_ARGS__); }
+
+ON_FILE(ssize_t, read, (int file, void *bytes, size_t count), file, bytes, count)
+ON_FILE(ssize_t, pread, (int file, void *bytes, size_t count, off_t offset), file, bytes, count, offset)
+ON_FILE(ssize_t, preadv2, (int file, const struct iovec *pieces, int count, off_t offset, int flags),
+        file, pieces, count, offset, flags)
+ON_FILE(ssize_t, sendfile, (int socket, int file, off_t *offset, size_t count), socket, file, offset, count)
+ON_FILE(ssize_t, readahead, (int file, off_t offset, size_t count), file, offset, count)
+ON_FILE(int, posix_fadvise, (int file, off_t offset, off_t count, int advice), file, offset, count, advice)
+ON_FILE(int, sync_file_range, (int file, off_t offset, off_t count, unsigned flags), file, offset, count, flags)
+ON_FILE(int, fstat, (int file, struct stat *status), file, status)
+ON_FILE(int, futimens, (int file, const struct timespec times[2]), file, times)
+ON_FILE(int, close, (int file), file)
+ON_PATH(stat, (const char *path, struct stat *status), path, status)
+ON_PATH(lstat, (const char *path, struct stat *status), path, status)
+ON_PATH(statvfs, (const char *path, struct statvfs *status), path, status)
+ON_PATH(rename, (const char *path, const char *target), path, target)
+ON_PATH(unlink, (const char *path), path)
+ON_PATH(rmdir, (const char *path), path)
+
+ALIAS(pread, pread64);
+ALIAS(sendfile, sendfile64);
