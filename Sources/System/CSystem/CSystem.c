@@ -101,6 +101,24 @@ uint32_t apus_epoll_events(const struct epoll_event *event) { return event->even
 
 uintptr_t apus_thread_current(void) { return (uintptr_t)pthread_self(); }
 
+static _Thread_local unsigned no_sleep_depth;
+static _Atomic uint64_t forbidden_file_call_count;
+
+void apus_no_sleep_begin(void) { no_sleep_depth++; }
+
+void apus_no_sleep_end(void) { no_sleep_depth--; }
+
+// A function of its own, so that a debugger can stop at it.
+__attribute__((noinline)) void apus_forbidden_file_call(void) { forbidden_file_call_count++; }
+
+int apus_check_file_call(void) {
+    if (no_sleep_depth == 0) return 1;
+    apus_forbidden_file_call();
+    return 0;
+}
+
+uint64_t apus_forbidden_file_call_count(void) { return forbidden_file_call_count; }
+
 int apus_processor_count(void) {
     cpu_set_t allowed;
     return sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : (int)sysconf(_SC_NPROCESSORS_ONLN);
@@ -274,6 +292,7 @@ long apus_send_pieces(int descriptor, struct iovec *pieces, size_t count, int mo
 // MARK: Files
 
 long apus_sendfile(int socket, int file, int64_t offset, size_t count) {
+    apus_check_file_call();
     off_t position = offset;
     return APUS_RETRYING(sendfile(socket, file, &position, count));
 }

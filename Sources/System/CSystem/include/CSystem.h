@@ -53,6 +53,15 @@ uint32_t apus_epoll_events(const struct epoll_event *event);
 
 uintptr_t apus_thread_current(void);
 
+/// Between these calls, the calling thread must not sleep. They can be nested.
+void apus_no_sleep_begin(void);
+void apus_no_sleep_end(void);
+
+/// Precedes each file call. Counts the call and returns 0 if the calling thread must not sleep; otherwise returns 1.
+int apus_check_file_call(void);
+
+uint64_t apus_forbidden_file_call_count(void);
+
 /// The number of processors that the calling thread may use.
 int apus_processor_count(void);
 
