@@ -187,7 +187,9 @@ package struct ServiceAssembly {
 
     private mutating func addLoop(_ name: String) throws(StartError) -> ServiceLoop {
         do {
-            return self.add(try ServiceLoop(try self.makeLoop(name), beside: self.host.platform.dataNetwork))
+            let loop = try self.makeLoop(name)
+            self.host.metrics.registerStalls(of: loop)
+            return self.add(try ServiceLoop(loop, beside: self.host.platform.dataNetwork))
         } catch {
             throw StartError(.system, "cannot create the node's threads: \(error)")
         }

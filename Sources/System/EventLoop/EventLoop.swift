@@ -43,6 +43,7 @@ package final class EventLoop: Sendable {
         var spareHandlers: [any IterationEndHandler] = []
         /// The virtual loop was stopped and runs nothing more.
         var hasHalted = false
+        var maySleep = false
 
         init(now: Instant) {
             self.now = now
@@ -60,6 +61,7 @@ package final class EventLoop: Sendable {
     private let inbox = Mutex(Inbox())
     private let threadIdentity = Atomic<UInt>(0)
     private let thread = Mutex<WorkerThread?>(nil)
+    private let stalls = Mutex(StallMeter())
     // Unsafe: only the loop's thread accesses it, and every access asserts that.
     nonisolated(unsafe) let confined: Confined
 
@@ -95,6 +97,15 @@ package final class EventLoop: Sendable {
         guard self.epoll >= 0 else { return }
         _ = apus_close(self.wake)
         _ = apus_close(self.epoll)
+    }
+
+    /// Lets the loop make file calls, because no client waits for it. Only before its first iteration.
+    package func allowSleeping() { self.confined.maySleep = true }
+
+    /// The time in long iterations so far, including the running iteration. Zero on a virtual loop. Thread-safe.
+    package var stalledTime: Interval {
+        guard self.clock.host == nil else { return .zero }
+        return self.stalls.withLock { $0.total(now: MonotonicClock.now()) }
     }
 
     /// Starts the thread. Previously queued work runs first.
@@ -186,16 +197,23 @@ extension EventLoop {
         let events = UnsafeMutablePointer<epoll_event>.allocate(capacity: Self.eventCountMax)
         defer { events.deallocate() }
         var isStopping = false
+        if !self.confined.maySleep { apus_no_sleep_begin() }
         while !isStopping {
-            let timeout = self.timeoutBeforeSleep()
+            let now = MonotonicClock.now()
+            self.stalls.withLock { $0.end(now: now) }
+            let timeout = self.timeoutBeforeSleep(now: now)
             let count = apus_epoll_wait(self.epoll, events, Int32(Self.eventCountMax), timeout)
             precondition(count >= 0, "epoll_wait failed: \(SystemError.text(of: -count))")
-            self.confined.now = MonotonicClock.now()
+            let start = MonotonicClock.now()
+            self.confined.now = start
+            self.stalls.withLock { $0.begin(now: start) }
             for index in 0..<Int(count) {
                 self.dispatch(token: apus_epoll_token(events + index), events: apus_epoll_events(events + index))
             }
             isStopping = self.iterate()
         }
+        self.stalls.withLock { $0.end(now: MonotonicClock.now()) }
+        if !self.confined.maySleep { apus_no_sleep_end() }
         self.end()
     }
 
@@ -222,11 +240,10 @@ extension EventLoop {
     }
 
     /// The maximum time to sleep in nanoseconds; -1 for no limit, 0 if there is work.
-    private func timeoutBeforeSleep() -> Int64 {
+    private func timeoutBeforeSleep(now: Instant) -> Int64 {
         guard !self.confined.hasWork, self.confined.iterationEndHandlers.isEmpty else { return 0 }
         var timeout: Int64 = -1
         if let earliest = self.confined.timers.earliest {
-            let now = MonotonicClock.now()
             guard earliest > now else { return 0 }
             timeout = (earliest - now).nanoseconds
         }
@@ -322,9 +339,11 @@ extension EventLoop {
     func beginTurn() {
         precondition(self.threadIdentity.load(ordering: .relaxed) == 0, "a turn must not run within another turn")
         self.threadIdentity.store(apus_thread_current(), ordering: .relaxed)
+        if !self.confined.maySleep { apus_no_sleep_begin() }
     }
 
     func endTurn() {
+        if !self.confined.maySleep { apus_no_sleep_end() }
         self.threadIdentity.store(0, ordering: .relaxed)
     }
 

@@ -21,6 +21,21 @@ package protocol VirtualHost: AnyObject, Sendable {
 
     /// A seed for a random number generator. Each call returns another one.
     func nextSeed() -> UInt64
+
+    /// A pool whose jobs do not wait for the jobs of other pools.
+    func makePool(for work: PoolWork) -> BlockingPool
+}
+
+extension VirtualHost {
+    package func makePool(for work: PoolWork) -> BlockingPool { BlockingPool(host: self) }
+}
+
+/// What the jobs of a pool do, which tells a virtual host how long they take.
+package enum PoolWork: Sendable {
+    /// Flushes, or anything else.
+    case general
+    /// Writes to the page cache or reads from it, which only sometimes wait for the disk.
+    case cached
 }
 
 /// A source of events that a virtual loop watches instead of a descriptor.

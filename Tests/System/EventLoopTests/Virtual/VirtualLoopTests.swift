@@ -1,4 +1,5 @@
 import ApusCore
+import CSystem
 import Testing
 
 @testable import EventLoop
@@ -47,6 +48,16 @@ import Testing
     private let journal = Journal()
 
     private func makeLoop() -> EventLoop { EventLoop(name: "loop", host: self.host) }
+
+    @Test("File calls are forbidden only during a turn, unless the loop may sleep", arguments: [false, true])
+    func fileCalls(maySleep: Bool) {
+        let (loop, journal) = (self.makeLoop(), self.journal)
+        if maySleep { loop.allowSleeping() }
+        loop.execute { journal.lines.append(apus_check_file_call() == 1 ? "allowed" : "forbidden") }
+        _ = loop.turn()
+        #expect(journal.lines == [maySleep ? "allowed" : "forbidden"])
+        #expect(apus_check_file_call() == 1)
+    }
 
     @Test("A turn runs what is ready, timers, work and the end of the iteration, in this order")
     func turnOrder() {
