@@ -21,7 +21,8 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
         _ operation: FileSystemError.Operation,
         _ body: (inout SimulatedDisk) throws(FileSystemError) -> Result
     ) throws(FileSystemError) -> Result {
-        try self.fileSystem.disk.withLock { (disk) throws(FileSystemError) in
+        self.fileSystem.announce(operation.rawValue, of: self.path)
+        return try self.fileSystem.disk.withLock { (disk) throws(FileSystemError) in
             guard disk.life == self.life else { throw FileSystemError(operation, errno: EBADF, path: self.path) }
             return try body(&disk)
         }
@@ -40,15 +41,18 @@ final class SimulatedFile: OpenFile, @unchecked Sendable {
     }
 
     override func isResident(at offset: Int64) -> Bool {
-        self.fileSystem.disk.withLock { !$0.isCold && !self.file.evicted.contains(Int(offset)) }
+        self.fileSystem.announce("isResident", of: self.path)
+        return self.fileSystem.disk.withLock { !$0.isCold && !self.file.evicted.contains(Int(offset)) }
     }
 
     override func load(at offset: Int64, count: Int64) {
+        self.fileSystem.announce("load", of: self.path)
         self.fileSystem.disk.withLock { _ in self.file.load(Int(offset)..<Int(offset + count), isAhead: true) }
         self.fileSystem.tell(.read, bytes: Int(count))
     }
 
     override func evict(at offset: Int64, count: Int64) {
+        self.fileSystem.announce("evict", of: self.path)
         self.fileSystem.disk.withLock { _ in self.file.evict(Int(offset)..<(count == 0 ? .max : Int(offset + count))) }
     }
 

@@ -19,6 +19,8 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
         self.observer = observer
     }
 
+    func announce(_ call: String, of path: String) { self.observer?.diskIsCalled(call, path: path) }
+
     func tell(_ operation: FileSystemError.Operation, bytes: Int) {
         guard let observer = self.observer else { return }
         let time = observer.diskWorks(operation, bytes: bytes)
@@ -123,36 +125,44 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
     private static func folder(_ path: String) -> String { path == "/" ? "" : path }
 
     public override func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> OpenFile {
+        self.announce("open", of: path)
         let opened = try self.disk.withLock { (disk) throws(FileSystemError) in try disk.open(path, mode) }
         return SimulatedFile(path: path, file: opened.file, life: opened.life, fileSystem: self)
     }
 
     public override func rename(_ source: String, to target: String) throws(FileSystemError) {
+        self.announce("rename", of: source)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.rename(source, to: target) }
     }
 
     public override func remove(_ path: String) throws(FileSystemError) {
+        self.announce("remove", of: path)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.remove(path) }
     }
 
     public override func createDirectory(_ path: String) throws(FileSystemError) {
+        self.announce("createDirectory", of: path)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.createDirectory(path) }
     }
 
     public override func removeDirectory(_ path: String) throws(FileSystemError) {
+        self.announce("removeDirectory", of: path)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.removeDirectory(path) }
     }
 
     public override func synchronizeDirectory(_ path: String) throws(FileSystemError) {
+        self.announce("synchronizeDirectory", of: path)
         self.tell(.synchronizeDirectory, bytes: 0)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.synchronizeDirectory(Self.folder(path)) }
     }
 
     public override func list(_ path: String) throws(FileSystemError) -> [Entry] {
+        self.announce("list", of: path)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.list(Self.folder(path)) }
     }
 
     public override func attributes(_ path: String) throws(FileSystemError) -> Attributes? {
+        self.announce("attributes", of: path)
         try self.disk.withLock { (disk) throws(FileSystemError) in try disk.attributes(path) }
     }
 
@@ -165,15 +175,23 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func volume(of path: String) throws(FileSystemError) -> Volume {
+        self.announce("volume", of: path)
         self.disk.withLock { $0.volume }
     }
 }
 
 /// Receives the operations on a simulated disk before they are executed, for traces and to simulate their duration.
 public protocol DiskObserver: AnyObject, Sendable {
+    /// Precedes every call that would be a system call on a real disk.
+    func diskIsCalled(_ call: String, path: String)
+
     /// - Returns: the wall clock time in milliseconds since 1970-01-01 UTC.
     func diskWorks(_ operation: FileSystemError.Operation, bytes: Int) -> Int64
 
     /// A read returns `bytes` from `offset` of a file. The observer may change them without changing the file.
     func diskReturns(_ bytes: UnsafeMutableRawBufferPointer, at offset: Int, of path: String)
+}
+
+extension DiskObserver {
+    public func diskIsCalled(_ call: String, path: String) {}
 }

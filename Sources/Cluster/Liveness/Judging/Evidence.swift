@@ -96,7 +96,7 @@ struct Evidence {
         if testimony.isBlocked(threshold) {
             return Verdict(
                 report.broker, .blocked,
-                evidence: "\(waited), and an event loop for \(report.loopStall.milliseconds) ms")
+                evidence: "\(waited), and a write or an event loop for \(report.loopStall.milliseconds) ms")
         }
         if isHung { return Verdict(report.broker, .hungDisk, evidence: waited) }
         let median = others.map(\.flushTime).sorted().dropFirst(others.count / 2).first ?? .zero

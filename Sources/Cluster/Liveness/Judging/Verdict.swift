@@ -14,7 +14,7 @@ package struct Verdict: Equatable, Sendable {
 
     package enum Cause: String, CaseIterable, Sendable {
         case silent
-        /// An event loop waits for a disk that hangs.
+        /// A write or an event loop waits for a disk that hangs.
         case blocked
         case hungDisk = "hung_disk"
         case slowDisk = "slow_disk"

@@ -59,6 +59,9 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     /// compared with others.
     package private(set) var isRotten = false
 
+    /// The first file call that would have stalled a loop, in words.
+    private(set) var forbiddenFileCall: String?
+
     /// The number of reads that returned a wrong bit.
     package private(set) var flippedReads = 0
     /// The average number of reads between two wrong ones; nil if all reads are correct.
@@ -433,6 +436,12 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     }
 
     // MARK: - DiskObserver
+
+    package func diskIsCalled(_ call: String, path: String) {
+        // Checks and operators use the disk while no thread of the node runs.
+        guard let thread = self.host?.runningThread, !FileCalls.check(), self.forbiddenFileCall == nil else { return }
+        self.forbiddenFileCall = "node \(self.id) calls \(call) for \(path) while the thread \(thread) must not sleep"
+    }
 
     package func diskWorks(_ operation: FileSystemError.Operation, bytes: Int) -> Int64 {
         self.world.trace.mix(UInt64(bytes) << 8 | UInt64(operation == .write ? 1 : 2))

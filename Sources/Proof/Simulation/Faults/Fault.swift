@@ -56,10 +56,10 @@ package enum Fault: Hashable, Sendable {
     case slowLinks(NodeID, Interval)
     /// The connections of a node break.
     case breakConnections(NodeID, SimulatedNetwork.Break)
-    /// Flushes take longer by a factor.
+    /// Flushes take longer by a factor, and so does every second job that writes or reads records.
     case slowDisk(NodeID, factor: Int64)
-    /// Flushes and jobs do not return until the end, and with `hangWrites` no write does. A disk that has only the metadata
-    /// log goes on serving the control loop.
+    /// Flushes and jobs do not return until the end, and with `hangWrites` neither do writes and reads of records. A
+    /// disk that has only the metadata log goes on serving the metadata thread.
     case hangFlushes(NodeID)
     case hangWrites(NodeID)
     /// Disk operations of one kind fail with EIO.

@@ -126,6 +126,8 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case justifiedDeletion = "justified-deletion"
     /// After each division of the page cache, the replicas of a broker keep no more than its budgets.
     case boundedCache = "bounded-cache"
+    /// A node makes no file call on an event loop other than `storage`, or with the lock of a partition.
+    case noFileCallOnLoop = "no-file-call-on-loop"
     /// No broker is suspected unless a fault can have delayed it.
     case noFalseVerdict = "no-false-verdict"
     /// Simultaneous verdicts cover one zone at most, or without zones less than half of the brokers.

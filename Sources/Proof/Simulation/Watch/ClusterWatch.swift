@@ -62,6 +62,7 @@ package final class ClusterWatch {
     /// Inspects one node.
     package func look(at node: SimulatedNode) {
         guard self.violation == nil else { return }
+        if let call = node.forbiddenFileCall { return self.report(Violation(.noFileCallOnLoop, call)) }
         guard let process = node.node else {
             if self.lives.removeValue(forKey: node.id) != nil { self.forget(node.id) }
             return

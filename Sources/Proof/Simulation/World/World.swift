@@ -46,6 +46,7 @@ package final class World: @unchecked Sendable {
 
     struct Job {
         let host: SimulatedHost
+        let pool: HostPool
         let work: @Sendable () -> Void
     }
 

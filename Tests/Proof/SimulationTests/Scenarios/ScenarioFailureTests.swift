@@ -1,4 +1,6 @@
 import ApusCore
+import EventLoop
+import FileSystem
 import SimulatedStorage
 import Simulation
 import Testing
@@ -17,6 +19,16 @@ struct ScenarioFailureTests {
             s.node(1).disk.corrupt("/logs/events-0/00000000000000000000.log", at: 100)
         }
         #expect(invariant == .reportedLoss)
+    }
+
+    @Test("A file call on an event loop of a node fails a scenario")
+    func fileCallOnLoop() {
+        let invariant = self.invariant(.combined(1)) { s in
+            let disk = s.node(1).disk
+            s.node(1).host?.makeLoop("careless").execute { _ = Result { try disk.attributes("/logs") } }
+            try s.pass(.milliseconds(10))
+        }
+        #expect(invariant == .noFileCallOnLoop)
     }
 
     @Test("A condition that never holds fails a scenario")

@@ -35,7 +35,7 @@ extension Scenario {
         try self.write(nil, key: key, to: partition)
     }
 
-    /// Writes records, and waits only until the leader has appended them.
+    /// Writes records, and waits only until the leader has written them.
     package func append(_ count: Int = 1, key: String? = nil, to partition: TopicPartition) throws(Violation) {
         for _ in 0..<count {
             _ = try self.appending(to: partition) { self.produce(self.context.makeValue(), key, to: partition, at: $0) }
@@ -114,7 +114,7 @@ extension Scenario {
         }
     }
 
-    /// Sends a request to the leader, and waits until its log has grown.
+    /// Sends a request to the leader, and waits until its log has grown and is written.
     func appending<Value>(
         to partition: TopicPartition, _ send: (_ leader: NodeID) -> PendingRequest<Value>
     ) throws(Violation) -> PendingRequest<Value> {
@@ -123,6 +123,7 @@ extension Scenario {
         let pending = send(leader)
         try self.wait(until: "\(leader) appends to \(partition)") {
             self.replica(of: partition, on: leader)?.logEndOffset != end
+                && self.node(leader).node?.replicas.first(where: { $0.topicPartition == partition })?.isWritten != false
         }
         return pending
     }

@@ -39,9 +39,9 @@ final class HostLoop {
         }
         self.dueAt = .max
         let world = self.host.world
-        self.host.beginActivity()
+        self.host.beginActivity(of: self.loop.name)
         let next = self.loop.turn()
-        self.isBlocked = self.host.isStuck && !(self.host.hasMetadataDisk && self.loop.name == "control")
+        self.isBlocked = self.host.isStuck && !(self.host.hasMetadataDisk && self.loop.name == "metadata")
         self.busyUntil = world.now.nanoseconds + self.host.endActivity()
         world.trace.record(
             Trace.Entry(

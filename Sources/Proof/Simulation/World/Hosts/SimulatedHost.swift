@@ -29,17 +29,17 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
     private var seeds: SeededRandom
     private var seats: [HostLoop] = []
     private var deferred: [World.Job] = []
-    /// The time at which each thread of the pool becomes idle.
-    private var workers = [Int64](repeating: 0, count: SimulatedHost.workerCount)
+    /// The first pool runs the jobs of all pools without threads of their own.
+    private var pools = [HostPool(.general)]
+    /// The name of the loop or pool that runs now.
+    private(set) var runningThread: String?
     /// How long the current iteration or job has waited for the disk, in nanoseconds.
     private var waited: Int64 = 0
     /// Whether the current iteration has met a disk that hangs.
     var isStuck = false
-    /// Whether the control loop writes to a disk of its own, which does not hang.
+    /// Whether the metadata thread writes to a disk of its own, which does not hang.
     var hasMetadataDisk = false
 
-    /// The number of threads in the node's pool.
-    private static let workerCount = 4
     /// The minimum and maximum duration of an iteration or job without waits, in nanoseconds.
     private static let activity: ClosedRange<Int64> = 1_000...20_000
     /// The time until a waiting thread wakes up, in nanoseconds.
@@ -66,8 +66,10 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
         return loop
     }
 
-    /// How long the jobs that its pool has now will take.
-    var backlog: Interval { Interval(nanoseconds: max(0, (self.workers.max() ?? 0) - self.world.now.nanoseconds)) }
+    /// How long the jobs that its pools have now will take.
+    var backlog: Interval {
+        Interval(nanoseconds: max(0, (self.pools.map(\.busyUntil).max() ?? 0) - self.world.now.nanoseconds))
+    }
 
     var loops: [EventLoop] { self.seats.map(\.loop) }
 
@@ -84,14 +86,20 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
         seat.schedule(at: self.world.now.nanoseconds + self.draw(Self.wakeUp))
     }
 
-    package func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
+    package func submit(_ work: @escaping @Sendable () -> Void) -> Bool { self.submit(work, to: self.pools[0]) }
+
+    package func makePool(for work: PoolWork) -> BlockingPool {
+        let pool = HostPool(work)
+        self.pools.append(pool)
+        return BlockingPool(host: PoolHost(self, pool: pool))
+    }
+
+    func submit(_ work: @escaping @Sendable () -> Void, to pool: HostPool) -> Bool {
         guard self.isAlive, !self.isHalted else { return false }
-        let (slot, generation) = self.world.jobs.insert(World.Job(host: self, work: work))
-        var worker = 0
-        for index in self.workers.indices where self.workers[index] < self.workers[worker] { worker = index }
-        let begin = max(self.workers[worker], self.world.now.nanoseconds + self.draw(Self.wakeUp))
-        let end = begin + self.draw(Self.activity) + self.machine.diskDelay(&self.random)
-        self.workers[worker] = end
+        let (slot, generation) = self.world.jobs.insert(World.Job(host: self, pool: pool, work: work))
+        let start = self.world.now.nanoseconds + self.draw(Self.wakeUp)
+        let delay = pool.diskDelay(on: self.machine, &self.random)
+        let end = pool.occupy(from: start, for: self.draw(Self.activity) + delay)
         self.world.queue.push(.job, at: end, slot: slot, generation: generation)
         return true
     }
@@ -103,7 +111,8 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
 
     // MARK: - Activity
 
-    func beginActivity() {
+    func beginActivity(of thread: String) {
+        self.runningThread = thread
         self.waited = 0
         self.isStuck = false
     }
@@ -116,19 +125,20 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
 
     /// Returns the duration of the current iteration or job in nanoseconds.
     func endActivity() -> Int64 {
+        self.runningThread = nil
         if !self.wasHalted, self.disk?.isCrashed == true { self.died?() }
         return self.draw(Self.activity) + self.waited
     }
 
     func run(_ job: World.Job, number: UInt32) -> Bool {
         guard self.isAlive, !self.isHalted else { return false }
-        guard !self.isPaused, self.machine.hangs.flushes == 0 else {
+        guard !self.isPaused, !job.pool.hangs(on: self.machine) else {
             self.deferred.append(job)
             return false
         }
         self.world.trace.record(
             Trace.Entry(time: self.world.now, kind: .job, host: self.number, subject: number, amount: 0))
-        self.beginActivity()
+        self.beginActivity(of: "of a pool")
         job.work()
         _ = self.endActivity()
         return true
@@ -159,7 +169,8 @@ package final class SimulatedHost: VirtualHost, @unchecked Sendable {
         self.continueWork()
     }
 
-    private func continueWork() {
+    /// Runs the work that has waited for a pause or for the disk, unless it must still wait.
+    func continueWork() {
         for seat in self.seats { seat.resume() }
         let jobs = self.deferred
         self.deferred = []

@@ -48,7 +48,7 @@ package final class SimulatedMachine {
         return {
             self.hangs.flushes -= 1
             if withWrites { self.hangs.writes -= 1 }
-            if self.hangs.flushes == 0 { self.host?.unblock() }
+            if self.hangs.flushes == 0 { self.host?.unblock() } else { self.host?.continueWork() }
         }
     }
 

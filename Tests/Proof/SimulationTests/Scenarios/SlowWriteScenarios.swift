@@ -1,0 +1,45 @@
+import ApusCore
+import Replicas
+import Simulation
+import TestSupport
+import Testing
+
+/// A log appends in memory, and the writer of its disk writes later. The end of each scenario reads all acknowledged records.
+struct SlowWriteScenarios {
+    /// A new leader may lack records with `acks=1`, so such a partition has one replica.
+    static let cases: [(Int16, [NodeID])] = [(1, [1]), (-1, [1]), (-1, [1, 2, 3])]
+
+    @Test("Acknowledged records survive a kill of every node while writes are slow", arguments: Self.cases)
+    func killAfterAcknowledgement(acks: Int16, replicas: [NodeID]) throws {
+        try Scenario.run(.brokers(3), times: scaled(1, thorough: 8)) { s in
+            let events = try s.topic("events", on: replicas, ["min.insync.replicas": "\(replicas.count)"])
+            try s.write(to: events)
+            for id in replicas { try s.inflict(.slowDisk(id, factor: 500)) }
+            var writes: [PendingRequest<ErrorCode>] = []
+            while writes.count(where: { $0.result == .noError }) < 8 {
+                try #require(writes.count < 400)
+                writes.append(s.beginWrite(to: events, at: 1, acks: acks))
+                try s.pass(.milliseconds(5))
+            }
+            try s.inflict(.killAll)
+        }
+    }
+
+    @Test("A kill loses a record that is appended but not written, which was not acknowledged", arguments: Self.cases)
+    func killBeforeWrite(acks: Int16, replicas: [NodeID]) throws {
+        try Scenario.run(.brokers(3)) { s in
+            let events = try s.topic("events", on: replicas, ["min.insync.replicas": "1"])
+            try s.write(to: events)
+            for id in replicas { try s.inflict(.hangWrites(id)) }
+            let write = s.beginWrite(to: events, at: 1, acks: acks)
+            try s.wait(until: "the leader has appended") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
+            try s.pass(.milliseconds(50))
+            #expect(try s.metadata(of: events, at: 1).brokers == [1, 2, 3])
+            #expect(write.result == nil)
+            try s.inflict(.killAll)
+            try s.heal()
+            let leader = try s.leader(of: events)
+            #expect(s.replica(of: events, on: leader)?.logEndOffset == 1)
+        }
+    }
+}
