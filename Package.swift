@@ -144,7 +144,7 @@ let targets: [Target] =
             shim("CRegularExpression", ["CRE2"]),
             shim("CSystem"),
             target("ByteSlices"),
-            target("FileSystem", ["ByteSlices", "CFileSystem"]),
+            target("FileSystem", ["ByteSlices", "CFileSystem", "CSystem"]),
             target("EventLoop", ["ApusCore", "CSystem"]),
             target("Telemetry", ["ApusCore"]),
             target("CommandLineArguments", ["ApusCore"]),

@@ -60,6 +60,9 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         for loop in platform.dataNetwork.loops.loops + [platform.storage] {
             threads.append { work in loop.execute(work) }
         }
+        for disk in replication.storageWork.disks {
+            threads.append { work in disk.writer.ping(work) }
+        }
         self.threads = threads
         self.links = BrokerLinks(
             access: PeerAccess(

@@ -95,6 +95,8 @@ public final class FileChanges: Sendable {
     public func settle(through number: Int? = nil) throws(FileSystemError) {
         let (number, thread) = (number ?? self.count, UInt(pthread_self()))
         guard !self.hasPerformed(number), self.performer.load(ordering: .relaxed) != thread else { return }
+        // To wait for the file calls of another thread stalls a loop too.
+        FileCalls.check()
         try self.performing.withLock { _ throws(FileSystemError) in
             guard !self.hasPerformed(number) else { return }
             self.performer.store(thread, ordering: .relaxed)

@@ -17,6 +17,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     override func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: Int64
     ) throws(FileSystemError) -> Int {
+        FileCalls.check()
         guard let base = buffer.baseAddress else { return 0 }
         var done = 0
         while done < buffer.count {
@@ -34,6 +35,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     override func readUncached(
         into buffer: UnsafeMutableRawBufferPointer, at offset: Int64
     ) throws(FileSystemError) -> Int {
+        FileCalls.check()
         let blocks = buffer.count - buffer.count % Self.blockBytes
         let done = apus_read_direct(self.descriptor, buffer.baseAddress, blocks, offset)
         let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[done...])
@@ -41,6 +43,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     }
 
     override func write(_ bytes: borrowing GatheredBytes, at offset: Int64) throws(FileSystemError) {
+        FileCalls.check()
         let pieces = bytes.pieces
         var position = off_t(offset)
         // The first piece that is not completely written, and the number of its written bytes.
@@ -73,38 +76,46 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     }
 
     override func truncate(to size: Int64) throws(FileSystemError) {
+        FileCalls.check()
         guard ftruncate(self.descriptor, off_t(size)) == 0 else { throw self.failure(.truncate) }
     }
 
     override func synchronize() throws(FileSystemError) {
+        FileCalls.check()
         guard fdatasync(self.descriptor) == 0 else { throw self.failure(.synchronize) }
     }
 
     override func writeOut(at offset: Int64, count: Int64) throws(FileSystemError) {
+        FileCalls.check()
         let result = apus_write_out(self.descriptor, offset, count)
         guard result == 0 else { throw FileSystemError(.writeOut, errno: -result, path: self.path) }
     }
 
     override func setModified(_ milliseconds: Int64) throws(FileSystemError) {
+        FileCalls.check()
         let result = apus_set_modified(self.descriptor, milliseconds)
         guard result == 0 else { throw FileSystemError(.attributes, errno: -result, path: self.path) }
     }
 
     override func size() throws(FileSystemError) -> Int64 {
+        FileCalls.check()
         var status = stat()
         guard fstat(self.descriptor, &status) == 0 else { throw self.failure(.size) }
         return Int64(status.st_size)
     }
 
     override func isResident(at offset: Int64) -> Bool {
-        apus_is_resident(self.descriptor, offset) != 0
+        FileCalls.check()
+        return apus_is_resident(self.descriptor, offset) != 0
     }
 
     override func load(at offset: Int64, count: Int64) {
+        FileCalls.check()
         apus_load(self.descriptor, offset, count)
     }
 
     override func evict(at offset: Int64, count: Int64) {
+        FileCalls.check()
         // This is only a hint, so errors can be ignored.
         _ = posix_fadvise(self.descriptor, off_t(offset), off_t(count), POSIX_FADV_DONTNEED)
     }

@@ -22,6 +22,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> OpenFile {
+        FileCalls.check()
         let flags =
             switch mode {
             case .readOnly: O_RDONLY
@@ -56,24 +57,29 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func rename(_ source: String, to target: String) throws(FileSystemError) {
+        FileCalls.check()
         try Self.check(Glibc.rename(source, target), .rename, source)
     }
 
     public override func remove(_ path: String) throws(FileSystemError) {
+        FileCalls.check()
         try Self.check(unlink(path), .remove, path)
     }
 
     public override func createDirectory(_ path: String) throws(FileSystemError) {
+        FileCalls.check()
         try Self.check(mkdir(path, Self.directoryMode), .createDirectory, path)
     }
 
     public override func removeDirectory(_ path: String) throws(FileSystemError) {
+        FileCalls.check()
         // NFS keeps a deleted file in its directory until the file is closed.
         while FileCloser.shared.closeNext() {}
         try Self.check(rmdir(path), .removeDirectory, path)
     }
 
     public override func synchronizeDirectory(_ path: String) throws(FileSystemError) {
+        FileCalls.check()
         let descriptor = try Self.descriptor(path, O_RDONLY | O_DIRECTORY)
         let result = fsync(descriptor)
         let failure = Glibc.errno
@@ -83,6 +89,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func list(_ path: String) throws(FileSystemError) -> [Entry] {
+        FileCalls.check()
         guard let directory = opendir(path) else { throw FileSystemError(.list, errno: Glibc.errno, path: path) }
         defer { closedir(directory) }
         var entries: [Entry] = []
@@ -107,6 +114,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func attributes(_ path: String) throws(FileSystemError) -> Attributes? {
+        FileCalls.check()
         var status = stat()
         guard stat(path, &status) == 0 else {
             if Self.isAbsence(Glibc.errno) { return nil }
@@ -122,6 +130,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     private static func isAbsence(_ errno: Int32) -> Bool { errno == ENOENT || errno == ENOTDIR || errno == ELOOP }
 
     public override func isLink(_ path: String) throws(FileSystemError) -> Bool {
+        FileCalls.check()
         var status = stat()
         guard lstat(path, &status) == 0 else {
             if Self.isAbsence(Glibc.errno) { return false }
@@ -131,12 +140,14 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func resolved(_ path: String) throws(FileSystemError) -> String {
+        FileCalls.check()
         guard let text = realpath(path, nil) else { throw FileSystemError(.attributes, errno: Glibc.errno, path: path) }
         defer { free(text) }
         return String(cString: text)
     }
 
     public override func lock(_ path: String) throws(FileSystemError) -> any AnyObject & Sendable {
+        FileCalls.check()
         let file = LockFile(descriptor: try Self.descriptor(path, O_RDWR | O_CREAT))
         // One record lock excludes Apus and Kafka. It belongs to the open file, so it also excludes this process. An
         // additional `flock` would conflict with it on NFS.
@@ -154,6 +165,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
     }
 
     public override func volume(of path: String) throws(FileSystemError) -> Volume {
+        FileCalls.check()
         var status = statvfs()
         try Self.check(statvfs(path, &status), .volume, path)
         let unit = Int64(status.f_frsize)

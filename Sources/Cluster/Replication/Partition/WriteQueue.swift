@@ -27,6 +27,9 @@ package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable 
 
     package init() {}
 
+    /// A log that is being written, or else a log that waits.
+    package var busyLog: Log? { self.beingWritten.first ?? self.small.first ?? self.large.first }
+
     package mutating func add(_ log: Log, byteCount: Int, waiter: Waiter?) {
         precondition(byteCount >= 0)
         if self.turns[log] == nil, !self.beingWritten.contains(log) { self.enqueue(log, byteCount: byteCount) }

@@ -96,6 +96,16 @@ package final class NodeServer: Sendable {
         self.watch = components.add(StatusWatch(self.node, platform: platform, log: self.log))
         let sizing = components.add(
             ThreadSizing(configuration, counts: counts, loops: self.dataLoops, pool: pool, log: self.log))
+        self.registerMetrics(sizing)
+    }
+
+    private func registerMetrics(_ sizing: ThreadSizing) {
+        for loop in self.controlLoops.loops + self.dataLoops.loops + [self.largeRequests] {
+            self.node.metrics.registerStalls(of: loop)
+        }
+        self.node.metrics.counter("apus_loop_file_calls_total", "File calls that can stall an event loop.") {
+            Double(FileCalls.forbiddenCount)
+        }
         self.node.metrics.gauge("apus_event_loops", "Event loops that get new connections.") {
             Double(sizing.counts.loopCount)
         }

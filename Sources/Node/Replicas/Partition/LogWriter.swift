@@ -45,6 +45,12 @@ package final class LogWriter: Sendable {
         if needsWorker { self.startWorker() }
     }
 
+    /// Calls `body` after a pending write, or at once if there is none. So `body` waits while writes hang.
+    package func ping(_ body: @escaping @Sendable () -> Void) {
+        guard let partition = self.state.withLock({ $0.queue.busyLog }) else { return body() }
+        self.add(partition, byteCount: 0) { _ in body() }
+    }
+
     private func startWorker() {
         // Only a stopped pool refuses. Closing a log performs its changes.
         self.pool.submit {

@@ -110,6 +110,9 @@ package final class Partition: Sendable {
 
     var writer: LogWriter? { self.effectHandler.writer(of: self) }
 
+    /// Whether all appended records survive `kill -9`.
+    package var isWritten: Bool { self.changes.isSettled }
+
     /// Calls `body` with the lock held. `body` must not use files, call callbacks, write log lines, or acquire other locks.
     func withState<Result: Sendable, Failure: Error>(
         _ body: (inout sending State) throws(Failure) -> Result
@@ -118,6 +121,8 @@ package final class Partition: Sendable {
         defer {
             if let queuedByteCount { self.writer?.add(self, byteCount: queuedByteCount) }
         }
+        if self.changes.isDeferred { FileCalls.beginForbidding() }
+        defer { if self.changes.isDeferred { FileCalls.endForbidding() } }
         return try self.state.withLock { (state) throws(Failure) in
             defer {
                 state.noteHighWatermark()

@@ -51,6 +51,7 @@ package struct NodePlatform: Sendable {
         precondition(control.loops.loops.count == 1, "the control network must have exactly one loop")
         self.control = control.loops.loops[0]
         self.controlNetwork = control
+        storage.allowSleeping()
         self.storage = storage
         self.largeRequests = largeRequests
         self.dataNetwork = data
