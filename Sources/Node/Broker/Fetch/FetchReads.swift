@@ -25,7 +25,7 @@ struct FetchReads {
     private(set) var cold: ColdPass
     var late = Late()
     private var access: FetchAccess
-    private var isFirstRead = true
+    private(set) var isFirstRead = true
 
     init(
         _ partitions: [FetchSessionPartition], by reader: FetchReader, access: FetchAccess, source: FetchSource,

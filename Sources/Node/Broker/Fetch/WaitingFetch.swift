@@ -238,7 +238,8 @@ final class WaitingFetch: DelayedFetch {
         let slow = wait.reads.filter { $0.results == nil }
         guard !slow.isEmpty, slow.allSatisfy({ self.reads.leaveOut($0) }) else { return }
         self.diskWait = nil
-        self.read(isFirst: false, then: wait.next)
+        // Only a first read checks whether a follower is a replica, and whether its log diverges.
+        self.read(isFirst: self.reads.isFirstRead, then: wait.next)
     }
 
     private func proceed(_ step: Step) {
