@@ -34,6 +34,10 @@ final class WaitingFetch: DelayedFetch {
     /// Whether the response will be sent soon to report a new high watermark to the follower.
     private var isHurried = false
     private var diskWait: DiskWait?
+    /// Whether the current pass has waited for a disk.
+    private var hasUsedDisk = false
+    /// The end offsets in the last pass after which the fetch could not wait.
+    private var endsAtFailedWait: [Offset] = []
 
     /// The reads that other threads perform for the current pass.
     private struct DiskWait {
@@ -127,7 +131,14 @@ final class WaitingFetch: DelayedFetch {
             self.isHurried = true
             self.schedule(after: Self.highWatermarkPatience)
         }
-        if !self.registerWaits(id) { self.answer() }
+        guard !self.registerWaits(id) else { return }
+        // Records often arrive while a disk is read, and may still be fewer than `fetch.min.bytes`. If the ends have not moved,
+        // the wait fails for another reason.
+        guard self.hasUsedDisk else { return self.answer() }
+        let ends = self.reads.replies.map(\.endOffset)
+        guard ends != self.endsAtFailedWait else { return self.answer() }
+        self.endsAtFailedWait = ends
+        self.wake()
     }
 
     /// Responds after `interval` with the data available then.
@@ -208,7 +219,8 @@ final class WaitingFetch: DelayedFetch {
     /// Reads all partitions, then continues with `step`, immediately or when the disks have done their part.
     private func read(isFirst: Bool, then step: Step) {
         let reads = self.reads.read(isFirst: isFirst) ? self.reads.planDiskReads(isLast: step == .answer) : []
-        guard !reads.isEmpty else { return self.proceed(step) }
+        self.hasUsedDisk = !reads.isEmpty
+        guard self.hasUsedDisk else { return self.proceed(step) }
         var wait = DiskWait(reads: reads, next: step)
         if self.reads.mayLeaveOut {
             wait.timer = self.loop.loop.schedule(after: Self.diskPatience) { self.leaveOutSlowDisks() }
