@@ -106,8 +106,8 @@ extension FetchReads {
     private func key(of reply: FetchReply, at index: Int, _ replica: Partition) -> DiskRead.Key {
         let wanted = self.partitions[index].request
         return DiskRead.Key(
-            partition: replica.id, leaderEpoch: reply.leader?.epoch, offset: wanted.fetchOffset,
-            bytesMax: wanted.maxBytes,
-            isolation: self.reader.isolation, version: self.reader.version)
+            partition: replica.id, leaderEpoch: reply.leader?.epoch, truncations: reply.truncations,
+            offset: wanted.fetchOffset, bytesMax: wanted.maxBytes, isolation: self.reader.isolation,
+            version: self.reader.version)
     }
 }

@@ -12,10 +12,12 @@ import Synchronization
 /// A read is late when its fetch has gone on without it. A late read copies its records, so that a later response can have
 /// them without waiting for the disk again.
 final class DiskRead: Sendable {
-    /// Fetches with the same key may get the same records. A log is not truncated below their end within a leader epoch.
+    /// Fetches with the same key may get the same records.
     struct Key: Hashable, Sendable {
         let partition: TopicIDPartition
         let leaderEpoch: LeaderEpoch?
+        /// A follower that serves consumers truncates its log after it has entered the new epoch.
+        let truncations: Int
         let offset: Offset
         let bytesMax: Int32
         let isolation: FetchIsolation

@@ -22,6 +22,8 @@ package struct FetchReply: Sendable {
     /// the records of open transactions.
     package var abortedTransactions: [AbortedTransaction]?
     package var leader: LeaderHint?
+    /// How often the log was truncated before the read.
+    package fileprivate(set) var truncations = 0
     /// The end offset visible to the reader, for a delayed fetch.
     package var endOffset: Offset = .unknown
     /// The replica from which the consumer should fetch instead (KIP-392).
@@ -62,7 +64,7 @@ package struct FetchReply: Sendable {
         }
     }
 
-    /// Takes the records of an earlier reply to the same fetch in the same leader epoch. The offsets stay current.
+    /// Takes the records of an earlier reply to the same fetch, with no truncation in between. The offsets stay current.
     package mutating func takeRecords(of earlier: FetchReply) {
         self.error = earlier.error
         self.records = earlier.records
@@ -219,6 +221,7 @@ extension Partition.State {
     ) -> FetchReply {
         var reply = FetchReply()
         reply.leader = self.leaderHint
+        reply.truncations = self.log.truncations
         switch decision {
         case .refuse(let error):
             reply.error = error

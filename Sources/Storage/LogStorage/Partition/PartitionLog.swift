@@ -56,7 +56,7 @@ package final class PartitionLog {
     /// The last epoch of a log that was opened with all its records deleted, and the end of that log.
     var emptiedEpoch: LeaderEpochCache.Entry?
     /// The number of truncations, to ignore flushes that began before one.
-    var truncations = 0
+    package internal(set) var truncations = 0
     /// The number of changes to closed segments other than by compaction, to cancel a concurrent compaction.
     var closedSegmentChanges = 0
     /// The changed headers of the batches in an append.

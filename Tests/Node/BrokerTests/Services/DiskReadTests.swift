@@ -22,7 +22,7 @@ struct DiskReadTests {
         try file.write([UInt8](repeating: 7, count: fileSize), at: 0)
         let key = DiskRead.Key(
             partition: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 1)), partition: 0), leaderEpoch: nil,
-            offset: 0, bytesMax: .max, isolation: .highWatermark, version: 12)
+            truncations: 0, offset: 0, bytesMax: .max, isolation: .highWatermark, version: 12)
         let parts = sizes.indices.map { index -> DiskRead.Part in
             var reply = FetchReply()
             reply.records = .file(FileRegion(owner: file, descriptor: -1, offset: 0, count: sizes[index]))
