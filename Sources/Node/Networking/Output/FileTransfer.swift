@@ -15,6 +15,14 @@ final class FileTransfer: Sendable {
         case failed(CloseReason)
     }
 
+    private enum Loan {
+        /// The thread has not begun, or is done.
+        case idle
+        case sending
+        /// The connection has ended.
+        case closed
+    }
+
     /// After so many bytes, other connections get the thread.
     private static let sentBytesMax = 4 << 20
     /// A client that stops reading holds this memory. It is less than the size from which the allocator maps fresh pages.
@@ -26,9 +34,9 @@ final class FileTransfer: Sendable {
     private let queue: ReadQueue?
     /// The non-blocking socket that the connection lends for `sendfile`; nil if the bytes have to pass through the loop.
     private let socket: Int32?
-    /// Whether the thread or the connection is done with the socket. The second of them closes the descriptor, so that the
-    /// thread never sends to another connection with the same number.
-    private let isReleased = Atomic(false)
+    /// While the thread is sending, only the thread closes the descriptor, so that it never sends to another connection with
+    /// the same number.
+    private let loan = Mutex(Loan.idle)
 
     init(_ output: OutputQueue, queue: ReadQueue?, socket: Int32?) {
         self.output = output
@@ -39,21 +47,21 @@ final class FileTransfer: Sendable {
     /// Blocks on the disk, but only briefly on the socket.
     func perform() -> Outcome {
         guard let socket = self.socket else { return self.read() }
-        defer { self.release(socket) }
+        guard self.changeLoan(to: .sending) != .closed else { return .sent(0, isBlocked: false) }
+        defer { if self.changeLoan(to: .idle) == .closed { _ = apus_close(socket) } }
         return self.send(to: socket)
     }
 
-    /// Ends the connection at once, and closes its descriptor as soon as the thread is done. Returns false if no socket is lent.
+    /// Ends the connection at once, and closes its descriptor as soon as no thread uses it. Returns false if no socket is lent.
     func closeSocket() -> Bool {
         guard let socket = self.socket else { return false }
         _ = shutdown(socket, Int32(SHUT_RDWR))
-        self.release(socket)
+        if self.changeLoan(to: .closed) == .idle { _ = apus_close(socket) }
         return true
     }
 
-    private func release(_ socket: Int32) {
-        if self.isReleased.exchange(true, ordering: .acquiringAndReleasing) { _ = apus_close(socket) }
-    }
+    /// Returns the previous state.
+    private func changeLoan(to next: Loan) -> Loan { self.loan.withLock { exchange(&$0, with: next) } }
 
     private func send(to socket: Int32) -> Outcome {
         let scratch = GatherScratch()
