@@ -46,18 +46,23 @@ struct ListOffsetsHandler: Sendable {
             return
         }
         let work: @Sendable () -> Void = { self.answer(request, message) }
-        if self.firstDisk(of: message)?.submit(work) != true { self.replication.storageWork.perform(work) }
+        if self.onlyDisk(of: message)?.submit(work) != true { self.replication.storageWork.perform(work) }
     }
 
-    /// The disk of the first partition that this broker has. The response needs all results, so one thread does all searches.
-    private func firstDisk(of message: ListOffsetsRequest) -> ReadQueue? {
+    /// Nil unless the partitions are all on one disk. One thread does all searches, and the thread of a disk must not wait for
+    /// another disk.
+    private func onlyDisk(of message: ListOffsetsRequest) -> ReadQueue? {
+        var found: ReadQueue?
         for topic in message.topics {
             for wanted in topic.partitions {
                 let name = TopicPartition(topic: topic.name, partition: wanted.partitionIndex)
-                if case .here(let replica) = self.replicas.replica(name) { return self.disks.queue(of: replica) }
+                guard case .here(let replica) = self.replicas.replica(name) else { continue }
+                let queue = self.disks.queue(of: replica)
+                if let found, found !== queue { return nil }
+                found = queue
             }
         }
-        return nil
+        return found
     }
 
     private func answer(_ request: Request, _ message: ListOffsetsRequest) {
