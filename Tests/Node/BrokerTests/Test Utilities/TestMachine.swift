@@ -19,6 +19,9 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
     private var jobs: [@Sendable () -> Void] = []
     /// The number of jobs for threads that may block.
     private(set) var jobCount = 0
+    /// Whether the next job waits for `releaseJobs`, as on a slow disk.
+    var holdsNextJob = false
+    private var heldJobs: [@Sendable () -> Void] = []
     private var seeds: SeededRandom
     private var delays: SeededRandom
 
@@ -37,6 +40,7 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
     func clear() {
         self.seats = []
         self.jobs = []
+        self.heldJobs = []
     }
 
     func wake(_ loop: EventLoop) {
@@ -47,9 +51,15 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
     }
 
     func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
-        self.jobs.append(work)
+        if self.holdsNextJob { self.heldJobs.append(work) } else { self.jobs.append(work) }
+        self.holdsNextJob = false
         self.jobCount += 1
         return true
+    }
+
+    func releaseJobs() {
+        self.jobs += self.heldJobs
+        self.heldJobs = []
     }
 
     /// The current work takes this long.
