@@ -8,16 +8,24 @@ import Synchronization
 /// file, also an event loop or the holder of a lock.
 final class FileCloser: @unchecked Sendable {
     // Unchecked: the semaphore is thread-safe, and its address never changes.
-    static let shared = FileCloser()
+    static let shared: FileCloser = {
+        FileCloser.startThread()
+        return FileCloser()
+    }()
 
     /// Well below the descriptors that the process keeps in reserve.
-    private static let backlogMax = 32
+    static let backlogMax = 32
 
     private let descriptors = Mutex<[Int32]>([])
     private let added = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
 
-    private init() {
-        sem_init(self.added, 0, 0)
+    /// Only `shared` has a thread.
+    init() { sem_init(self.added, 0, 0) }
+
+    deinit { self.added.deallocate() }
+
+    /// The thread waits until `shared` is initialized.
+    private static func startThread() {
         // The thread may start before the process watches its signals, and must not receive them.
         var all = sigset_t()
         var before = sigset_t()
