@@ -1,8 +1,9 @@
 import ApusCore
 import ClusterMetadata
-import Controller
 import KafkaPrimitives
 import KafkaProtocol
+import NodeAssembly
+import Serving
 import Testing
 
 /// Two topics get different disks. The slow disk is the disk of the first topic in a fetch.
@@ -50,7 +51,8 @@ struct SlowDiskFetchTests {
         request.listeners[0].name = "PLAINTEXT"
         request.listeners[0].host = "127.0.0.1"
         request.listeners[0].port = 9094
-        request.features = SupportedFeatures.ranges.sorted { $0.key < $1.key }.map { name, range in
+        let leader = try #require(self.node.node?.metadata.image.brokers[1])
+        request.features = leader.features.sorted { $0.key < $1.key }.map { name, range in
             var feature = BrokerRegistrationRequest.Feature()
             feature.name = name
             feature.minSupportedVersion = range.min
