@@ -104,6 +104,8 @@ uintptr_t apus_thread_current(void) { return (uintptr_t)pthread_self(); }
 static _Thread_local unsigned no_sleep_depth;
 static _Atomic uint64_t forbidden_file_call_count;
 
+int apus_may_sleep(void) { return no_sleep_depth == 0; }
+
 void apus_no_sleep_begin(void) { no_sleep_depth++; }
 
 void apus_no_sleep_end(void) { no_sleep_depth--; }

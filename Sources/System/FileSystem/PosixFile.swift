@@ -8,7 +8,7 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     /// The system's limit for one call (`IOV_MAX`).
     private static let piecesMax = 1024
 
-    deinit { FileCloser.shared.closeSoon(self.descriptor) }
+    deinit { FileCloser.close(self.descriptor) }
 
     private func failure(_ operation: FileSystemError.Operation) -> FileSystemError {
         FileSystemError(operation, errno: Glibc.errno, path: self.path)

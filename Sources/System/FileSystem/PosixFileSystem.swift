@@ -32,7 +32,6 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             case .createOrTruncate: O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW
             }
         if mode == .createOrTruncate, try self.isLink(path) { try self.remove(path) }
-        FileCloser.shared.limitBacklog()
         let descriptor = try Self.descriptor(path, flags)
         // A read that updates the access time waits for the journal. The call fails for the file of another user.
         _ = fcntl(descriptor, F_SETFL, Self.noAccessTime)
@@ -44,9 +43,7 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
             let descriptor = Glibc.open(path, flags | O_CLOEXEC, Self.fileMode)
             if descriptor >= 0 { return descriptor }
             let error = FileSystemError(.open, errno: Glibc.errno, path: path)
-            guard error.errno == EINTR || error.isForWantOfDescriptors && FileCloser.shared.closeNext() else {
-                throw error
-            }
+            guard error.errno == EINTR else { throw error }
         }
     }
 
@@ -73,8 +70,6 @@ public final class PosixFileSystem: FileSystemPort, @unchecked Sendable {
 
     public override func removeDirectory(_ path: String) throws(FileSystemError) {
         FileCalls.check()
-        // NFS keeps a deleted file in its directory until the file is closed.
-        while FileCloser.shared.closeNext() {}
         try Self.check(rmdir(path), .removeDirectory, path)
     }
 

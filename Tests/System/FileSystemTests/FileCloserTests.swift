@@ -27,28 +27,13 @@ struct FileCloserTests {
         }
     }
 
-    @Test("a file is closed after its last reference is released")
-    func released() throws {
+    @Test("a file is closed after its last reference is released, also on a loop", arguments: [false, true])
+    func released(isOnLoop: Bool) throws {
+        if isOnLoop { FileCalls.beginForbidding() }
+        defer { if isOnLoop { FileCalls.endForbidding() } }
         let witness = try Witness()
         let wasClosed = withExtendedLifetime(PosixFile(path: "a", descriptor: witness.descriptor)) { witness.isClosed }
         #expect(!wasClosed)
         #expect(eventually { witness.isClosed })
-    }
-
-    @Test("while the thread is stuck, an opener closes a file only if the backlog is full")
-    func backlog() throws {
-        let closer = FileCloser()
-        let witnesses = try (0..<FileCloser.backlogMax).map { _ in try Witness() }
-        func closedCount() -> Int { witnesses.count { $0.isClosed } }
-        for witness in witnesses {
-            closer.limitBacklog()
-            closer.closeSoon(witness.descriptor)
-        }
-        #expect(closedCount() == 0)
-        closer.limitBacklog()
-        closer.limitBacklog()
-        #expect(eventually { closedCount() == 1 })
-        while closer.closeNext() {}
-        #expect(eventually { closedCount() == witnesses.count })
     }
 }

@@ -57,6 +57,9 @@ uintptr_t apus_thread_current(void);
 void apus_no_sleep_begin(void);
 void apus_no_sleep_end(void);
 
+/// Whether the calling thread has no mark.
+int apus_may_sleep(void);
+
 /// Precedes each file call. Counts the call and returns 0 if the calling thread must not sleep; otherwise returns 1.
 int apus_check_file_call(void);
 
