@@ -27,7 +27,7 @@ package struct LivenessReport: Equatable, Sendable {
     package var flushTime = Interval.zero
     /// The longest of these two within the last ten thresholds at least.
     package var flushPeak = Interval.zero
-    /// For how long an event loop has not run. Measured only while a probe is late.
+    /// For how long a loop, the metadata thread or a writer has stood still. Measured only while a probe is late.
     package var loopStall = Interval.zero
     /// For how long probes of the object store have failed or waited.
     package var storeOutage = Interval.zero

@@ -27,8 +27,8 @@ package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable 
 
     package init() {}
 
-    /// A log that is being written, or else a log that waits.
-    package var busyLog: Log? { self.beingWritten.first ?? self.small.first ?? self.large.first }
+    /// Whether no log waits or is being written.
+    package var isIdle: Bool { self.turns.isEmpty && self.beingWritten.isEmpty }
 
     package mutating func add(_ log: Log, byteCount: Int, waiter: Waiter?) {
         precondition(byteCount >= 0)

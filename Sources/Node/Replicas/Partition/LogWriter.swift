@@ -13,6 +13,7 @@ package final class LogWriter: Sendable {
         var parked: [(byteCount: Int, resume: @Sendable () -> Void)] = []
         /// The logs that hold written batches for their readers.
         var holding: Set<Partition> = []
+        var pings: [@Sendable () -> Void] = []
     }
 
     /// Above these sizes of unwritten records, in a log or on the disk, the sender must wait for the write.
@@ -45,10 +46,13 @@ package final class LogWriter: Sendable {
         if needsWorker { self.startWorker() }
     }
 
-    /// Calls `body` after a pending write, or at once if there is none. So `body` waits while writes hang.
+    /// Calls `body` when any write ends, or at once if there is none. So a hung disk delays `body`, but a backlog does not.
     package func ping(_ body: @escaping @Sendable () -> Void) {
-        guard let partition = self.state.withLock({ $0.queue.busyLog }) else { return body() }
-        self.add(partition, byteCount: 0) { _ in body() }
+        let isIdle = self.state.withLock { state in
+            if !state.queue.isIdle { state.pings.append(body) }
+            return state.queue.isIdle
+        }
+        if isIdle { body() }
     }
 
     private func startWorker() {
@@ -75,7 +79,8 @@ package final class LogWriter: Sendable {
             state.queue.finished(turn)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             if holdsBatches { state.holding.insert(turn.log) }
-            return (Self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
+            let pings = exchange(&state.pings, with: [])
+            return (pings + Self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
         }
         for waiter in turn.waiters { waiter(isWritten) }
         for resume in resumed { resume() }
@@ -136,7 +141,7 @@ package final class LogWriter: Sendable {
     func abandon() {
         self.state.withLock { state in
             state.queue.removeWaiting()
-            (state.parked, state.holding) = ([], [])
+            (state.parked, state.holding, state.pings) = ([], [], [])
         }
     }
 }

@@ -93,6 +93,17 @@ struct LogWriterTests {
         #expect(events.withLock(\.last) == "c")
     }
 
+    @Test("a ping waits only for the next write that ends")
+    func ping() throws {
+        let events = Mutex<[String]>([])
+        self.writer.ping { events.withLock { $0.append("idle") } }
+        self.writer.add(try self.leader(), byteCount: 1 << 20) { _ in events.withLock { $0.append("large") } }
+        self.writer.add(try self.leader(), byteCount: 1) { _ in events.withLock { $0.append("small") } }
+        self.writer.ping { events.withLock { $0.append("busy") } }
+        self.host.run()
+        #expect(events.withLock(\.self) == ["idle", "large", "busy", "small"])
+    }
+
     @Test("waiters learn the result of a write, also if they come after it", arguments: [true, false])
     func waiters(isWritten: Bool) throws {
         let fileSystem = SimulatedFileSystem()
