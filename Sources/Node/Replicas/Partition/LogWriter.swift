@@ -11,6 +11,8 @@ package final class LogWriter: Sendable {
         var queue = Queue()
         /// The followers that have dropped a response for lack of room.
         var parked: [(byteCount: Int, resume: @Sendable () -> Void)] = []
+        /// The bytes that parked followers may append although there is no room. Negative if they have taken more.
+        var followerCredit = 0
         /// The logs that hold written batches for their readers.
         var holding: Set<Partition> = []
         var pings: [@Sendable () -> Void] = []
@@ -115,15 +117,19 @@ package final class LogWriter: Sendable {
 
     private static func unpark(_ state: inout State, written: Int = 0) -> [@Sendable () -> Void] {
         guard !state.parked.isEmpty else { return [] }
-        // Followers get the room of each large write, or the producers of leaders could keep all room to themselves.
-        var room = max(Self.diskBytesMax - state.queue.byteCount, written > Queue.smallBytesMax ? written : 0)
+        // Followers get half of each large write, or the producers of leaders could keep all room to themselves. With the
+        // whole write, the unwritten records of followers could only grow.
+        if written > Queue.smallBytesMax { state.followerCredit += written / 2 }
+        var room = Self.diskBytesMax - state.queue.byteCount
         var resumed: [@Sendable () -> Void] = []
         for follower in state.parked {
-            guard room > 0 else { break }
+            guard room > 0 || state.followerCredit > 0 else { break }
+            if room <= 0 { state.followerCredit -= follower.byteCount }
             room -= follower.byteCount
             resumed.append(follower.resume)
         }
         state.parked.removeFirst(resumed.count)
+        state.followerCredit = min(state.followerCredit, 0)
         return resumed
     }
 

@@ -78,7 +78,7 @@ struct LogWriterTests {
         #expect(self.writer.hasRoom(for: 100_000))
     }
 
-    @Test("followers resume in their order with the room of each write, even while the disk stays behind")
+    @Test("followers resume in their order with a share of each write, even while the disk stays behind")
     func followers() throws {
         let events = Mutex<[String]>([])
         for name in ["first write", "last write"] {
@@ -91,6 +91,20 @@ struct LogWriterTests {
         #expect(events.withLock(\.self) == ["first write", "a", "last write", "b"])
         self.writer.tick()
         #expect(events.withLock(\.last) == "c")
+    }
+
+    @Test("while the disk stays behind, followers get half as many bytes as it writes")
+    func followersShare() throws {
+        let resumedCount = Mutex(0)
+        let countAtLastWrite = Mutex(0)
+        for _ in 1...8 { self.writer.add(try self.leader(), byteCount: 1 << 20) }
+        self.writer.add(try self.leader(), byteCount: 20 << 20) { _ in
+            let count = resumedCount.withLock(\.self)
+            countAtLastWrite.withLock { $0 = count }
+        }
+        for _ in 1...8 { self.writer.awaitRoom(for: 2 << 20) { resumedCount.withLock { $0 += 1 } } }
+        self.host.run()
+        #expect(countAtLastWrite.withLock(\.self) == 2)
     }
 
     @Test("a ping waits only for the next write that ends")
