@@ -25,6 +25,23 @@ struct SlowWriteScenarios {
         }
     }
 
+    @Test("A follower acknowledges a record only when it has written the record")
+    func followerWritesFirst() throws {
+        try Scenario.run(.brokers(3)) { s in
+            let events = try s.topic("events", on: [1, 2, 3])
+            try s.write(to: events)
+            try s.inflict(.hangWrites(2))
+            let write = s.beginWrite(to: events, at: 1)
+            try s.wait(until: "the follower has appended") { s.replica(of: events, on: 2)?.logEndOffset == 2 }
+            // Longer than a fetch waits, and too short for the follower to leave the ISR.
+            try s.pass(.seconds(1))
+            #expect(s.replica(of: events, on: 1)?.isr == [1, 2, 3])
+            #expect(write.result == nil)
+            try s.heal()
+            try s.wait(until: "the record is acknowledged") { write.result == .noError }
+        }
+    }
+
     @Test("A kill loses a record that is appended but not written, which was not acknowledged", arguments: Self.cases)
     func killBeforeWrite(acks: Int16, replicas: [NodeID]) throws {
         try Scenario.run(.brokers(3)) { s in
