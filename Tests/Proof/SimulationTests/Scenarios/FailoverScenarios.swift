@@ -98,9 +98,7 @@ struct FailoverScenarios {
 
     @Test("A broker whose writes of records hang is fenced, although its loops and its metadata log work")
     func hungWriter() throws {
-        var shape = self.split
-        for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = true }
-        try Scenario.run(shape) { s in
+        try Scenario.run(self.split) { s in
             let events = try self.events(s, on: [1, 2, 3])
             try s.inflict(.hangWrites(1))
             _ = s.beginWrite(to: events, at: 1)
