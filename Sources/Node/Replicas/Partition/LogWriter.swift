@@ -11,8 +11,11 @@ package final class LogWriter: Sendable {
         var queue = Queue()
         /// The followers that have dropped a response for lack of room.
         var parked: [(byteCount: Int, resume: @Sendable () -> Void)] = []
+        /// The bytes that parked followers may append although there is no room. Negative if they have taken more.
+        var followerCredit = 0
         /// The logs that hold written batches for their readers.
         var holding: Set<Partition> = []
+        var pings: [@Sendable () -> Void] = []
     }
 
     /// Above these sizes of unwritten records, in a log or on the disk, the sender must wait for the write.
@@ -45,10 +48,13 @@ package final class LogWriter: Sendable {
         if needsWorker { self.startWorker() }
     }
 
-    /// Calls `body` after a pending write, or at once if there is none. So `body` waits while writes hang.
+    /// Calls `body` when any write ends, or at once if there is none. So a hung disk delays `body`, but a backlog does not.
     package func ping(_ body: @escaping @Sendable () -> Void) {
-        guard let partition = self.state.withLock({ $0.queue.busyLog }) else { return body() }
-        self.add(partition, byteCount: 0) { _ in body() }
+        let isIdle = self.state.withLock { state in
+            if !state.queue.isIdle { state.pings.append(body) }
+            return state.queue.isIdle
+        }
+        if isIdle { body() }
     }
 
     private func startWorker() {
@@ -75,7 +81,8 @@ package final class LogWriter: Sendable {
             state.queue.finished(turn)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             if holdsBatches { state.holding.insert(turn.log) }
-            return (Self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
+            let pings = exchange(&state.pings, with: [])
+            return (pings + Self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
         }
         for waiter in turn.waiters { waiter(isWritten) }
         for resume in resumed { resume() }
@@ -110,15 +117,19 @@ package final class LogWriter: Sendable {
 
     private static func unpark(_ state: inout State, written: Int = 0) -> [@Sendable () -> Void] {
         guard !state.parked.isEmpty else { return [] }
-        // Followers get the room of each large write, or the producers of leaders could keep all room to themselves.
-        var room = max(Self.diskBytesMax - state.queue.byteCount, written > Queue.smallBytesMax ? written : 0)
+        // Followers get half of each large write, or the producers of leaders could keep all room to themselves. With the
+        // whole write, the unwritten records of followers could only grow.
+        if written > Queue.smallBytesMax { state.followerCredit += written / 2 }
+        var room = Self.diskBytesMax - state.queue.byteCount
         var resumed: [@Sendable () -> Void] = []
         for follower in state.parked {
-            guard room > 0 else { break }
+            guard room > 0 || state.followerCredit > 0 else { break }
+            if room <= 0 { state.followerCredit -= follower.byteCount }
             room -= follower.byteCount
             resumed.append(follower.resume)
         }
         state.parked.removeFirst(resumed.count)
+        state.followerCredit = min(state.followerCredit, 0)
         return resumed
     }
 
@@ -136,7 +147,7 @@ package final class LogWriter: Sendable {
     func abandon() {
         self.state.withLock { state in
             state.queue.removeWaiting()
-            (state.parked, state.holding) = ([], [])
+            (state.parked, state.holding, state.pings) = ([], [], [])
         }
     }
 }
