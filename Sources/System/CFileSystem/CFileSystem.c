@@ -3,11 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 // Returns 1 if the page at `offset` is in the page cache, 0 if it is not, and -1 if the file system does not tell.
@@ -65,12 +67,32 @@ int apus_set_modified(int descriptor, int64_t milliseconds) {
     return futimens(descriptor, times) == 0 ? 0 : -errno;
 }
 
+// On overlayfs, sync_file_range succeeds without writing anything. A mapping reaches the file below.
+static int write_out_mapped(int descriptor, int64_t offset, int64_t count) {
+    int64_t start = offset - offset % sysconf(_SC_PAGESIZE);
+    size_t length = (size_t)(offset + count - start);
+    void *pages = mmap(NULL, length, PROT_READ, MAP_SHARED, descriptor, start);
+    if (pages == MAP_FAILED) return fdatasync(descriptor) == 0 ? 0 : -errno;
+    int result = msync(pages, length, MS_SYNC) == 0 ? 0 : -errno;
+    munmap(pages, length);
+    return result;
+}
+
 int apus_write_out(int descriptor, int64_t offset, int64_t count) {
+    struct statfs system;
+    if (fstatfs(descriptor, &system) == 0 && system.f_type == OVERLAYFS_SUPER_MAGIC) {
+        return write_out_mapped(descriptor, offset, count);
+    }
+    // Small steps keep the disk's queue short. The file system waits in that queue with locks that appends need.
+    const int64_t step = 2 << 20;
     unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    int result;
-    do {
-        result = sync_file_range(descriptor, offset, count, flags);
-    } while (result < 0 && errno == EINTR);
-    if (result == 0 || errno == EINVAL || errno == ENOSYS || errno == ESPIPE) return 0;
-    return -errno;
+    for (int64_t end = offset + count; offset < end;) {
+        int64_t next = offset - offset % step + step;
+        if (sync_file_range(descriptor, offset, (next < end ? next : end) - offset, flags) == 0) {
+            offset = next;
+        } else if (errno != EINTR) {
+            return errno == EINVAL || errno == ENOSYS || errno == ESPIPE ? 0 : -errno;
+        }
+    }
+    return 0;
 }
