@@ -33,7 +33,8 @@ struct RecordParts: Sendable {
             group: platform.dataNetwork.loops, largeRequests: platform.largeRequests,
             fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
             seed: random.next())
-        let storageWork = Self.storageWork(on: platform, log: node.logs.logger("storage"))
+        let storageWork = Self.storageWork(
+            on: platform, diskCount: configuration.log.directories.count, log: node.logs.logger("storage"))
         self.threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
         let replication = ReplicaServices(
             configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
@@ -77,10 +78,14 @@ struct RecordParts: Sendable {
         ]
     }
 
-    private static func storageWork(on platform: NodePlatform, log: Logger) -> StorageWork {
+    private static func storageWork(on platform: NodePlatform, diskCount: Int, log: Logger) -> StorageWork {
+        let clock = platform.clock
+        let pools =
+            platform.diskPools ?? (0..<diskCount).map { _ in DiskPools(host: clock.host, shared: platform.pool) }
+        let disks = pools.map { Disk(pools: $0, clock: clock) }
         let pageCache = PageCache(
-            pool: platform.pool, clock: platform.clock, blockBytes: platform.fileSystem.cacheBlockBytes,
-            memoryBytes: platform.memoryBytes)
-        return StorageWork(pool: platform.pool, pageCache: pageCache, log: log, clock: platform.clock)
+            pool: platform.pool, disks: disks, clock: clock, blockBytes: platform.fileSystem.cacheBlockBytes,
+            memoryBytes: platform.memoryBytes, freeBytes: platform.freeBytes)
+        return StorageWork(pool: platform.pool, disks: disks, pageCache: pageCache, log: log, clock: clock)
     }
 }

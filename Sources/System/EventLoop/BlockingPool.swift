@@ -16,6 +16,7 @@ package final class BlockingPool: Sendable {
         var retired: [WorkerThread] = []
         /// The threads that run work. Only a pool that starts threads on demand counts them.
         var busyCount = 0
+        var threadCountMax = 0
 
         mutating func pop() -> (@Sendable () -> Void)? {
             guard self.head < self.work.count else { return nil }
@@ -40,13 +41,12 @@ package final class BlockingPool: Sendable {
     private let available = ThreadSignal()
     private let name: String
     private let isBackground: Bool
-    /// The limit of a pool that starts threads on demand; nil for other pools.
-    private let threadCountMax: Int?
+    private let startsOnDemand: Bool
 
     /// - Parameters:
     ///   - isBackground: whether the threads give way to all others.
     ///   - startsOnDemand: whether the pool begins with one thread, and adds another whenever all are busy, up to
-    ///     `threadCount`. They stay until `stop`. Such a pool cannot be resized.
+    ///     `threadCount`. They stay until `stop` or `resize`.
     package init(
         threadCount: Int, capacity: Int = 65_536, name: String = "blocking", isBackground: Bool = false,
         startsOnDemand: Bool = false
@@ -56,8 +56,8 @@ package final class BlockingPool: Sendable {
         self.host = nil
         self.name = name
         self.isBackground = isBackground
-        self.threadCountMax = startsOnDemand ? threadCount : nil
-        try self.setThreadCount(startsOnDemand ? 1 : threadCount)
+        self.startsOnDemand = startsOnDemand
+        try self.resize(to: threadCount)
     }
 
     /// Creates a pool without threads: `host` runs the submitted work.
@@ -66,7 +66,7 @@ package final class BlockingPool: Sendable {
         self.host = host
         self.name = ""
         self.isBackground = false
-        self.threadCountMax = nil
+        self.startsOnDemand = false
     }
 
     /// The threads that were started and have not been retired.
@@ -74,14 +74,14 @@ package final class BlockingPool: Sendable {
 
     /// Changes the number of threads. Surplus threads end when they have finished their current work. If a thread cannot
     /// be created, the pool keeps those that it has.
-    package func resize(to threadCount: Int) throws(SystemError) {
-        precondition(threadCount > 0 && self.host == nil && self.threadCountMax == nil)
-        try self.setThreadCount(threadCount)
-    }
-
-    private func setThreadCount(_ threadCount: Int) throws(SystemError) {
+    ///
+    /// - Parameter limit: a pool that starts threads on demand may have fewer threads.
+    package func resize(to limit: Int) throws(SystemError) {
+        precondition(limit > 0 && self.host == nil)
         let retired = try self.queue.withLock { queue throws(SystemError) -> [WorkerThread] in
             guard !queue.isStopping else { return [] }
+            queue.threadCountMax = limit
+            let threadCount = self.startsOnDemand ? min(limit, max(queue.threads.count, queue.busyCount + 1)) : limit
             let surplus = max(0, queue.threads.count - threadCount)
             for _ in 0..<max(0, surplus - queue.surplus) { self.available.signal() }
             queue.surplus = surplus
@@ -100,13 +100,21 @@ package final class BlockingPool: Sendable {
     ///
     /// - Returns: false if the queue is full or the pool was stopped; the work does not run then.
     @discardableResult
-    package func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
+    package func submit(_ work: @escaping @Sendable () -> Void) -> Bool { self.submit(work, capacity: self.capacity) }
+
+    /// Like `submit`, but also if the queue is full, for callers that bound their work themselves. A stopped pool leaves the
+    /// work to the calling thread, so stop the event loops first. A virtual host that has crashed drops the work.
+    package func enqueue(_ work: @escaping @Sendable () -> Void) {
+        if !self.submit(work, capacity: .max), self.host == nil { work() }
+    }
+
+    private func submit(_ work: @escaping @Sendable () -> Void, capacity: Int) -> Bool {
         if let host = self.host {
             guard !self.queue.withLock({ $0.isStopping }) else { return false }
             return host.submit(work)
         }
         let isAccepted = self.queue.withLock { queue in
-            guard !queue.isStopping, queue.work.count - queue.head < self.capacity else { return false }
+            guard !queue.isStopping, queue.work.count - queue.head < capacity else { return false }
             queue.work.append(work)
             return true
         }
@@ -161,15 +169,16 @@ package final class BlockingPool: Sendable {
     }
 
     private func perform(_ work: () -> Void) {
-        guard let threadCountMax = self.threadCountMax else { return work() }
+        guard self.startsOnDemand else { return work() }
         self.queue.withLock { queue in
             queue.busyCount += 1
             let count = queue.threads.count
-            guard queue.busyCount == count, count < threadCountMax, !queue.isStopping else { return }
+            guard queue.busyCount == count, count < queue.threadCountMax, !queue.isStopping else { return }
+            let number = (0..<count).first { queue.threads[$0] == nil } ?? count
             // A thread inherits the priority of its creator and cannot raise it. So the threads of the pool create each
             // other, without lowering it again. The caller of `submit` may have any priority.
             do throws(SystemError) {
-                queue.threads[count] = try WorkerThread(name: "\(self.name)-\(count)") { self.run(count) }
+                queue.threads[number] = try WorkerThread(name: "\(self.name)-\(number)") { self.run(number) }
             } catch {
                 // The pool goes on with the threads that it has, and tries again with the next work.
                 return

@@ -47,6 +47,19 @@ struct BlockingPoolTests {
         pool.stop()
     }
 
+    @Test("enqueued work waits for a thread although the queue is full")
+    func enqueue() throws {
+        let pool = try BlockingPool(threadCount: 1, capacity: 1)
+        let released = ThreadSignal()
+        let done = Mutex<[Int]>([])
+        pool.submit { released.wait() }
+        for number in 0..<3 { pool.enqueue { done.withLock { $0.append(number) } } }
+        #expect(done.withLock { $0 } == [])
+        released.signal()
+        pool.stop()
+        #expect(done.withLock { $0 } == [0, 1, 2])
+    }
+
     @Test("a pool starts threads on demand up to its limit, all with its own priority", arguments: [false, true])
     func onDemand(isBackground: Bool) throws {
         let pool = try BlockingPool(threadCount: 4, isBackground: isBackground, startsOnDemand: true)

@@ -4,9 +4,9 @@ import Testing
 
 @Suite("Changing the number of threads")
 struct ResizingTests {
-    @Test("a pool runs all work while it grows and shrinks")
-    func pool() throws {
-        let pool = try BlockingPool(threadCount: 1)
+    @Test("a pool runs all work while it grows and shrinks", arguments: [false, true])
+    func pool(startsOnDemand: Bool) throws {
+        let pool = try BlockingPool(threadCount: 1, startsOnDemand: startsOnDemand)
         let count = Atomic(0)
         for size in [4, 1, 3, 2, 6, 1] {
             try pool.resize(to: size)

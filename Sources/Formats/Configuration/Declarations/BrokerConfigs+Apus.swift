@@ -23,7 +23,8 @@ extension BrokerConfigs {
         ),
         ConfigKey(
             "apus.log.cache.tail.bytes", .long, "-1", valid: .atLeast(-1), .medium, update: .clusterWide,
-            "The page cache for the newest records that no current reader needs; -1 is a 128th of the memory."),
+            "The page cache for the newest records that no current reader needs; -1 is a 128th of the memory, "
+                + "and up to a quarter while memory is free."),
         // A producer snapshot takes 46 bytes for each producer, and may have 1 GiB.
         ConfigKey(
             "apus.producers.per.partition.max", .int, "1000000", valid: .between(1, 20_000_000), .low,

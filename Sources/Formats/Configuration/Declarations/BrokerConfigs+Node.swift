@@ -37,7 +37,8 @@ extension BrokerConfigs {
                 + "processor. If this config is not set, each processor gets a thread."),
         ConfigKey(
             "num.io.threads", .int, "8", valid: .atLeast(1), .high, update: .clusterWide,
-            "The number of threads for blocking disk I/O, at most 256; also see num.network.threads."),
+            "The number of threads for blocking disk I/O, at most 256. Each log directory has as many again "
+                + "for flushes; also see num.network.threads."),
         ConfigKey(
             "unstable.api.versions.enable", .boolean, "false", .high, isInternal: true,
             "Enable API versions that are not stable yet."),

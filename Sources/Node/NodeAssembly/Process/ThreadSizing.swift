@@ -2,6 +2,7 @@ import ApusCore
 import ClusterMetadata
 import Configuration
 import EventLoop
+import Replicas
 import Serving
 import Synchronization
 import Telemetry
@@ -11,6 +12,7 @@ final class ThreadSizing: NodeComponent {
     private let configuration: BrokerConfiguration
     private let loops: EventLoopGroup
     private let pool: BlockingPool
+    private let disks: [DiskPools]
     private let log: Logger
     private let current: Mutex<ThreadCounts>
 
@@ -19,11 +21,12 @@ final class ThreadSizing: NodeComponent {
     ///   - counts: those of the configuration file, which `loops` and `pool` have now.
     init(
         _ configuration: BrokerConfiguration, counts: ThreadCounts, loops: EventLoopGroup, pool: BlockingPool,
-        log: Logger
+        disks: [DiskPools], log: Logger
     ) {
         self.configuration = configuration
         self.loops = loops
         self.pool = pool
+        self.disks = disks
         self.log = log
         self.current = Mutex(counts)
     }
@@ -42,6 +45,7 @@ final class ThreadSizing: NodeComponent {
         self.loops.use(first: counts.loopCount)
         do throws(SystemError) {
             try self.pool.resize(to: counts.ioThreadCount)
+            for disk in self.disks { try disk.resize(ioThreadCount: counts.ioThreadCount) }
         } catch {
             self.log.error("cannot create more threads; lower num.io.threads", ["error": LogValue("\(error)")])
         }

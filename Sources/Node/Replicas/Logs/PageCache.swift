@@ -7,7 +7,7 @@ import Synchronization
 package import Telemetry
 
 /// Keeps the logs of a broker within their budgets of the page cache, so that the system uses the same memory again and again.
-/// Any thread may call it. One I/O thread reads ahead, and another one releases, so that a slow read delays no release.
+/// Any thread may call it. The pages of a replica are loaded and released on the threads of its `Disk`.
 ///
 /// Internal topics are left to the system, because a new coordinator reads a whole log without warning.
 package final class PageCache: Sendable {
@@ -30,6 +30,11 @@ package final class PageCache: Sendable {
 
     private struct State {
         var budget = CacheSizes()
+        /// Determines `budget.tail`; nil if that budget is configured.
+        var tail: TailBudget?
+        /// What has happened since the last update of `tail`.
+        var wasWritten = false
+        var wasDiskBehind = false
         /// What all replicas kept at the last division.
         var kept = CacheSizes()
         /// The replicas that may have blocks to release.
@@ -38,19 +43,25 @@ package final class PageCache: Sendable {
     }
 
     private let state = Mutex(State())
-    private let reads: WorkInTurn
-    private let releases: WorkInTurn
+    private let pool: BlockingPool
+    private let disks: [Disk]
     private let clock: NodeClock
     private let blockBytes: Int
     private let memoryBytes: Int
+    private let freeBytes: @Sendable () -> Int
     private let hitBytes = Counter()
     private let missBytes = Counter()
     private let loadedBytes = Counter()
     private let releasedBytes = Counter()
 
-    package init(pool: BlockingPool, clock: NodeClock, blockBytes: Int, memoryBytes: Int) {
-        self.reads = WorkInTurn(pool: pool)
-        self.releases = WorkInTurn(pool: pool)
+    /// - Parameter freeBytes: returns the unused part of `memoryBytes`. Called on `pool`.
+    package init(
+        pool: BlockingPool, disks: [Disk], clock: NodeClock, blockBytes: Int, memoryBytes: Int,
+        freeBytes: @escaping @Sendable () -> Int
+    ) {
+        self.pool = pool
+        self.disks = disks
+        self.freeBytes = freeBytes
         self.clock = clock
         self.blockBytes = blockBytes
         self.memoryBytes = memoryBytes
@@ -60,10 +71,13 @@ package final class PageCache: Sendable {
         func blocks(_ bytes: Int, or divisor: Int) -> Int {
             (bytes < 0 ? self.memoryBytes / divisor : bytes) / self.blockBytes
         }
-        let budget = CacheSizes(
-            hot: blocks(configuration.hotCacheBytes, or: 4), cold: blocks(configuration.coldCacheBytes, or: 128),
-            tail: blocks(configuration.tailCacheBytes, or: 128))
-        self.state.withLock { $0.budget = budget }
+        let initialTail = TailBudget(memory: self.memoryBytes / self.blockBytes)
+        self.state.withLock { state in
+            state.tail = configuration.tailCacheBytes < 0 ? state.tail ?? initialTail : nil
+            state.budget = CacheSizes(
+                hot: blocks(configuration.hotCacheBytes, or: 4), cold: blocks(configuration.coldCacheBytes, or: 128),
+                tail: state.tail?.blockCount ?? configuration.tailCacheBytes / self.blockBytes)
+        }
     }
 
     /// To be called for each reply with records that a response has.
@@ -87,8 +101,12 @@ package final class PageCache: Sendable {
         if !partition.isInternal { self.trimSoon(partition, after: .write) }
     }
 
+    /// To be called when a client must wait for a write-out.
+    func diskFellBehind() { self.state.withLock { $0.wasDiskBehind = true } }
+
     private func trimSoon(_ partition: Partition, after cause: Cause) {
         let isNew = self.state.withLock { state in
+            if cause == .write { state.wasWritten = true }
             var entry = state.entries[partition.id] ?? Entry(partition: partition, limit: state.budget)
             // The replica may have been replaced.
             entry.partition = partition
@@ -96,22 +114,41 @@ package final class PageCache: Sendable {
             return entry.queued.insert(cause).inserted
         }
         guard isNew else { return }
-        (cause == .read ? self.reads : self.releases).perform { [id = partition.id] in
+        let disk = self.disks[of: partition]
+        let turns = cause == .read ? disk.readAhead : disk.releases
+        turns.perform { [id = partition.id] in
             let (entry, budget) = self.state.withLock { state in
                 state.entries[id]?.queued.remove(cause)
                 return (state.entries[id], state.budget)
             }
-            if let entry { _ = self.trim(entry.partition, to: entry.limit, of: budget, readsAhead: cause == .read) }
+            guard let entry else { return }
+            let trim = entry.partition.planTrim(
+                to: entry.limit, of: budget, readsAhead: cause == .read, now: self.clock.monotonic)
+            if let trim { self.perform(trim) }
         }
     }
 
     /// To be called every `divisionInterval`.
     func divideSoon() {
         let isDue = self.state.withLock { !$0.entries.isEmpty && !exchange(&$0.isDivisionQueued, with: true) }
-        if isDue { self.releases.perform { self.divide() } }
+        if isDue { self.pool.enqueue { self.divide() } }
     }
 
+    private func updateTailBudget() {
+        guard self.state.withLock({ exchange(&$0.wasWritten, with: false) && $0.tail != nil }) else { return }
+        let free = self.freeBytes() / self.blockBytes
+        self.state.withLock { state in
+            guard var tail = state.tail else { return }
+            tail.update(kept: state.kept, free: free, wasDiskBehind: state.wasDiskBehind)
+            state.tail = tail
+            state.budget.tail = tail.blockCount
+            state.wasDiskBehind = false
+        }
+    }
+
+    /// Waits for no disk.
     private func divide() {
+        self.updateTailBudget()
         let (entries, budget) = self.state.withLock { (Array($0.entries.values), $0.budget) }
         var demands: [(partition: Partition, demand: CacheDemand)] = []
         for partition in entries.map(\.partition).sorted(by: { $0.id < $1.id }) {
@@ -126,7 +163,11 @@ package final class PageCache: Sendable {
         var kept = CacheSizes()
         for ((partition, _), limit) in zip(demands, budget.divided(among: demands.map(\.demand))) {
             self.state.withLock { $0.entries[partition.id]?.limit = limit }
-            kept += self.trim(partition, to: limit, of: budget, readsAhead: false)
+            guard let trim = partition.planTrim(to: limit, of: budget, readsAhead: false, now: self.clock.monotonic)
+            else { continue }
+            kept += trim.kept
+            guard trim.released.byteCount + trim.swept.byteCount > 0 else { continue }
+            self.disks[of: partition].releases.perform { self.perform(trim) }
         }
         self.state.withLock { state in
             state.kept = kept
@@ -134,20 +175,13 @@ package final class PageCache: Sendable {
         }
     }
 
-    private func trim(_ partition: Partition, to limit: CacheSizes, of budget: CacheSizes, readsAhead: Bool)
-        -> CacheSizes
-    {
-        guard let trim = partition.planTrim(to: limit, of: budget, readsAhead: readsAhead, now: self.clock.monotonic)
-        else {
-            return CacheSizes()
-        }
+    private func perform(_ trim: CacheTrim) {
         // In this order, the system uses the same memory again.
         trim.swept.release()
         trim.released.release()
         trim.loaded.load()
         self.releasedBytes.increment(by: trim.released.byteCount)
         self.loadedBytes.increment(by: trim.loaded.byteCount)
-        return trim.kept
     }
 
     package func register(in registry: MetricRegistry) {

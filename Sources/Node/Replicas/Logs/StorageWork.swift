@@ -1,31 +1,40 @@
 import ApusCore
 package import EventLoop
 package import LogStorage
+import PageCaching
 import Replication
 import Synchronization
 package import Telemetry
 
 /// Executes work on logs that may block on the disk, on separate threads.
 package final class StorageWork: Sendable {
+    /// For work that belongs to no single disk.
     package let pool: BlockingPool
+    /// By the index of the log directory in `LogStore`.
+    package let disks: [Disk]
     package let pageCache: PageCache
     private let log: Logger
     private let clock: NodeClock
-    private let writeOuts = Mutex(WriteOutQueue())
+    private let writeOuts: Mutex<WriteOutQueue<Partition>>
+    /// The replicas with a flush that has not begun.
+    private let queuedFlushes = Mutex<Set<ObjectIdentifier>>([])
     package let failures = LogFailures()
 
-    package init(pool: BlockingPool, pageCache: PageCache, log: Logger, clock: NodeClock) {
+    package init(pool: BlockingPool, disks: [Disk], pageCache: PageCache, log: Logger, clock: NodeClock) {
         self.pool = pool
+        self.disks = disks
+        self.writeOuts = Mutex(WriteOutQueue(diskCount: disks.count))
         self.pageCache = pageCache
         self.log = log
         self.clock = clock
     }
 
-    /// Executes `work` on one of the threads. If the queue is full, it is executed by the caller, which slows the
-    /// caller down.
-    package func perform(_ work: @escaping @Sendable () -> Void) {
-        if !self.pool.submit(work) { work() }
-    }
+    /// The disk that has the replica now. Takes no lock.
+    package func disk(of partition: Partition) -> Disk { self.disks[of: partition] }
+
+    /// Executes `work` on one of the threads, also if the queue is full. The caller bounds its work, for example to one
+    /// job for each request.
+    package func perform(_ work: @escaping @Sendable () -> Void) { self.pool.enqueue(work) }
 
     /// Executes `work` on one of the threads. Returns false without executing it if the queue is full.
     package func offer(_ work: @escaping @Sendable () -> Void) -> Bool { self.pool.submit(work) }
@@ -57,7 +66,7 @@ package final class StorageWork: Sendable {
     ///
     /// After an I/O error, the log directory is marked as failed, and the waiting requests receive an error.
     func performDueFlush(of partition: Partition, completion: @escaping @Sendable () -> Void = {}) {
-        self.perform {
+        self.disk(of: partition).upkeep.enqueue {
             do {
                 while try partition.performDueFlush(now: self.clock.monotonic) {}
                 completion()
@@ -77,24 +86,29 @@ package final class StorageWork: Sendable {
 
     /// Writes the partition's records from the page cache to the disk, after the partitions that are already waiting.
     func writeOut(_ partition: Partition) {
-        if self.writeOuts.withLock({ $0.add(partition) }) { self.perform { self.writeOutAll() } }
+        let disk = partition.diskIndex
+        if self.writeOuts.withLock({ $0.add(partition, on: disk) }) { self.writePiece(of: partition, on: disk) }
     }
 
     /// Whether a partition has so many bytes only in the page cache that its clients must wait for the disk.
     package func isDiskBehind(_ cachedByteCount: Int) -> Bool {
         // Most appends need no lock.
-        cachedByteCount > WriteOutQueue.cachedByteCountMin
-            && cachedByteCount > self.writeOuts.withLock { $0.cachedByteCountMax }
+        guard cachedByteCount > WriteOutLimits.cachedByteCountMin,
+            cachedByteCount > self.writeOuts.withLock({ $0.cachedByteCountMax })
+        else { return false }
+        self.pageCache.diskFellBehind()
+        return true
     }
 
-    private func writeOutAll() {
-        while let partition = self.writeOuts.withLock({ $0.next() }) {
+    private func writePiece(of partition: Partition, on disk: Int) {
+        self.disks[disk].upkeep.enqueue {
             do {
-                if try partition.writeOut() { self.writeOuts.withLock { $0.addAgain(partition) } }
+                if try partition.writeOut() { self.writeOut(partition) }
                 self.pageCache.written(partition)
             } catch {
                 self.failed("cannot write a log to the disk", partition, error)
             }
+            if let next = self.writeOuts.withLock({ $0.ended(on: disk) }) { self.writePiece(of: next, on: disk) }
         }
     }
 
@@ -109,7 +123,9 @@ package final class StorageWork: Sendable {
     ///
     /// After an I/O error, the log directory is marked as failed, because the content of its files is unknown.
     func flush(_ partition: Partition) {
-        self.perform {
+        guard self.queuedFlushes.withLock({ $0.insert(ObjectIdentifier(partition)).inserted }) else { return }
+        self.disk(of: partition).upkeep.enqueue {
+            self.queuedFlushes.withLock { _ = $0.remove(ObjectIdentifier(partition)) }
             do {
                 try self.flushNow(partition)
             } catch {

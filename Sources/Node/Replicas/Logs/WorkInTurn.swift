@@ -33,7 +33,7 @@ package final class WorkInTurn: Sendable {
 
     package func perform(_ work: @escaping @Sendable () -> Void) {
         guard self.queue.withLock({ $0.add(work) }) else { return }
-        if !self.pool.submit(self.performAll) { self.performAll() }
+        self.pool.enqueue(self.performAll)
     }
 
     private func performAll() {

@@ -1,4 +1,5 @@
 package import LogStorage
+import PageCaching
 
 /// Writes a partition's new records from the page cache to the disk.
 ///
@@ -9,9 +10,6 @@ package import LogStorage
 /// Transitions: idle -> queued (`begins(cachedByteCount:)`) -> in progress -> queued if enough records have arrived
 /// meanwhile, otherwise idle.
 struct WriteOut {
-    /// The minimum size of a piece. Smaller ones cause too much work.
-    static let pieceByteCount = 8 << 20
-
     /// Whether a piece is queued or being written.
     private(set) var isActive = false
     private(set) var byteCountUnderWay = 0
@@ -22,7 +20,7 @@ struct WriteOut {
 
     /// Whether a piece must be queued after an append.
     mutating func begins(cachedByteCount: Int) -> Bool {
-        guard !self.isActive, cachedByteCount >= Self.pieceByteCount else { return false }
+        guard !self.isActive, cachedByteCount >= WriteOutLimits.pieceByteCount else { return false }
         self.isActive = true
         return true
     }
@@ -61,7 +59,7 @@ extension Partition {
             throw error
         }
         let (isDue, waiting) = self.withState { state in
-            let isDue = state.log.cachedByteCount >= WriteOut.pieceByteCount
+            let isDue = state.log.cachedByteCount >= WriteOutLimits.pieceByteCount
             return (isDue, state.writeOut.ended(isQueuedAgain: isDue))
         }
         for release in waiting { release() }

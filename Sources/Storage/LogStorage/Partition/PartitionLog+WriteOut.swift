@@ -13,6 +13,7 @@ package struct WriteOutTicket: Sendable {
     /// If it throws `storage`, the log must not be used any more, as after a failed flush: the system reports a failure only
     /// once.
     package func perform() throws(LogError) {
+        guard self.byteCount > 0 else { return }
         do {
             try self.file.file().writeOut(at: Int64(self.offset), count: Int64(self.byteCount))
         } catch {
@@ -27,9 +28,14 @@ extension PartitionLog {
     package var cachedByteCount: Int { self.active.size - self.active.writtenOutSize }
 
     /// Returns the records to be written next.
+    ///
+    /// The last block is left out. The system locks a page while it waits for room in the disk's queue, and the next append
+    /// would sleep until then.
     package func prepareWriteOut() -> WriteOutTicket {
         let segment = self.active
-        defer { segment.writtenOutSize = segment.size }
-        return WriteOutTicket(byteCount: self.cachedByteCount, offset: segment.writtenOutSize, file: segment.log)
+        let start = segment.writtenOutSize
+        let end = max(start, segment.size - segment.size % self.fileSystem.cacheBlockBytes)
+        segment.writtenOutSize = end
+        return WriteOutTicket(byteCount: end - start, offset: start, file: segment.log)
     }
 }

@@ -118,4 +118,14 @@ struct PageCacheTests {
         self.pass(.seconds(2))
         #expect(self.metric("apus_log_cache_bytes", ["cache": "tail"]) == 0)
     }
+
+    @Test("lends free memory to the tail, unless its budget is configured")
+    func freeMemory() throws {
+        for (configured, expected) in [("5120", 5120.0...5120.0), ("-1", 25e6...26e6)] {
+            try #require(try self.node.alterBroker("apus.log.cache.tail.bytes", to: configured) == .noError)
+            try self.write(21)
+            self.pass(.seconds(2))
+            #expect(expected.contains(self.metric("apus_log_cache_budget_bytes", ["cache": "tail"]) ?? 0))
+        }
+    }
 }

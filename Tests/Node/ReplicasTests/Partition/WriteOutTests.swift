@@ -59,22 +59,13 @@ struct WriteOutTests {
         #expect(released.withLock(\.self) == [0, 1, 2])
     }
 
-    @Test("two threads take all partitions in turns, and many partitions have smaller shares of the page cache")
-    func queue() throws {
+    @Test("a write-out leaves the block that takes the next append")
+    func lastBlock() throws {
         let partition = try self.leader()
-        var queue = WriteOutQueue()
-        #expect(queue.cachedByteCountMax == 32 * Self.mebibyte)
-        var areStarted: [Bool] = []
-        for _ in 1...20 { areStarted.append(queue.add(partition)) }
-        #expect(areStarted == [true, true] + Array(repeating: false, count: 18))
-        #expect(queue.cachedByteCountMax == 16 * Self.mebibyte)
-        var servedCount = 0
-        while queue.next() != nil {
-            servedCount += 1
-            if servedCount == 20 { queue.addAgain(partition) }
-        }
-        #expect(servedCount == 21)
-        let isStarted = queue.add(partition)
-        #expect(isStarted)
+        for _ in 1...8 { _ = try self.append(to: partition) }
+        let rest = partition.withState { $0.log.cachedByteCount } % self.fileSystem.cacheBlockBytes
+        _ = try partition.writeOut()
+        let left = partition.withState { $0.log.cachedByteCount }
+        #expect(rest > 0 && left == rest)
     }
 }

@@ -1,0 +1,70 @@
+package import EventLoop
+import PageCaching
+import Synchronization
+
+/// The work on one log directory. It has its own threads, so that a slow disk delays no other disk.
+package final class Disk: Sendable {
+    /// Reads and sends records for clients.
+    package let reads: BlockingPool
+    /// Flushes, writes out and truncates logs.
+    package let upkeep: BlockingPool
+    let writer: LogWriter
+    /// Loads pages ahead of readers. A slow load must not delay `releases`.
+    let readAhead: WorkInTurn
+    let releases: WorkInTurn
+
+    package init(pools: DiskPools, clock: NodeClock) {
+        self.reads = pools.reads
+        self.upkeep = pools.upkeep
+        self.writer = LogWriter(pool: pools.writes, clock: clock)
+        self.readAhead = WorkInTurn(pool: pools.upkeep)
+        self.releases = WorkInTurn(pool: pools.upkeep)
+    }
+}
+
+/// The threads of a `Disk`, which belong to the process. Each pool begins with one thread.
+package struct DiskPools: Sendable {
+    /// An append sleeps for its own file, so a few threads let the other logs go on.
+    private static let writeThreadsMax = 4
+    private static let readThreadsMax = 8
+    /// Write-outs, read-ahead and releases can be busy all the time, and must not take the threads of flushes.
+    private static let pageCacheThreadsMax = WriteOutLimits.piecesPerDisk + 2
+
+    let writes: BlockingPool
+    let reads: BlockingPool
+    let upkeep: BlockingPool
+
+    /// - Parameter ioThreadCount: `num.io.threads`.
+    package init(index: Int, ioThreadCount: Int) throws(SystemError) {
+        self.writes = try BlockingPool(threadCount: Self.writeThreadsMax, name: "write\(index)", startsOnDemand: true)
+        self.reads = try BlockingPool(threadCount: Self.readThreadsMax, name: "read\(index)", startsOnDemand: true)
+        self.upkeep = try BlockingPool(
+            threadCount: ioThreadCount + Self.pageCacheThreadsMax, name: "upkeep\(index)", startsOnDemand: true)
+    }
+
+    /// Creates the pools of a virtual host, or uses `shared` for all work if there is no host.
+    package init(host: (any VirtualHost)?, shared: BlockingPool) {
+        self.writes = host?.makePool(for: .cached) ?? shared
+        self.reads = host?.makePool(for: .cached) ?? shared
+        self.upkeep = host?.makePool(for: .general) ?? shared
+    }
+
+    /// Applies a change of `num.io.threads`.
+    package func resize(ioThreadCount: Int) throws(SystemError) {
+        try self.upkeep.resize(to: ioThreadCount + Self.pageCacheThreadsMax)
+    }
+
+    /// Finishes the queued work. The writers stop last, because the other work may change logs.
+    package func stop() {
+        for pool in [self.reads, self.upkeep, self.writes] { pool.stop() }
+    }
+}
+
+extension [Disk] {
+    /// The disk that has the replica now.
+    subscript(of partition: Partition) -> Disk { self[partition.diskIndex] }
+}
+
+extension Partition {
+    var diskIndex: Int { self.directoryIndex.load(ordering: .relaxed) }
+}
