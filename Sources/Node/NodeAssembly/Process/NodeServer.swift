@@ -5,6 +5,7 @@ import FileSystem
 import Glibc
 import Networking
 import ObjectStore
+import Replicas
 package import Serving
 import Synchronization
 package import Telemetry
@@ -18,6 +19,7 @@ package final class NodeServer: Sendable {
     private let storage: EventLoop
     private let largeRequests: EventLoop
     private let pool: BlockingPool
+    private let diskPools: [DiskPools]
     private let computing: BlockingPool
     private let quorumFlushes: BlockingPool
     /// Never stopped, because a thread may wait for a disk that hangs.
@@ -53,6 +55,7 @@ package final class NodeServer: Sendable {
             self.storage = try EventLoop(name: "storage")
             self.largeRequests = try EventLoop(name: "large")
             self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
+            self.diskPools = try Self.makeDiskPools(configuration, counts: counts)
             self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
             self.diskProbes = try BlockingPool(threadCount: 16, name: "probe", startsOnDemand: true)
@@ -75,6 +78,8 @@ package final class NodeServer: Sendable {
         platform.diskProbes = self.diskProbes
         platform.openFilesMax = descriptors.openFilesMax
         platform.memoryBytes = ControlGroups.usableMemory
+        platform.freeBytes = { ControlGroups.freeMemory }
+        platform.diskPools = self.diskPools
         if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud, log: self.log) }
         self.objectStore = platform.objectStore
         let ending = NodeEnding()
@@ -89,7 +94,8 @@ package final class NodeServer: Sendable {
         let components = self.node.parts.components
         self.watch = components.add(StatusWatch(self.node, platform: platform, log: self.log))
         let sizing = components.add(
-            ThreadSizing(configuration, counts: counts, loops: self.dataLoops, pool: pool, log: self.log))
+            ThreadSizing(
+                configuration, counts: counts, loops: self.dataLoops, pool: pool, disks: self.diskPools, log: self.log))
         self.node.metrics.gauge("apus_event_loops", "Event loops that get new connections.") {
             Double(sizing.counts.loopCount)
         }
@@ -125,6 +131,15 @@ package final class NodeServer: Sendable {
                 "listeners": LogValue(self.configuration.listeners.listeners.map(\.description).joined(separator: ",")),
             ])
         if !ApusVersion.isOptimized { self.log.info(ApusVersion.slowness) }
+    }
+
+    private static func makeDiskPools(_ configuration: BrokerConfiguration, counts: ThreadCounts) throws(SystemError)
+        -> [DiskPools]
+    {
+        guard configuration.roles.contains(.broker) else { return [] }
+        return try configuration.log.directories.indices.map { index throws(SystemError) in
+            try DiskPools(index: index, ioThreadCount: counts.ioThreadCount)
+        }
     }
 
     private static let heapCheckInterval = Interval.seconds(1)
@@ -180,6 +195,7 @@ package final class NodeServer: Sendable {
             loop.join()
         }
         self.pool.stop()
+        for disk in self.diskPools { disk.stop() }
         self.computing.stop()
         self.quorumFlushes.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])

@@ -194,10 +194,12 @@ package final class LogStore: Sendable {
         self.setPlace(index, of: id)
         self.forget(name, in: index)
         if isPromoted { self.promoted.withLock { $0[id] = nil } }
-        return Partition(
+        let partition = Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
             highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
             log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
+        partition.directoryIndex.store(index, ordering: .relaxed)
+        return partition
     }
 
     /// Selects the log directory of the partition.
@@ -274,6 +276,7 @@ package final class LogStore: Sendable {
     /// The log of a partition is now in another log directory.
     func moved(_ partition: Partition, from source: Int, to target: Int) {
         self.setPlace(target, of: partition.id)
+        partition.directoryIndex.store(target, ordering: .relaxed)
         self.outdate(partition.topicPartition, in: source)
         self.moveCount.add(1, ordering: .relaxed)
     }

@@ -2,6 +2,7 @@ package import EventLoop
 package import FileSystem
 package import Networking
 package import ObjectStore
+package import Replicas
 
 /// The execution environment of a node: event loops, networks, file system and random seed. `NodeServer` creates the
 /// one of a process; simulations create their own.
@@ -32,6 +33,10 @@ package struct NodePlatform: Sendable {
     package var openFilesMax = 10_000
     /// The memory that the process and its page cache may use.
     package var memoryBytes = 1 << 30
+    /// Returns the unused part of `memoryBytes`. Must not be called on a loop.
+    package var freeBytes: @Sendable () -> Int = { 1 << 29 }
+    /// The threads for each log directory; nil in virtual time.
+    package var diskPools: [DiskPools]?
     /// Terminates the process immediately, because the metadata log cannot be written. In a simulation it returns, and
     /// the node must not run any more.
     package let halt: @Sendable () -> Void
