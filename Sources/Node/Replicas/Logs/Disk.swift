@@ -8,7 +8,7 @@ package final class Disk: Sendable {
     package let reads: BlockingPool
     /// Flushes, writes out and truncates logs.
     package let upkeep: BlockingPool
-    let writer: LogWriter
+    package let writer: LogWriter
     /// Loads pages ahead of readers. A slow load must not delay `releases`.
     let readAhead: WorkInTurn
     let releases: WorkInTurn
