@@ -10,9 +10,10 @@ from . import traffic, wire
 from .cluster import Cluster
 from .cold import gigabytes_from_disk
 from .compaction import percentile
-from .groups import started
+from .figures import p99
 from .plan import Plan
 from .storage import ask, connect
+from .warm_up import warmed
 
 TOPIC = "lagging"
 PARTITIONS = 6
@@ -58,7 +59,7 @@ def lagging(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[
     warm_up = max(plan.client_warm_up[kind], 2.2 * LAG_SECONDS)
     seconds = warm_up + 2 * plan.latency_seconds
     batch = wire.record_batch([bytes(traffic.RECORD)] * BATCH_RECORDS)
-    with started(make) as cluster, concurrent.futures.ThreadPoolExecutor(2 * PARTITIONS) as pool:
+    with warmed(make, plan) as cluster, concurrent.futures.ThreadPoolExecutor(2 * PARTITIONS) as pool:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         leaders, begin = wire.leaders(cluster, TOPIC), time.monotonic() + 2
         writers, readers = (
@@ -71,7 +72,8 @@ def lagging(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[
         taken = sorted(length for reader in readers for start, length in reader.result() or [] if start > begin + warm_up)
         busy, disk = cluster.cpu_seconds() - busy, gigabytes_from_disk(cluster) - disk
         late = time.monotonic() - begin - seconds
-    found = {"lagging-cpu": busy / (0.05 * (seconds - warm_up)), "lagging-latency": percentile(taken), "lagging-disk": disk * 1000}
+    found = {"lagging-cpu": busy / (0.05 * (seconds - warm_up)), "lagging-disk": disk * 1000,
+             "lagging-latency": p99(taken, is_sustained=late < 0.1 * seconds)}
     say(f"{kind}: a lagging consumer: {found['lagging-cpu']:.2f} CPU s/GB, p50 {taken[len(taken) // 2]:.1f} ms, "
         f"p99 {percentile(taken):.1f} ms, {disk:.2f} GB from the disk; the clients ended {late:.1f} s late")
     return found
@@ -86,11 +88,11 @@ def fill_page_cache(path: Path) -> None:
 
 
 def full_cache(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         fill_page_cache(cluster.directory / "holes")
         taken, rate, _ = traffic.beside_a_neighbour(cluster, plan.neighbour_seconds)
     say(f"{kind}: with a full page cache, beside {rate:.0f} MB/s: p99 {percentile(taken):.0f} ms")
-    return {"full-cache": percentile(taken), "full-cache-time": 1000 / rate}
+    return {"full-cache": p99(taken), "full-cache-time": 1000 / rate}
 
 
 MEASUREMENTS = {"lagging": lagging, "full-cache": full_cache}

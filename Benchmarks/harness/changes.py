@@ -6,7 +6,6 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
-from pathlib import Path
 
 from . import wire
 from .cluster import PLAIN, Cluster
@@ -235,11 +234,6 @@ def cost(cluster: Cluster, change: Callable[[range], None], numbers: range) -> f
     return settled_cpu(cluster) - before
 
 
-def peak_megabytes(cluster: Cluster) -> float:
-    status = Path(f"/proc/{cluster.processes[0].pid}/status").read_text()
-    return int(status.split("VmHWM:")[1].split()[0]) * 1024 / 1e6
-
-
 #: The kinds that share a node. The configs are those of the topics.
 NODES = [["acls"], ["quotas"], ["groups"], ["users"], ["tokens"], ["producers"], ["topics", "configs"]]
 
@@ -254,7 +248,7 @@ def changes(make: Callable[[], Cluster], kind: str, plan: Plan, say: Callable[[s
             firsts = [cost(cluster, getattr(load, name), range(count // 10)) for name in names]
             totals = [first + cost(cluster, getattr(load, name), range(count // 10, count))
                       for name, first in zip(names, firsts, strict=True)]
-            memory = peak_megabytes(cluster)
+            memory = cluster.resident_megabytes(peak=True)
         found["changes-memory"] = max(found["changes-memory"], memory)
         for name, first, total in zip(names, firsts, totals, strict=True):
             found[f"changes-{name}"] = total / first

@@ -38,7 +38,7 @@ class Cluster:
 
     In a secured cluster, all traffic uses TLS and SASL, and the nodes have ACLs."""
 
-    def __init__(self, name, program, directory, environment=None, secured=False, extra=""):
+    def __init__(self, name, program, directory, environment=None, secured=False, extra="", metrics=False):
         self.name = name
         self.program = [str(part) for part in program]
         self.directory = Path(directory)
@@ -47,9 +47,11 @@ class Cluster:
         self.secured = secured
         #: Additional lines for `server.properties`.
         self.properties = extra
-        ports = free_ports(4 * NODES)
+        ports = free_ports(5 * NODES)
         # `logins` are the ports of listeners with SCRAM and without TLS.
         self.ports, self.internal, self.controller, self.logins = ports[0:3], ports[3:6], ports[6:9], ports[9:12]
+        #: The ports on which the nodes serve their metrics, if they do.
+        self.http = ports[12:15] if metrics else []
 
     @property
     def bootstrap(self):
@@ -123,6 +125,7 @@ min.insync.replicas=2
 offsets.topic.replication.factor=3
 transaction.state.log.replication.factor=3
 transaction.state.log.min.isr=2
+{f"apus.http.listener=127.0.0.1:{self.http[node]}" if self.http else ""}
 {self.properties}
 """ + (self.security(node) if self.secured else ""))
             done = subprocess.run(
@@ -160,6 +163,15 @@ transaction.state.log.min.isr=2
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
 
+    def series(self, start):
+        """The values of the metrics of all nodes whose lines begin in this way."""
+        lines = []
+        for port in self.http:
+            with socket.create_connection(("127.0.0.1", port)) as connection:
+                connection.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+                lines += connection.makefile().read().splitlines()
+        return [float(line.split()[-1]) for line in lines if line.startswith(start)]
+
     # Measurements from /proc
 
     def cpu_seconds(self):
@@ -177,12 +189,12 @@ transaction.state.log.min.isr=2
                     total += sum(map(int, fields.split()[11:13])) if any(name in head for name in names) else 0
         return total / TICKS
 
-    def resident_megabytes(self):
+    def resident_megabytes(self, peak=False):
         """Resident memory of the largest node, including mapped files, in MB of 1,000,000 bytes."""
         sizes = []
         for process in self.processes.values():
             for line in Path(f"/proc/{process.pid}/status").read_text().splitlines():
-                if line.startswith("VmRSS:"):
+                if line.startswith("VmHWM:" if peak else "VmRSS:"):
                     sizes.append(int(line.split()[1]) * 1024 / 1e6)
         return max(sizes)
 

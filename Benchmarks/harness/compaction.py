@@ -8,7 +8,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from . import traffic
-from .groups import started
+from .warm_up import warmed
 
 TOPIC = "compacted"
 RECORD = 400
@@ -73,7 +73,7 @@ def compaction(make, kind, plan, say):
     """Compacts a partition on its three replicas at the same time, while producers write 1 MB/s to another topic."""
     gigabytes, keys = plan.compacted, plan.keys
     seconds = plan.latency_seconds
-    with started(make, "log.cleaner.backoff.ms=1000\n") as cluster:
+    with warmed(make, plan, "log.cleaner.backoff.ms=1000\n") as cluster:
         traffic.create_topic(cluster, "latency", 6)
         # The active segment, which is not compacted, is a small part of the log.
         config = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "segment.bytes": str(int(gigabytes * 1e9 / 40)),

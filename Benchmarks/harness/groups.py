@@ -2,6 +2,7 @@
 
 import random
 import resource
+import statistics
 import struct
 import threading
 import time
@@ -11,6 +12,7 @@ from confluent_kafka import Consumer
 from . import failover, traffic
 from .floor import Floor
 from .swarm import OFFSET_FETCH, Committer, Member, Swarm, commit_body, text
+from .warm_up import warmed
 
 
 def started(make, extra=""):
@@ -23,7 +25,7 @@ def started(make, extra=""):
 def commits(make, kind, plan, say):
     """Each of 100 clients commits one offset for its own group, again and again."""
     clients, warm_up, count = 100, plan.commit_warm_up, plan.commits
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         traffic.create_topic(cluster, "commits", 1)
         swarm = Swarm()
         ports = {index: swarm.await_coordinator(cluster.ports, f"commits-{index}") for index in range(clients)}
@@ -52,7 +54,7 @@ def idle_groups(make, kind, plan, say):
     groups, seconds = plan.idle_groups, plan.group_seconds
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         swarm = Swarm()
         members = []
         for index in range(groups):
@@ -91,7 +93,7 @@ def idle_share(swarm, servers, seconds):
 def join(make, kind, plan, say):
     """100 members join a new group. Measured from the end of the join phase to the last assignment."""
     times = []
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         for attempt in range(plan.joins):
             swarm = Swarm()
             port = swarm.await_coordinator(cluster.ports, f"join-{attempt}")
@@ -109,7 +111,7 @@ def offsets_load(make, kind, plan, say):
     """The coordinator of 10,000 groups with 100 offsets each is killed. Measured from the moment when another broker leads
     its partition to the first response with an offset."""
     groups = plan.loaded_groups
-    with started(make, "offsets.topic.num.partitions=1\n") as cluster:
+    with warmed(make, plan, "offsets.topic.num.partitions=1\n") as cluster:
         traffic.create_topic(cluster, "loaded", 100)
         swarm = Swarm()
         port = swarm.await_coordinator(cluster.ports, "load-0")
@@ -164,7 +166,7 @@ class ReadingMember(threading.Thread):
 def coordinator(make, kind, plan, say):
     """The coordinator of a group with three members is killed while they read what three producers write."""
     kills, observe = plan.coordinator_kills[kind], {"apus": 2, "kafka": 20}[kind]
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         traffic.create_topic(cluster, failover.TOPIC, failover.PARTITIONS)
         producer = failover.SteadyProducer(cluster, 0)
         members = [ReadingMember(cluster) for _ in range(3)]
@@ -193,7 +195,7 @@ def coordinator(make, kind, plan, say):
         swarm.close()
     say(f"{kind}: a killed coordinator pauses its group for " + " ".join(f"{each * 1000:.0f}" for each in pauses)
         + f" ms, {rebalances} assignments")
-    return {"group-pause": max(pauses) * 1000, "group-rebalances": rebalances}
+    return {"group-pause": statistics.median(pauses) * 1000, "group-rebalances": rebalances}
 
 
 def longest_gap(members, begin, end):

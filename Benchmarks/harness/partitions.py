@@ -1,10 +1,12 @@
 """A cluster with many partitions: what they cost while nothing happens, and what they cost the few that are used."""
 
+import statistics
 import time
 
 from confluent_kafka.admin import NewTopic
 
 from . import failover, traffic
+from .figures import p99
 
 #: Partitions of each topic.
 TOPIC_SIZE = 1000
@@ -55,11 +57,11 @@ def run(cluster, count, idle_seconds, latency_seconds, kills, observe, report):
     idle = (cluster.cpu_seconds() - before) / idle_seconds * 100
     report(f"idle {memory:.0f} MB, {idle:.2f} % of a core")
     taken = traffic.latencies(cluster, failover.TOPIC, failover.PARTITIONS, latency_seconds, rate=2000)
-    latency = taken[int(len(taken) * 0.99)]
+    latency = p99(taken)
     report(f"produce p50 {taken[len(taken) // 2]:.2f} ms, p99 {latency:.2f} ms, longest {taken[-1]:.0f} ms")
     pauses, restarts = restart_nodes(cluster, topics, kills, observe, report)
-    return {"create": created, "memory": memory, "idle-cpu": idle, "latency": latency, "pause": max(pauses) * 1000,
-            "restart": max(restarts)}
+    return {"create": created, "memory": memory, "idle-cpu": idle, "latency": latency,
+            "pause": statistics.median(pauses) * 1000, "restart": max(restarts)}
 
 
 def restart_nodes(cluster, topics, kills, observe, report):

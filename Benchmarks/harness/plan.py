@@ -6,6 +6,8 @@ Value = TypeVar("Value")
 
 #: `quick` tests the harness. `short` has the clients, partitions and warm-ups of `full`, but less data and time.
 SIZES = ["quick", "short", "full"]
+#: The MB/s at which the latency is measured.
+RATES = [1, 5, 10, 20, 40, 80]
 
 
 class Plan:
@@ -16,13 +18,15 @@ class Plan:
             return (quick, short, full)[SIZES.index(size)]
 
         self.size = size
-        self.starts = {"apus": 3, "kafka": 1}
+        self.starts = pick(1, 3, 3)
         self.idle_seconds = self.latency_seconds = pick(5, 10, 15)
+        self.rates, self.rate_seconds = pick((RATES[:4], 1), (RATES, 10), (RATES, 15))
+        self.warm_up_seconds, self.disk_seconds = pick((2, 1), (30, 5), (30, 5))
         # In GB.
-        self.warm_up, self.volume, self.compressed, self.cold = pick((1, 0.5, 0.2, 0.1), (4, 1.2, 0.5, 2), (4, 2, 2, 4))
+        self.warm_up, self.volume, self.compressed, self.cold = pick((0.1, 0.1, 0.2, 0.1), (4, 1.2, 0.5, 2), (4, 2, 2, 4))
         self.stored, self.moved = pick((0.05, 0.1), (1, 1), (2, 4))
         self.cloud_partitions = pick(100, 1000, 1000)
-        self.cloud_kills = {"apus": pick(1, 3, 6), "kafka": pick(1, 1, 2)}
+        self.cloud_kills = {"apus": pick(1, 3, 6), "kafka": pick(1, 3, 3)}
         self.queued = pick(500_000, 6_000_000, 12_000_000)
         # The GB of one copy, and the copies after the warm-up.
         self.mirrored, self.mirror_rounds = pick((0.02, 1), (0.6, 2), (0.6, 4))
@@ -31,8 +35,8 @@ class Plan:
         self.slices = pick(2, 3, 5)
         # On a shared machine, a single run of two or three seconds is not reliable.
         self.reads = pick(1, 3, 3)
-        self.neighbour_seconds = pick(20, 20, 60)
-        self.kills = {"apus": pick(4, 6, 20), "kafka": pick(0, 1, 2)}
+        self.neighbour_seconds = pick(2, 20, 60)
+        self.kills = {"apus": pick(3, 6, 20), "kafka": pick(1, 3, 6)}
         self.observe = {"apus": 1.5, "kafka": 15}
         self.grey_seconds, self.overload_seconds = pick((15, 20), (60, 300), (60, 1800))
         # GB in responses of 1 MiB, and the number of handshakes and of logins.
@@ -40,7 +44,7 @@ class Plan:
         self.partitions = {"partitions": pick(1000, 10_000, 10_000), "more-partitions": pick(3000, 50_000, 50_000)}
         self.replicas = {name: 3 * count for name, count in self.partitions.items()}
         self.partition_seconds = pick(10, 10, 30)
-        self.partition_kills = {"apus": pick(1, 1, 3), "kafka": 1}
+        self.partition_kills = pick(1, 3, 3)
         self.small_producers, self.idle_consumers = pick(30, 300, 300), pick(1000, 10_000, 10_000)
         # Kafka compiles its code while it runs.
         self.client_warm_up = {"apus": 5, "kafka": pick(5, 60, 60)}
@@ -52,10 +56,10 @@ class Plan:
         self.idle_groups, self.group_seconds = pick((50, 6), (1000, 12), (1000, 30))
         self.joins = pick(1, 3, 5)
         self.loaded_groups = pick(200, 10_000, 10_000)
-        self.coordinator_kills = {"apus": pick(1, 2, 4), "kafka": pick(1, 1, 2)}
+        self.coordinator_kills = {"apus": pick(1, 3, 5), "kafka": pick(1, 3, 3)}
         self.transaction_seconds = pick(5, 10, 20)
         self.transaction_warm_up = {"apus": 5, "kafka": pick(5, 40, 40)}
-        self.transaction_kills = {"apus": pick(3, 3, 9), "kafka": pick(0, 1, 2)}
+        self.transaction_kills = {"apus": pick(3, 3, 9), "kafka": pick(0, 3, 3)}
         self.transaction_observe = {"apus": 2, "kafka": 15}
         self.committed, self.committed_reads = pick((0.2, 2), (0.5, 4), (1, 5))
         self.transactional_ids = pick(20_000, 200_000, 1_000_000)

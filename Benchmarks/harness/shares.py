@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import statistics
 import struct
 import threading
 import time
@@ -13,8 +14,10 @@ from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
 from . import traffic
 from .cluster import Cluster
+from .figures import p99
 from .groups import started
 from .plan import Plan
+from .warm_up import warmed
 
 Make = Callable[..., Cluster]
 Say = Callable[[str], None]
@@ -116,7 +119,7 @@ def cpu_share(cluster: Cluster, seconds: float) -> float:
 
 def throughput(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """A first group warms the brokers up. Of the second, the middle of the records is measured."""
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         fill(cluster, plan.queued, 100)
         for group in ("warm-up", "measured"):
@@ -134,25 +137,25 @@ def arrivals(workers: list[Worker], since: float) -> list[tuple[int, float, floa
 
 
 def latency(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         with working(cluster, "latency") as workers, ticking(cluster, 1000):
             await_count(workers, 1000 * plan.client_warm_up[kind])
             begin = time.monotonic()
             time.sleep(plan.latency_seconds)
             taken = sorted((received - sent) * 1000 for _, sent, received in arrivals(workers, begin))
-    say(f"{kind}: from produce to delivery p50 {taken[len(taken) // 2]:.1f} ms, p99 {taken[len(taken) * 99 // 100]:.1f} ms")
-    return {"share-latency": taken[len(taken) * 99 // 100]}
+    say(f"{kind}: from produce to delivery p50 {taken[len(taken) // 2]:.1f} ms, p99 {p99(taken):.1f} ms")
+    return {"share-latency": p99(taken)}
 
 
 def failover(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """The longest time without a record of some partition. Each killed node also has share coordinators."""
     pauses = []
-    with started(make) as cluster:
+    with warmed(make, plan) as cluster:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         with working(cluster, "failover", 6) as workers, ticking(cluster, 300):
             await_count(workers, 3000)
-            for _ in range(max(1, plan.coordinator_kills[kind])):
+            for _ in range(plan.coordinator_kills[kind]):
                 node = traffic.await_full(cluster, [TOPIC, "__share_group_state"]).topics[TOPIC].partitions[0].leader
                 begin = time.monotonic()
                 cluster.kill(node)
@@ -163,7 +166,7 @@ def failover(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
                 cluster.launch(node)
                 time.sleep(6)
     say(f"{kind}: a killed leader pauses its queue for " + " ".join(f"{each * 1000:.0f}" for each in pauses) + " ms")
-    return {"share-pause": max(pauses) * 1000}
+    return {"share-pause": statistics.median(pauses) * 1000}
 
 
 def growth(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from . import jvm
 from . import partitions as many
 from .cluster import Cluster
 from .groups import started
@@ -52,7 +53,9 @@ def run(cluster: Cluster, nodes: str, faults: Sequence[str], seconds: int, parti
     words = [str(TOOL[0]), "chaos", "run", str(scenario), "--json"]
     words += ["--cluster", "kafka"] if cluster.name == "kafka" else []
     words += [word for client in clients for word in ("--client", client)]
-    done = subprocess.run(words, env=cluster.environment, capture_output=True, text=True, check=False)
+    # The chaos tool gives Kafka a small heap. A JVM prefers this variable to its command line.
+    environment = cluster.environment | {"_JAVA_OPTIONS": f"{jvm.HEAP} {jvm.COLLECTOR}"}
+    done = subprocess.run(words, env=environment, capture_output=True, text=True, check=False)
     scenario.unlink()
     if not done.stdout:
         raise RuntimeError(f"the chaos run failed: {done.stderr}")

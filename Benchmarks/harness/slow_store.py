@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from .cluster import NODES, Cluster, free_ports
+from .cluster import Cluster, free_ports
 
 DELAY = 0.030
 LINGER = 0.250
@@ -91,9 +91,7 @@ class Stored:
     """A running cluster with a store, and its metrics."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self.cluster, self.ports = cluster, free_ports(NODES)
-        for node, port in enumerate(self.ports):
-            self.configure(node, f"apus.http.listener=127.0.0.1:{port}")
+        self.cluster = cluster
 
     def configure(self, node: int, line: str) -> None:
         with (self.cluster.directory / str(node) / "server.properties").open("a") as file:
@@ -101,20 +99,14 @@ class Stored:
 
     def metric(self, start: str) -> float:
         """The sum of all series of all nodes whose lines begin in this way."""
-        total = 0.0
-        for port in self.ports:
-            with socket.create_connection(("127.0.0.1", port)) as connection:
-                connection.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
-                lines = connection.makefile().read().splitlines()
-            total += sum(float(line.split()[-1]) for line in lines if line.startswith(start))
-        return total
+        return float(sum(self.cluster.series(start)))
 
 
 @contextlib.contextmanager
 def stored(make: Callable[..., Cluster], extra: str = "") -> Iterator[Stored]:
     """Starts a cluster with a new store."""
     with contextlib.ExitStack() as stack:
-        cluster = make()
+        cluster = make(metrics=True)
         folder = cluster.directory.with_name("store")
         folder.mkdir(parents=True)
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
@@ -131,6 +123,5 @@ def stored(make: Callable[..., Cluster], extra: str = "") -> Iterator[Stored]:
         cluster.properties = f"{where}apus.cloud.linger.ms={LINGER * 1000:.0f}\nremote.log.manager.task.interval.ms=1000\n{extra}"
         stack.enter_context(cluster)
         cluster.format()
-        result = Stored(cluster)
         cluster.start()
-        yield result
+        yield Stored(cluster)

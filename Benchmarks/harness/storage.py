@@ -14,9 +14,9 @@ from . import failover, slow_store, traffic, wire
 from .cluster import NODES, Cluster, touch_memory
 from .cold import beside
 from .compaction import percentile
-from .groups import started
 from .plan import Plan
 from .slow_store import Stored, stored
+from .warm_up import warmed
 
 Make = Callable[..., Cluster]
 Say = Callable[[str], None]
@@ -141,7 +141,7 @@ def moves(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     A cloud partition moves first with whatever a producer at full speed has left in the stream, and then three times with
     10 MB there, so that only its size differs."""
     if kind == "kafka":
-        with started(make) as cluster:
+        with warmed(make, plan) as cluster:
             traffic.create_topic(cluster, "large", 1, config={"min.insync.replicas": "1"}, replicas=1)
             traffic.produce_volume(cluster, "large", plan.moved, 1)
             return {"cloud-move": move_seconds(cluster, "large")}
@@ -169,7 +169,7 @@ def kills(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     shares = [range(first, first + 4) for first in range(0, 100, 4)]
     with contextlib.ExitStack() as stack:
         cluster = (stack.enter_context(stored(make, "apus.log.storage=cloud")).cluster if kind == "apus"
-                   else stack.enter_context(started(make)))
+                   else stack.enter_context(warmed(make, plan)))
         pauses, violations, _ = failover.run(
             cluster, plan.cloud_kills[kind], max(plan.observe[kind], 5), lambda text: say(f"{kind}: {text}"), shares, 40)
     if any(violations):
@@ -177,7 +177,7 @@ def kills(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
         if kind == "apus":
             raise RuntimeError(text)
         say(text)
-    return {"cloud-pause": max(pauses) * 1000}
+    return {"cloud-pause": statistics.median(pauses) * 1000}
 
 
 def read_range(port: int, start: int, end: int) -> None:

@@ -103,8 +103,8 @@ def consume_volume(cluster, topic, gigabytes, partitions, isolation="read_commit
     return read
 
 
-def produce_for(bootstrap, topic, partitions, seconds):
-    """Produces with acks=all at full speed. Prints the acknowledged MB of each second."""
+def produce_for(bootstrap, topic, partitions, seconds, megabytes):
+    """Produces with acks=all, at full speed or so many MB/s. Prints the acknowledged MB of each second."""
     producer = Producer({
         "bootstrap.servers": bootstrap, "acks": "all", "batch.size": 1000000, "linger.ms": 20,
         "queue.buffering.max.kbytes": 65536, "message.max.bytes": 1000000, "log_level": 0})
@@ -116,6 +116,9 @@ def produce_for(bootstrap, topic, partitions, seconds):
             acknowledged[int(time.monotonic() - end + seconds)] += RECORD
 
     while time.monotonic() < end:
+        if megabytes and count * RECORD > (time.monotonic() - end + seconds) * megabytes * 1e6:
+            producer.poll(0.002)
+            continue
         try:
             for _ in range(1000):
                 producer.produce(topic, payload, partition=count // 1000 % partitions, on_delivery=delivered)
@@ -124,16 +127,18 @@ def produce_for(bootstrap, topic, partitions, seconds):
         except BufferError:
             producer.poll(0.01)
     producer.flush(120)
-    print(*(count // 1_000_000 for count in acknowledged[:int(seconds)]))
+    print(*(count / 1e6 for count in acknowledged[:int(seconds)]))
 
 
-def beside_a_neighbour(cluster, seconds):
+def beside_a_neighbour(cluster, seconds, megabytes=None):
     """Latencies of a client at 1 MB/s while another process produces to another topic at full speed, the MB/s of that
     process, and how often a replica was missing from an ISR. A fenced broker is missing from all of them.
+
+    `megabytes` limits the MB/s of the other process.
     """
     create_topic(cluster, "light", 6)
     create_topic(cluster, "heavy", 6)
-    program = (f"from harness import traffic; traffic.produce_for({cluster.bootstrap!r}, 'heavy', 6, {seconds + 10})")
+    program = (f"from harness import traffic; traffic.produce_for({cluster.bootstrap!r}, 'heavy', 6, {seconds + 10}, {megabytes})")
     heavy = subprocess.Popen(
         [sys.executable, "-c", program], cwd=Path(__file__).parent.parent, stdout=subprocess.PIPE, text=True)
     client, shrunk = admin(cluster), []
@@ -147,7 +152,7 @@ def beside_a_neighbour(cluster, seconds):
     watcher = threading.Thread(target=watch)
     watcher.start()
     taken = latencies(cluster, "light", 6, seconds, rate=1000, warm_up=5)
-    rates = [int(rate) for rate in heavy.communicate()[0].split()]
+    rates = [float(rate) for rate in heavy.communicate()[0].split()]
     watcher.join()
     return taken, sum(rates) / len(rates), sum(shrunk)
 

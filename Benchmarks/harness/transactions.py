@@ -5,6 +5,7 @@ figure."""
 
 import json
 import socket
+import statistics
 import struct
 import subprocess
 import time
@@ -12,8 +13,9 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 
-from . import traffic
+from . import jvm, traffic
 from .cluster import NODES
+from .warm_up import warmed
 
 PROGRAM = Path(__file__).resolve().parents[2] / ".build/release/transaction-load"
 NAMES = {"commit", "transaction-cpu", "transaction-pause", "read-committed", "transaction-load"}
@@ -23,7 +25,7 @@ PARTITIONS = 5
 def measure(kind, make, plan, wanted, found, say):
     """Adds the wanted figures to `found`."""
     if wanted & {"commit", "transaction-cpu", "read-committed"}:
-        with started(make()) as cluster:
+        with warmed(make, plan) as cluster:
             if "commit" in wanted:
                 found["commit-median"], found["commit-p99"], count = commits(
                     cluster, plan.transaction_warm_up[kind], plan.transaction_seconds)
@@ -36,25 +38,16 @@ def measure(kind, make, plan, wanted, found, say):
                 found["read-committed"] = read_committed(cluster, plan.committed, plan.committed_reads)
                 say(f"read_committed needs {found['read-committed']:.2f} times the CPU time of read_uncommitted")
     if "transaction-pause" in wanted and plan.transaction_kills[kind]:
-        with started(make()) as cluster:
+        with warmed(make, plan) as cluster:
             pauses = failover(cluster, plan.transaction_kills[kind], plan.transaction_observe[kind])
-            found["transaction-pause"] = max(pauses) * 1000
+            found["transaction-pause"] = statistics.median(pauses) * 1000
             say("longest pause of a transactional producer for each kill: "
                 + " ".join(f"{pause * 1000:.0f}" for pause in pauses) + " ms")
     if "transaction-load" in wanted:
-        cluster = make()
-        cluster.properties = "transaction.state.log.num.partitions=1\n"
         # A million ids do not fit into Kafka's usual heap here.
-        cluster.environment["KAFKA_HEAP_OPTS"] = "-Xmx2g"
-        with started(cluster):
+        with warmed(make, plan, "transaction.state.log.num.partitions=1\n", environment=jvm.environment("-Xmx2g")) as cluster:
             found["transaction-load"] = loading(cluster, plan.transactional_ids)
             say(f"{plan.transactional_ids} transactional ids are loaded in {found['transaction-load']:.2f} s")
-
-
-def started(cluster):
-    cluster.format()
-    cluster.start()
-    return cluster
 
 
 class Load:
