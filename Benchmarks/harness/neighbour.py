@@ -60,7 +60,7 @@ def measure(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[st
     """The light producer writes alone, beside a paced producer, and beside an unlimited producer."""
     seconds = plan.neighbour_seconds
     traffic.create_topic(cluster, "light", PARTITIONS)
-    alone = p99(traffic.latencies(cluster, "light", PARTITIONS, seconds, rate=1000, warm_up=3))
+    alone = p99(traffic.latencies(cluster, "light", PARTITIONS, seconds, rate=1000, warm_up=3, idempotent=True))
     offered = PACED_SHARE * disk_rate(cluster.directory.parent, plan.disk_seconds) / NODES
     os.sync()
     taken, rate, _ = traffic.beside_a_neighbour(cluster, seconds, offered)

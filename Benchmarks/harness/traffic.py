@@ -151,7 +151,7 @@ def beside_a_neighbour(cluster, seconds, megabytes=None):
 
     watcher = threading.Thread(target=watch)
     watcher.start()
-    taken = latencies(cluster, "light", 6, seconds, rate=1000, warm_up=5)
+    taken = latencies(cluster, "light", 6, seconds, rate=1000, warm_up=5, idempotent=True)
     rates = [float(rate) for rate in heavy.communicate()[0].split()]
     watcher.join()
     return taken, sum(rates) / len(rates), sum(shrunk)
