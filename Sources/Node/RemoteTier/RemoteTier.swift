@@ -280,7 +280,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     /// Applies the local retention to a replica. Blocks on the disk.
     func trim(_ partition: Partition, mayRoll: Bool) {
         guard partition.storage != .local, !self.lifetime.isCancelled else { return }
-        guard self.services.storeAge.allows(.retention(partition.storage)) else { return }
+        guard self.services.storeAge.allows(.retention(isLocal: partition.storage == .local)) else { return }
         self.changeLog(of: partition) { () throws(LogError) in
             let result = try partition.retain(
                 now: self.loop.clock.monotonic, time: self.loop.clock.wall, mayRoll: mayRoll)

@@ -158,12 +158,12 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
 
     public override func list(_ path: String) throws(FileSystemError) -> [Entry] {
         self.announce("list", of: path)
-        try self.disk.withLock { (disk) throws(FileSystemError) in try disk.list(Self.folder(path)) }
+        return try self.disk.withLock { (disk) throws(FileSystemError) in try disk.list(Self.folder(path)) }
     }
 
     public override func attributes(_ path: String) throws(FileSystemError) -> Attributes? {
         self.announce("attributes", of: path)
-        try self.disk.withLock { (disk) throws(FileSystemError) in try disk.attributes(path) }
+        return try self.disk.withLock { (disk) throws(FileSystemError) in try disk.attributes(path) }
     }
 
     public override func lock(_ path: String) throws(FileSystemError) -> any AnyObject & Sendable {
@@ -176,7 +176,7 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
 
     public override func volume(of path: String) throws(FileSystemError) -> Volume {
         self.announce("volume", of: path)
-        self.disk.withLock { $0.volume }
+        return self.disk.withLock { $0.volume }
     }
 }
 

@@ -197,8 +197,8 @@ struct StoreUpkeepTests {
         "Only a rollback stops upkeep, and it spares local topics and the first manifest of a leader",
         arguments: [FormerOwners.StoreAge.current, .older, .unexamined, .rolledBack, .unstamped])
     func rollback(age: FormerOwners.StoreAge) {
-        let harmless: [StoreUpkeep] = [.retention(.local), .manifest(isFirst: true)]
-        let risky: [StoreUpkeep] = [.retention(.tiered), .retention(.cloud), .manifest(isFirst: false), .collection]
+        let harmless: [StoreUpkeep] = [.retention(isLocal: true), .manifest(isFirst: true)]
+        let risky: [StoreUpkeep] = [.retention(isLocal: false), .manifest(isFirst: false), .collection]
         for upkeep in harmless { #expect(age.allows(upkeep)) }
         for upkeep in risky { #expect(age.allows(upkeep) == (age != .rolledBack)) }
     }

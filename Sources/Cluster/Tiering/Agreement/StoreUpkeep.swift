@@ -1,9 +1,7 @@
-package import Configuration
-
 /// Periodic work that relies on the store having every object that it has acknowledged.
 package enum StoreUpkeep: Sendable {
     /// Deletes local segments of a topic.
-    case retention(TopicStorage)
+    case retention(isLocal: Bool)
     /// Writes a manifest. `isFirst` until the leader has a confirmed manifest of its own.
     case manifest(isFirst: Bool)
     /// Deletes objects that no manifest names.
@@ -16,7 +14,7 @@ extension FormerOwners.StoreAge {
         guard self == .rolledBack else { return true }
         switch upkeep {
         // Manifests may list lost objects, so the local segments may be the only copy.
-        case .retention(let storage): return storage == .local
+        case .retention(let isLocal): return isLocal
         // The first manifest continues the store's. A later one could list lost segments, which no successor uploads again.
         case .manifest(let isFirst): return isFirst
         // The manifests of the older store need objects that are garbage to this broker.

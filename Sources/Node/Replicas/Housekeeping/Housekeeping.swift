@@ -244,7 +244,7 @@ package final class Housekeeping: Sendable {
 
     private func retainNow(_ partition: Partition, in index: Int) {
         guard self.isInService(partition, in: index) else { return }
-        guard self.services.storeAge.allows(.retention(partition.storage)) else { return }
+        guard self.services.storeAge.allows(.retention(isLocal: partition.storage == .local)) else { return }
         do throws(LogError) {
             let result = try partition.retain(now: self.loop.clock.monotonic, time: self.loop.clock.wall)
             try result.removable?.perform()

@@ -4,6 +4,7 @@ import FileSystem
 import History
 import KafkaProtocol
 import KafkaRecords
+import NodeAssembly
 import Replicas
 import SimulatedStorage
 
