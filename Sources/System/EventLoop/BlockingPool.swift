@@ -21,6 +21,8 @@ package final class BlockingPool: Sendable {
         mutating func pop() -> (@Sendable () -> Void)? {
             guard self.head < self.work.count else { return nil }
             let next = self.work[self.head]
+            // Work may hold the last reference to a file, which must not be closed under the lock.
+            self.work[self.head] = {}
             self.head += 1
             if self.head == self.work.count {
                 self.work.removeAll(keepingCapacity: self.head <= 1024)
