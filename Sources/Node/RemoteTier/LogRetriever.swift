@@ -78,7 +78,7 @@ final class LogRetriever: @unchecked Sendable {
         self.entries[partition.id]?.manifest = manifest
         if let manifest, !partition.retrieving(from: manifest) { return self.next(in: tier) }
         let (stored, store) = (manifest ?? Manifest(partition: partition.id), tier.storeID)
-        tier.offLoop(for: tier.lifetime) {
+        tier.offLoop(on: partition, for: tier.lifetime) {
             tier.changeLog(of: partition) { () throws(LogError) in
                 try partition.nextRetrieval(from: stored, store: store)
             }
@@ -97,7 +97,7 @@ final class LogRetriever: @unchecked Sendable {
             guard let object else {
                 return self.endTurn(of: partition, problem: partition.withAgreement { $0.missed(ticket.key) }, in: tier)
             }
-            tier.offLoop(for: tier.lifetime) {
+            tier.offLoop(on: partition, for: tier.lifetime) {
                 tier.changeLog(of: partition) { () throws(LogError) in try partition.retrieve(object, for: ticket) }
             } then: { outcome in
                 if case .some(nil) = outcome {

@@ -106,7 +106,7 @@ extension RemoteTier {
             }
             partition.adopt(manifest, store: self.storeID)
             self.endRefresh(of: partition.id)
-            self.offLoop(for: self.lifetime) {
+            self.offLoop(on: partition, for: self.lifetime) {
                 self.trim(partition, mayRoll: false)
             } then: {
             }

@@ -311,11 +311,15 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
 
     /// Runs `work` on a thread that may block on the disk, and then `completion` on the loop unless `scope` is
     /// cancelled.
+    ///
+    /// - Parameter partition: the replica whose files the work uses, if there is only one.
     package func offLoop<Value: Sendable>(
-        for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
+        on partition: Partition? = nil, for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
         then completion: @escaping @Sendable (Value) -> Void
     ) {
-        let isQueued = self.services.storageWork.offer {
+        let threads = self.services.storageWork
+        let pool = partition.map { threads.disk(of: $0).upkeep } ?? threads.pool
+        let isQueued = pool.submit {
             guard self.objects.isWanted(scope) else { return }
             let value = work()
             self.loop.execute {
@@ -323,6 +327,8 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
             }
         }
         guard !isQueued else { return }
-        self.objects.after(.milliseconds(10), for: scope) { self.offLoop(for: scope, work, then: completion) }
+        self.objects.after(.milliseconds(10), for: scope) {
+            self.offLoop(on: partition, for: scope, work, then: completion)
+        }
     }
 }

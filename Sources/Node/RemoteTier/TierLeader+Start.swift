@@ -60,7 +60,7 @@ extension TierLeader {
     private func replaceLog(by manifest: Manifest, cause: String) {
         let oldEnd = self.partition.localLog.endOffset
         let time = self.tier.loop.clock.wall
-        self.tier.offLoop(for: self.scope) {
+        self.tier.offLoop(on: self.partition, for: self.scope) {
             Result { () throws(LogError) in try self.partition.restart(from: manifest, heldIn: self.epoch, time: time) }
         } then: { result in
             switch result {
@@ -83,7 +83,7 @@ extension TierLeader {
         var writer = ManifestWriter(after: manifest, epoch: self.epoch, writeAheadLog: nil)
         writer.require(upTo: requiredEnd, anew: anew)
         guard self.view?.log.unverifiedOffset != nil else { return self.begin(writer) }
-        self.tier.offLoop(for: self.scope) {
+        self.tier.offLoop(on: self.partition, for: self.scope) {
             self.tier.changeLog(of: self.partition) { () throws(LogError) in try self.partition.noteVerified() } != nil
         } then: { [writer] isNoted in
             if isNoted { self.begin(writer) }

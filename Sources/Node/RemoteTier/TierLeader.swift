@@ -137,7 +137,7 @@ final class TierLeader: @unchecked Sendable {
     private func perform(_ upload: ManifestWriter.Upload, rate: Int64?, for scope: CancellationScope) {
         guard let draft = self.writer?.draft else { return }
         let (time, bytesMax) = (self.tier.loop.clock.wall, Int(min(rate ?? .max, Int64(Self.roundBytes))))
-        self.tier.offLoop(for: scope) {
+        self.tier.offLoop(on: self.partition, for: scope) {
             Result { () throws(LogError) in try self.read(upload.offsets, after: draft, bytesMax: bytesMax, time: time)
             }
         } then: { result in
@@ -273,7 +273,7 @@ final class TierLeader: @unchecked Sendable {
             if self.purpose == .tiered { _ = self.partition.release(self.epoch, now: now) }
             self.tier.services.recordDeletions.wake(self.partition.id)
             self.tier.observer?.confirmed(manifest)
-            self.tier.offLoop(for: self.scope) {
+            self.tier.offLoop(on: self.partition, for: self.scope) {
                 self.tier.trim(self.partition, mayRoll: false)
             } then: {
             }

@@ -65,7 +65,7 @@ final class ShareQueue: Sendable {
         if let instant = effects.timer { self.setTimer(instant) }
         switch effects.call {
         case nil: break
-        case .chooseStart: self.source.replication.storageWork.perform { self.chooseStart() }
+        case .chooseStart: self.source.replication.storageWork.perform(on: self.replica) { self.chooseStart() }
         case .coordinator(let operation, let argument):
             self.leader.coordinators.send(operation, self.key, argument, patience: Self.patience) { answer in
                 if operation == .read, answer.error == .noError { self.leader.checkOverrun(of: self, answer.state) }

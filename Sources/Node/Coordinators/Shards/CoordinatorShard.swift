@@ -92,7 +92,7 @@ package final class CoordinatorShard<Machine: CoordinatorMachine>: @unchecked Se
     private func load(in epoch: LeaderEpoch, into machine: @escaping @Sendable () -> Machine) {
         self.loadingEpoch = epoch
         let loader = CoordinatorLoader<Machine>(partition: self.partition, log: self.services.log)
-        self.services.storageWork.perform {
+        self.services.storageWork.perform(on: self.partition) {
             do throws(CoordinatorLoadError) {
                 let loaded = try loader.load(into: machine())
                 self.home.loop.execute { self.loaded(loaded, in: epoch) }

@@ -56,7 +56,7 @@ package struct ShareCoordinators: Sendable {
         case .prune(let offset):
             // The later snapshots must survive a power loss first. If the new log start offset does not, the next load
             // only reads more.
-            services.storageWork.perform {
+            services.storageWork.perform(on: partition) {
                 do throws(LogError) {
                     try services.storageWork.flushNow(partition)
                 } catch {

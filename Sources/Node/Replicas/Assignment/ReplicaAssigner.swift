@@ -28,8 +28,6 @@ package final class ReplicaAssigner: Sendable {
     private nonisolated(unsafe) var retired: [LogStore.RetiredLog] = []
     /// The demoted brokers of the last publication. Unsafe like `random`.
     private nonisolated(unsafe) var demoted: Set<NodeID> = []
-    /// Deletes files, so that changes of leadership do not wait for it.
-    private let deletions: WorkInTurn
     /// Moves replicas between log directories.
     package let mover: ReplicaMover
 
@@ -47,11 +45,9 @@ package final class ReplicaAssigner: Sendable {
         self.fetchers = fetchers
         self.topics = TopicPolicies(configuration: services.configuration, producerTally: services.producerTally)
         self.random = SeededRandom(seed: seed)
-        self.deletions = WorkInTurn(pool: services.storageWork.pool)
         self.placements = DirectoryAssignmentSender(services: services, log: services.log)
         self.mover = ReplicaMover(
-            loop: loop, services: services, store: store, placements: self.placements, deletions: self.deletions,
-            seed: ~seed)
+            loop: loop, services: services, store: store, placements: self.placements, seed: ~seed)
         store.cordon(services.dynamic.withLock { $0.cordonedDirectories })
     }
 
@@ -80,7 +76,10 @@ package final class ReplicaAssigner: Sendable {
         if !self.retired.isEmpty {
             // The replica of an existing topic may return, even to another log directory. Its old log must not.
             self.store.synchronize(self.retired.filter { image.topic(id: $0.topicID) != nil })
-            self.deletions.perform { [store, retired] in store.delete(retired) }
+            for (index, disk) in self.services.storageWork.disks.enumerated() {
+                let logs = self.retired.filter { $0.directory == index }
+                if !logs.isEmpty { disk.deletions.perform { [store] in store.delete(logs) } }
+            }
             self.retired = []
         }
     }

@@ -36,7 +36,6 @@ package final class ReplicaMover: Sendable {
     private let services: ReplicaServices
     private let store: LogStore
     private let placements: DirectoryAssignmentSender
-    private let deletions: WorkInTurn
     private let threadCount: Int
     // Unsafe: only the storage loop accesses it; every entry point asserts that.
     private nonisolated(unsafe) var state: State
@@ -50,14 +49,13 @@ package final class ReplicaMover: Sendable {
 
     init(
         loop: EventLoop, services: ReplicaServices, store: LogStore, placements: DirectoryAssignmentSender,
-        deletions: WorkInTurn, seed: UInt64
+        seed: UInt64
     ) {
         let configuration = ReplicaMoveConfiguration(services.configuration.layers)
         self.loop = loop
         self.services = services
         self.store = store
         self.placements = placements
-        self.deletions = deletions
         self.threadCount = max(1, min(configuration.moveThreadCount ?? store.directories.count, Self.threadCountMax))
         var moves = ReplicaMoves(workingCountMax: self.threadCount)
         _ = moves.setThrottle(bytesPerSecond: configuration.moveBytesPerSecondMax, now: Instant(nanoseconds: 0))
@@ -274,7 +272,7 @@ package final class ReplicaMover: Sendable {
         }
         _ = self.loop.schedule(after: Self.deleteDelay) {
             guard !self.state.isStopped else { return files.discard() }
-            self.deletions.perform { [store = self.store] in
+            self.services.storageWork.disks[source].deletions.perform { [store = self.store] in
                 files.discard()
                 store.deleteRenamed(folder, in: source)
             }
@@ -286,7 +284,9 @@ package final class ReplicaMover: Sendable {
         do throws(LogError) {
             let folder = try self.store.retire(
                 future: future.folder, in: target, id: .random(using: &self.state.random))
-            self.deletions.perform { [store] in store.deleteRenamed(folder, in: target) }
+            self.services.storageWork.disks[target].deletions.perform { [store] in
+                store.deleteRenamed(folder, in: target)
+            }
         } catch {
             self.services.log.error(
                 "cannot rename a future log",

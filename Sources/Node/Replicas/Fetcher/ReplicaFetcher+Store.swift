@@ -40,7 +40,9 @@ extension ReplicaFetcher {
         }
         tier.refresh(partition) {
             self.loop.execute {
-                self.performOffLoop(restart) { self.continueAtEnd(of: partition, $0, leaderEpoch: epoch) }
+                self.performOffLoop(on: partition, restart) {
+                    self.continueAtEnd(of: partition, $0, leaderEpoch: epoch)
+                }
             }
         }
     }
@@ -112,7 +114,7 @@ extension ReplicaFetcher {
     private func startAnew(_ partition: Partition, at start: Offset, lackingEnd: Offset, leaderEpoch: LeaderEpoch) {
         guard self.isChecking(partition, leaderEpoch: leaderEpoch) else { return }
         let end = partition.progress.log.endOffset
-        self.performOffLoop {
+        self.performOffLoop(on: partition) {
             partition.truncate(.restart(at: start), endOffset: end, leaderEpoch: leaderEpoch)
         } then: { progress in
             guard progress.error == .noError else { return self.checkAgain(partition, leaderEpoch: leaderEpoch) }

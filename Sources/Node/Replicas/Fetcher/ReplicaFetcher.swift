@@ -298,7 +298,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             ["partition": LogValue(partition.topicPartition), "offset": LogValue(base)])
         // The restart waits for the disk. The partition is left out of the fetches meanwhile, as during a flush.
         self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
-        self.performOffLoop {
+        self.performOffLoop(on: partition) {
             var result = partition.truncate(.restart(at: base), endOffset: offset, leaderEpoch: leaderEpoch)
             if result.error == .noError {
                 self.warn(of: result.tail, in: partition)
@@ -449,7 +449,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         _ truncate: @escaping @Sendable () -> FollowerProgress
     ) {
         let end = partition.progress.log.endOffset
-        self.performOffLoop(truncate) { progress in
+        self.performOffLoop(on: partition, truncate) { progress in
             if progress.error == .noError {
                 self.log.info(
                     "truncated log",
@@ -478,20 +478,15 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
             ["partition": LogValue(partition.topicPartition), "files": LogValue("*" + tail.suffix)])
     }
 
-    /// How long work waits if the queue of the storage threads is full.
-    private static let queueRetryDelay = Interval.milliseconds(10)
-
-    /// Runs `work` on a thread that may block on the disk, never on the loop, and then `completion` on the loop.
+    /// Runs `work` on a thread of the partition's disk, and then `completion` on the loop.
     func performOffLoop(
-        _ work: @escaping @Sendable () -> FollowerProgress,
+        on partition: Partition, _ work: @escaping @Sendable () -> FollowerProgress,
         then completion: @escaping @Sendable (FollowerProgress) -> Void
     ) {
-        let isQueued = self.services.storageWork.offer {
+        self.services.storageWork.perform(on: partition) {
             let progress = work()
             self.loop.execute { completion(progress) }
         }
-        guard !isQueued, !self.isStopped else { return }
-        _ = self.loop.schedule(after: Self.queueRetryDelay) { self.performOffLoop(work, then: completion) }
     }
 
     /// Requests the leader's log start and end offsets after OFFSET_OUT_OF_RANGE.

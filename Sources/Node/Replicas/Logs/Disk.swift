@@ -12,6 +12,8 @@ package final class Disk: Sendable {
     /// Loads pages ahead of readers. A slow load must not delay `releases`.
     let readAhead: WorkInTurn
     let releases: WorkInTurn
+    /// Deletes the files of logs, so that changes of leadership do not wait for it.
+    let deletions: WorkInTurn
 
     package init(pools: DiskPools, clock: NodeClock) {
         self.reads = pools.reads
@@ -19,6 +21,7 @@ package final class Disk: Sendable {
         self.writer = LogWriter(pool: pools.writes, clock: clock)
         self.readAhead = WorkInTurn(pool: pools.upkeep)
         self.releases = WorkInTurn(pool: pools.upkeep)
+        self.deletions = WorkInTurn(pool: pools.upkeep)
     }
 }
 

@@ -10,7 +10,7 @@ extension LogStore {
     package struct RetiredLog: Sendable {
         fileprivate let id: TopicIDPartition
         fileprivate let folder: PartitionFolder
-        fileprivate let directory: Int
+        let directory: Int
         /// Whether all files stay: those of a `ClosedCache`, or of a log that may have the only copy of records.
         fileprivate let isKept: Bool
 
@@ -79,7 +79,7 @@ extension LogStore {
                     "cannot delete log", ["partition": LogValue(log.folder.partition), "error": LogValue(failure)])
                 continue
             }
-            self.retiredPlaces.withLock { $0[log.id] = nil }
+            self.retiredPlaces.withLock { if $0[log.id] == log.directory { $0[log.id] = nil } }
             if !log.isKept { self.delete(log.folder, in: self.directories[log.directory].directory) }
         }
     }

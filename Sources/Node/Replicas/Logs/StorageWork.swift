@@ -36,8 +36,21 @@ package final class StorageWork: Sendable {
     /// job for each request.
     package func perform(_ work: @escaping @Sendable () -> Void) { self.pool.enqueue(work) }
 
-    /// Executes `work` on one of the threads. Returns false without executing it if the queue is full.
-    package func offer(_ work: @escaping @Sendable () -> Void) -> Bool { self.pool.submit(work) }
+    /// Like `perform`, for work on the files of a replica. A hung disk then takes only its own threads.
+    package func perform(on partition: Partition, _ work: @escaping @Sendable () -> Void) {
+        self.disk(of: partition).upkeep.enqueue(work)
+    }
+
+    /// Groups items by the disks of their replicas, and leaves out items without a replica. No group is empty.
+    package func byDisk<Item>(_ items: some Sequence<Item>, replica: (Item) -> Partition?) -> [(
+        disk: Disk, items: [Item]
+    )] {
+        var groups = self.disks.map { (disk: $0, items: [Item]()) }
+        for item in items {
+            if let partition = replica(item) { groups[partition.diskIndex].items.append(item) }
+        }
+        return groups.filter { !$0.items.isEmpty }
+    }
 
     /// Calls `work` for each item of each group and waits for all of them. Each group uses up to the given number of
     /// threads. Must not be called on a loop that serves clients.
@@ -66,7 +79,7 @@ package final class StorageWork: Sendable {
     ///
     /// After an I/O error, the log directory is marked as failed, and the waiting requests receive an error.
     func performDueFlush(of partition: Partition, completion: @escaping @Sendable () -> Void = {}) {
-        self.disk(of: partition).upkeep.enqueue {
+        self.perform(on: partition) {
             do {
                 while try partition.performDueFlush(now: self.clock.monotonic) {}
                 completion()
@@ -124,7 +137,7 @@ package final class StorageWork: Sendable {
     /// After an I/O error, the log directory is marked as failed, because the content of its files is unknown.
     func flush(_ partition: Partition) {
         guard self.queuedFlushes.withLock({ $0.insert(ObjectIdentifier(partition)).inserted }) else { return }
-        self.disk(of: partition).upkeep.enqueue {
+        self.perform(on: partition) {
             self.queuedFlushes.withLock { _ = $0.remove(ObjectIdentifier(partition)) }
             do {
                 try self.flushNow(partition)
