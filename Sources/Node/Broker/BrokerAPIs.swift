@@ -21,6 +21,8 @@ package enum BrokerAPIs {
             disks: source.disks)
         let epochs = OffsetForLeaderEpochHandler(replicas: source.replicas)
         let deletions = DeleteRecordsHandler(replicas: source.replicas, waits: replication.recordDeletions, tier: tier)
+        let directories = DescribeLogDirsHandler(
+            replicas: replication.replicas, store: store, turns: WorkInTurn(pool: replication.storageWork.pool))
         let large = threads.proportional
         return Self.onBroker([
             ServedAPI(.fetch, FetchHandler.versions) { try fetch.handle($0) },
@@ -30,7 +32,7 @@ package enum BrokerAPIs {
             },
             ServedAPI(.deleteRecords, DeleteRecordsRequest.validVersions) { try deletions.handle($0) },
             ServedAPI(.describeLogDirs, DescribeLogDirsRequest.validVersions, largeRequests: threads.always) {
-                try DescribeLogDirsHandler(replicas: replication.replicas, store: store).handle($0)
+                try directories.handle($0)
             },
             ServedAPI(.alterReplicaLogDirs, AlterReplicaLogDirsRequest.validVersions, largeRequests: large) {
                 try AlterReplicaLogDirsHandler(mover: mover).handle($0)

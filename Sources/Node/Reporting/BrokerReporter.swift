@@ -61,9 +61,7 @@ package final class BrokerReporter: NodeComponent {
         calls.serve(.report) { _, reply in self.compute(reply) { self.report().payload } }
         calls.serve(.groups) { _, reply in self.groups(reply) }
         calls.serve(.clients) { _, reply in self.clients(reply) }
-        calls.serve(.lag) { payload, reply in
-            replication.storageWork.perform { reply(Self.answer(payload, with: self.logs)) }
-        }
+        calls.serve(.lag) { payload, reply in replication.storageWork.perform { self.logs(payload, reply) } }
         calls.serve(.rebalances) { payload, reply in
             reply(Self.answer(payload) { coordinators.rebalances.current[GroupID($0)].map(Rebalance.init) })
         }
@@ -128,8 +126,27 @@ package final class BrokerReporter: NodeComponent {
             bytes: figures.remoteBytes, lagBytes: figures.pendingBytes, lagRecords: figures.pendingRecords)
     }
 
-    private func logs(_ places: [LogPlace]) -> UnreadLogs {
-        UnreadLogs(places.map { self.replication.replicas[$0.partition]?.unreadLog(from: $0.offset) })
+    /// Each disk scans its own logs.
+    private func logs(_ payload: ByteSlice, _ reply: @escaping NodeCalls.Reply) {
+        let places: [LogPlace]
+        do {
+            places = try [LogPlace](payload: payload)
+        } catch {
+            return reply(.failure(.refused(.invalidRequest)))
+        }
+        let replicas: [Partition?] = places.map { self.replication.replicas[$0.partition] }
+        let groups = self.replication.storageWork.byDisk(places.indices) { replicas[$0] }
+        let collected = CollectedParts<[(Int, UnreadLog?)]>(count: groups.count) { parts in
+            var logs = [UnreadLog?](repeating: nil, count: places.count)
+            for (index, log) in parts.joined() { logs[index] = log }
+            reply(.success(UnreadLogs(logs).payload))
+        }
+        for (number, group) in groups.enumerated() {
+            let isQueued = group.disk.upkeep.submit {
+                collected.add(group.items.map { ($0, replicas[$0]?.unreadLog(from: places[$0].offset)) }, at: number)
+            }
+            if !isQueued { collected.add([], at: number) }
+        }
     }
 
     // MARK: - Groups

@@ -12,6 +12,8 @@ import Serving
 struct DescribeLogDirsHandler: Sendable {
     let replicas: ReplicaRegistry
     let store: LogStore
+    /// Each request asks all disks for their free space. A hung disk must take only one thread.
+    let turns: WorkInTurn
 
     func handle(_ request: Request) throws {
         let message = try request.decode(DescribeLogDirsRequest.self)
@@ -23,9 +25,11 @@ struct DescribeLogDirsHandler: Sendable {
             let name = partition.topicPartition
             return wanted.map { $0[name.topic]?.contains(name.partition) ?? false } ?? true
         }
-        var response = DescribeLogDirsResponse()
-        response.results = self.store.usage(by: selected).map(self.entry)
-        request.respond(response)
+        self.turns.perform {
+            var response = DescribeLogDirsResponse()
+            response.results = self.store.usage(by: selected).map(self.entry)
+            request.respond(response)
+        }
     }
 
     private func entry(_ usage: DirectoryUsage) -> DescribeLogDirsResponse.DescribeLogDirsResult {

@@ -11,7 +11,6 @@ import Networking
 import Replicas
 import Replication
 import Serving
-import Synchronization
 
 /// ListOffsets, key 2, versions 0-11: offsets by timestamp.
 ///
@@ -27,45 +26,18 @@ struct ListOffsetsHandler: Sendable {
 
     static let versions: ClosedRange<Int16> = 0...11
 
-    /// A query whose result may be in the object store.
-    private struct RemoteSearch: Sendable {
+    private typealias Answer = ListOffsetsResponse.ListOffsetsPartitionResponse
+
+    /// A query by timestamp, which may need the disk and the object store.
+    private struct Search: Sendable {
         let name: TopicPartition
+        let wanted: ListOffsetsRequest.ListOffsetsPartition
         let partition: Partition
         let query: OffsetQuery
-        let local: Result<TimestampedOffset, OffsetQueryError>
     }
 
     func handle(_ request: Request) throws {
         let message = try request.decode(ListOffsetsRequest.self)
-        // A lookup by timestamp may block on the disk.
-        let mustWait = message.topics.contains {
-            $0.partitions.contains { $0.timestamp >= 0 || $0.timestamp == ListOffsetsTimestamp.maxTimestamp }
-        }
-        guard mustWait, !request.mayWait else {
-            self.answer(request, message)
-            return
-        }
-        let work: @Sendable () -> Void = { self.answer(request, message) }
-        if self.onlyDisk(of: message)?.submit(work) != true { self.replication.storageWork.perform(work) }
-    }
-
-    /// Nil unless the partitions are all on one disk. One thread does all searches, and the thread of a disk must not wait for
-    /// another disk.
-    private func onlyDisk(of message: ListOffsetsRequest) -> ReadQueue? {
-        var found: ReadQueue?
-        for topic in message.topics {
-            for wanted in topic.partitions {
-                let name = TopicPartition(topic: topic.name, partition: wanted.partitionIndex)
-                guard case .here(let replica) = self.replicas.replica(name) else { continue }
-                let queue = self.disks.queue(of: replica)
-                if let found, found !== queue { return nil }
-                found = queue
-            }
-        }
-        return found
-    }
-
-    private func answer(_ request: Request, _ message: ListOffsetsRequest) {
         var seen: Set<TopicPartition> = []
         var duplicates: Set<TopicPartition> = []
         for topic in message.topics {
@@ -75,7 +47,7 @@ struct ListOffsetsHandler: Sendable {
             }
         }
         var response = ListOffsetsResponse()
-        var searches: [RemoteSearch] = []
+        var searches: [Search] = []
         response.topics = message.topics.map { topic in
             var answer = ListOffsetsResponse.ListOffsetsTopicResponse()
             answer.name = topic.name
@@ -95,49 +67,62 @@ struct ListOffsetsHandler: Sendable {
             }
             return answer
         }
-        guard !searches.isEmpty, let coldReads = self.coldReads else {
-            return request.respond(response)
-        }
-        self.complete(response, to: request, message, by: searches, in: coldReads)
+        guard !searches.isEmpty else { return request.respond(response) }
+        self.complete(response, to: request, by: searches, timeout: self.remoteTimeout(of: message))
     }
 
-    /// Responds when all searches have ended. No thread waits for them.
-    private func complete(
-        _ local: ListOffsetsResponse, to request: Request, _ message: ListOffsetsRequest, by searches: [RemoteSearch],
-        in coldReads: ColdReads
-    ) {
+    private func remoteTimeout(of message: ListOffsetsRequest) -> Interval {
+        guard message.timeoutMs <= 0 else { return .milliseconds(Int64(message.timeoutMs)) }
         var layers = self.replication.configuration.layers
         let image = self.metadata.current.image
         layers.dynamicDefault = image.configuration(of: .defaultBroker)
         layers.dynamicBroker = image.configuration(of: .broker(self.replication.configuration.nodeID))
-        let timeout =
-            message.timeoutMs > 0
-            ? .milliseconds(Int64(message.timeoutMs)) : TieringConfiguration(layers).listOffsetsTimeout
-        let results = Mutex<[TopicPartition: Result<TimestampedOffset, OffsetQueryError>]>([:])
-        let count = searches.count
-        for search in searches {
-            let target: ColdReads.SearchTarget =
-                search.query.timestamp >= 0 ? .notOlderThan(search.query.timestamp) : .newest
-            coldReads.search(target, in: search.partition, for: request.caller.account, timeout: timeout) { outcome in
-                let result = outcome.flatMap {
-                    search.partition.offset(for: search.query, local: search.local, remote: $0)
+        return TieringConfiguration(layers).listOffsetsTimeout
+    }
+
+    /// Responds when all searches have ended. Each disk does its own searches, and no thread waits for another disk.
+    private func complete(_ known: ListOffsetsResponse, to request: Request, by searches: [Search], timeout: Interval) {
+        let collected = CollectedParts<Answer>(count: searches.count) { answers in
+            let found = Dictionary(zip(searches.map(\.name), answers)) { first, _ in first }
+            var response = known
+            for (index, topic) in known.topics.enumerated() {
+                response.topics[index].partitions = topic.partitions.map {
+                    found[TopicPartition(topic: topic.name, partition: $0.partitionIndex)] ?? $0
                 }
-                let all = results.withLock { results in
-                    results[search.name] = result
-                    return results.count == count ? results : nil
-                }
-                guard let all else { return }
-                var response = local
-                for (index, topic) in message.topics.enumerated() {
-                    for (place, wanted) in topic.partitions.enumerated() {
-                        guard let result = all[TopicPartition(topic: topic.name, partition: wanted.partitionIndex)]
-                        else { continue }
-                        response.topics[index].partitions[place] = Self.answer(
-                            result, wanted, version: request.apiVersion)
-                    }
-                }
-                request.respond(response)
             }
+            request.respond(response)
+        }
+        let groups = self.replication.storageWork.byDisk(searches.indices) { searches[$0].partition }
+        for (_, places) in groups {
+            let isQueued = self.disks.queue(of: searches[places[0]].partition).submit {
+                for place in places {
+                    self.perform(searches[place], for: request, timeout: timeout) { collected.add($0, at: place) }
+                }
+            }
+            guard !isQueued else { continue }
+            for place in places { collected.add(Self.refusal(.kafkaStorageError, searches[place].wanted), at: place) }
+        }
+    }
+
+    /// Blocks on the disk, but not on the object store.
+    private func perform(
+        _ search: Search, for request: Request, timeout: Interval, completion: @escaping @Sendable (Answer) -> Void
+    ) {
+        let (partition, query, version) = (search.partition, search.query, request.apiVersion)
+        let local = partition.offset(for: query)
+        if case .success(let found) = local, found.timestamp >= 0 {
+            self.replication.storageWork.pageCache.searched(partition, inSegmentWith: found.offset)
+        }
+        guard partition.needsRemoteSearch(for: query, local: local) else {
+            return completion(Self.answer(local, search.wanted, version: version))
+        }
+        guard let coldReads = self.coldReads else {
+            return completion(Self.refusal(.offsetMovedToTieredStorage, search.wanted))
+        }
+        let target: ColdReads.SearchTarget = query.timestamp >= 0 ? .notOlderThan(query.timestamp) : .newest
+        coldReads.search(target, in: partition, for: request.caller.account, timeout: timeout) { outcome in
+            let result = outcome.flatMap { partition.offset(for: query, local: local, remote: $0) }
+            completion(Self.answer(result, search.wanted, version: version))
         }
     }
 
@@ -154,8 +139,8 @@ struct ListOffsetsHandler: Sendable {
 
     private static func refusal(
         _ error: ErrorCode, _ wanted: ListOffsetsRequest.ListOffsetsPartition
-    ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
-        var answer = ListOffsetsResponse.ListOffsetsPartitionResponse()
+    ) -> Answer {
+        var answer = Answer()
         answer.partitionIndex = wanted.partitionIndex
         answer.errorCode = error
         answer.offset = .unknown
@@ -165,7 +150,7 @@ struct ListOffsetsHandler: Sendable {
 
     private func segmentOffsets(
         _ partition: Partition, _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ query: OffsetQuery
-    ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
+    ) -> Answer {
         switch partition.segmentOffsets(
             for: query, now: self.replication.clock.wall, countMax: Int(wanted.maxNumOffsets))
         {
@@ -180,8 +165,8 @@ struct ListOffsetsHandler: Sendable {
 
     private func answer(
         _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ name: TopicPartition, _ message: ListOffsetsRequest,
-        version: Int16, searches: inout [RemoteSearch]
-    ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
+        version: Int16, searches: inout [Search]
+    ) -> Answer {
         switch self.replicas.replica(name) {
         case .missing(let error):
             return Self.refusal(error, wanted)
@@ -194,23 +179,19 @@ struct ListOffsetsHandler: Sendable {
                     ? .logEnd : message.isolationLevel == 1 ? .lastStable : .highWatermark,
                 leaderOnly: !isDebug)
             if version == 0 { return self.segmentOffsets(partition, wanted, query) }
-            let local = partition.offset(for: query)
-            if case .success(let found) = local, found.timestamp >= 0 {
-                self.replication.storageWork.pageCache.searched(partition, inSegmentWith: found.offset)
+            guard wanted.timestamp >= 0 || wanted.timestamp == ListOffsetsTimestamp.maxTimestamp else {
+                return Self.answer(partition.offset(for: query), wanted, version: version)
             }
-            if partition.needsRemoteSearch(for: query, local: local) {
-                searches.append(RemoteSearch(name: name, partition: partition, query: query, local: local))
-                // A broker without a store cannot search.
-                return Self.refusal(.offsetMovedToTieredStorage, wanted)
-            }
-            return Self.answer(local, wanted, version: version)
+            searches.append(Search(name: name, wanted: wanted, partition: partition, query: query))
+            // `complete` replaces this answer.
+            return Self.refusal(.offsetNotAvailable, wanted)
         }
     }
 
     private static func answer(
         _ result: Result<TimestampedOffset, OffsetQueryError>, _ wanted: ListOffsetsRequest.ListOffsetsPartition,
         version: Int16
-    ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
+    ) -> Answer {
         switch result {
         case .failure(let error):
             let isOld = version < 5 && error.code == ErrorCode.offsetNotAvailable

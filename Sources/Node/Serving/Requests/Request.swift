@@ -48,8 +48,6 @@ package struct Request: Sendable {
     package var throttle: ClientThrottle?
     /// The loop for large requests, if it handles this one.
     package private(set) var largeRequestLoop: EventLoop?
-    /// Whether the handler runs on a thread that may wait for the disk.
-    package private(set) var mayWait = false
     /// The maximum number of array elements in the body: `decode` throws `tooManyElements` if there are more.
     package var elementsMax = Int.max
 
@@ -106,13 +104,6 @@ package struct Request: Sendable {
         message.encode(into: &writer, version: self.apiVersion)
         var request = self
         request.bytes = (writer.finish(), bodyStart)
-        return request
-    }
-
-    /// The request for a thread that may wait for the disk.
-    var allowedToWait: Request {
-        var request = self
-        request.mayWait = true
         return request
     }
 

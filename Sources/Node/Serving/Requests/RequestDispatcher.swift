@@ -129,7 +129,6 @@ package final class RequestDispatcher: FrameHandler {
             try self.apiVersions.handle(request, table: self.table)
         } else if try self.gate.admit(request) {
             if let large = api.largeRequests, frame.count > large.loopBytesMax {
-                request = request.allowedToWait
                 large.threads.perform { [request, api] in Self.handle(request, by: api, on: large) }
             } else {
                 request.elementsMax = self.largeRequests == nil ? Self.controllerElementsMax : Self.loopElementsMax
