@@ -44,7 +44,7 @@ final class DiskRead: Sendable {
     private let parts: [Part]
     private let usesTLS: Bool
     private let loadsPages: Bool
-    private let isLate = Atomic(false)
+    private let lateness = Mutex<(isLate: Bool, memory: LateMemory.Reservation?)>((false, nil))
     private let finished = Mutex<[Part]?>(nil)
 
     /// - Parameter loadsPages: whether records that are not copied are read into the page cache, so that a slow disk shows
@@ -63,7 +63,8 @@ final class DiskRead: Sendable {
     /// Nil until the read has ended.
     var results: [Part]? { self.finished.withLock { $0 } }
 
-    func markLate() { self.isLate.store(true, ordering: .relaxed) }
+    /// - Parameter memory: stays reserved until the read and all its copies are released.
+    func markLate(with memory: LateMemory.Reservation?) { self.lateness.withLock { $0 = (true, memory) } }
 
     /// If the queue is full, the read ends at once with an error after which clients retry.
     func begin() {
@@ -89,8 +90,12 @@ final class DiskRead: Sendable {
             }
             if self.loadsPages, case .file(let region) = parts[index].reply.records { region.load() }
         }
-        if self.isLate.load(ordering: .relaxed) {
-            for index in parts.indices { copyRecords(at: index, bytesMax: self.lateByteCount) }
+        let (isLate, memory) = self.lateness.withLock { $0 }
+        for index in parts.indices where isLate {
+            copyRecords(at: index, bytesMax: self.lateByteCount)
+            if let memory, case .file(let copy) = parts[index].reply.records, copy.owner.isInMemory {
+                parts[index].reply.records = .file(memory.covering(copy))
+            }
         }
         self.finish(parts)
     }

@@ -12,17 +12,6 @@ final class DiskReaders: Sendable {
         let others: ReadQueue
     }
 
-    private struct LateRead {
-        let read: DiskRead
-        /// Nil for a follower. There are few followers, so their memory is not counted.
-        let account: Account?
-    }
-
-    private struct LateReads {
-        var byConnection: [UInt64: [LateRead]] = [:]
-        var memory = SharedBudget(limit: DiskReaders.lateBytesMax)
-    }
-
     /// Half of the threads of `Disk.reads`. Followers in the ISR have a half of their own, because producers wait for them. The
     /// cold reads of consumers and new replicas take only the other half.
     private static let threadsPerQueue = 4
@@ -33,7 +22,9 @@ final class DiskReaders: Sendable {
 
     private let storageWork: StorageWork
     private let queues: [ObjectIdentifier: Queues]
-    private let late = Mutex(LateReads())
+    private let memory = LateMemory(capacity: DiskReaders.lateBytesMax)
+    /// By connection.
+    private let late = Mutex<[UInt64: [DiskRead]]>([:])
     /// Spares fetches the lock while all disks are fast.
     private let lateCount = Atomic(0)
 
@@ -59,30 +50,31 @@ final class DiskReaders: Sendable {
     }
 
     /// Keeps a read for the next fetches of a connection. Returns false if the account has no memory left. Only on `loop`.
+    ///
+    /// - Parameter account: nil for a follower. There are few followers, so their memory is not counted.
     func keep(_ read: DiskRead, for connection: UInt64, of account: Account?, on loop: EventLoop) -> Bool {
-        let isKept = self.late.withLock { late in
-            if let account, !late.memory.take(read.lateByteCount, for: account) { return false }
-            late.byConnection[connection, default: []].append(LateRead(read: read, account: account))
+        let reservation = account.flatMap { self.memory.reserve(read.lateByteCount, for: $0) }
+        guard account == nil || reservation != nil else { return false }
+        self.late.withLock { late in
+            late[connection, default: []].append(read)
             self.lateCount.add(1, ordering: .relaxed)
-            return true
         }
-        guard isKept else { return false }
-        read.markLate()
+        read.markLate(with: reservation)
         self.expireLater(read, of: connection, on: loop)
         return true
     }
 
     func lateReads(of connection: UInt64) -> [DiskRead] {
         guard self.lateCount.load(ordering: .relaxed) > 0 else { return [] }
-        return self.late.withLock { $0.byConnection[connection]?.map(\.read) ?? [] }
+        return self.late.withLock { $0[connection] ?? [] }
     }
 
     func forget(_ read: DiskRead, of connection: UInt64) {
         self.late.withLock { late in
-            guard var reads = late.byConnection[connection], let index = reads.firstIndex(where: { $0.read === read })
+            guard var reads = late[connection], let index = reads.firstIndex(where: { $0 === read })
             else { return }
-            if let account = reads.remove(at: index).account { late.memory.add(-read.lateByteCount, for: account) }
-            late.byConnection[connection] = reads.isEmpty ? nil : reads
+            reads.remove(at: index)
+            late[connection] = reads.isEmpty ? nil : reads
             self.lateCount.subtract(1, ordering: .relaxed)
         }
     }
@@ -93,8 +85,8 @@ final class DiskReaders: Sendable {
             queues.inSync.abandon()
             queues.others.abandon()
         }
-        let reads = self.late.withLock { exchange(&$0.byConnection, with: [:]) }
-        for late in reads.values.joined() { late.read.ended.abandon() }
+        let reads = self.late.withLock { exchange(&$0, with: [:]) }
+        for read in reads.values.joined() { read.ended.abandon() }
     }
 
     private func expireLater(_ read: DiskRead, of connection: UInt64, on loop: EventLoop) {

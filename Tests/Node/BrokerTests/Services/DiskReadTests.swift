@@ -14,7 +14,8 @@ import Testing
 struct DiskReadTests {
     /// The replies for regions of these sizes at the start of a file.
     private func replies(
-        _ sizes: [Int], fileSize: Int = 600_000, usesTLS: Bool = false, isLate: Bool = false, isStopped: Bool = false
+        _ sizes: [Int], fileSize: Int = 600_000, usesTLS: Bool = false, isLate: Bool = false, isStopped: Bool = false,
+        memory: LateMemory.Reservation? = nil
     ) throws -> [FetchReply] {
         let disk = SimulatedFileSystem()
         try disk.createDirectory("/data")
@@ -30,7 +31,7 @@ struct DiskReadTests {
         }
         let pool = try BlockingPool(threadCount: 1)
         let read = DiskRead(parts, queue: ReadQueue(pool: pool, threadCountMax: 1), usesTLS: usesTLS, loadsPages: true)
-        if isLate { read.markLate() }
+        if isLate { read.markLate(with: memory) }
         if isStopped { pool.stop() }
         read.begin()
         pool.stop()
@@ -45,6 +46,18 @@ struct DiskReadTests {
         let late = try self.replies(sizes, isLate: true)
         #expect(late.map(\.records.needsDisk) == [false, false, false])
         #expect(late.map(\.byteCount) == sizes)
+    }
+
+    @Test("counts late copies until their response releases them")
+    func lateMemory() throws {
+        let memory = LateMemory(capacity: 1_200_000)
+        func reserve() -> LateMemory.Reservation? { memory.reserve(600_000, for: Account(of: "a")) }
+        func hasRoomBesideCopies() throws -> Bool {
+            let replies = try self.replies([600_000], isLate: true, memory: reserve())
+            return withExtendedLifetime(replies) { reserve() != nil }
+        }
+        #expect(try !hasRoomBesideCopies())
+        #expect(reserve() != nil)
     }
 
     @Test("fails only the partition whose file is too short, and all partitions without a thread")

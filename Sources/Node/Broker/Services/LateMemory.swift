@@ -1,0 +1,62 @@
+import ApusCore
+import KafkaPrimitives
+import Synchronization
+
+/// Limits the memory for the copies of late reads, until their last byte is sent. Each account has a share. Thread-safe.
+final class LateMemory: Sendable {
+    /// Memory that is counted as long as this object lives.
+    final class Reservation: Sendable {
+        private let byteCount: Int
+        private let account: Account
+        private let memory: LateMemory
+
+        fileprivate init(_ byteCount: Int, for account: Account, in memory: LateMemory) {
+            self.byteCount = byteCount
+            self.account = account
+            self.memory = memory
+        }
+
+        deinit { self.memory.release(self.byteCount, of: self.account) }
+
+        /// The same bytes as `copy`, which is in memory. They keep the reservation alive.
+        func covering(_ copy: FileRegion) -> FileRegion {
+            FileRegion(
+                owner: CountedCopy(copy.owner, reservation: self), descriptor: -1, offset: copy.offset,
+                count: copy.count)
+        }
+    }
+
+    private final class CountedCopy: RegionFile {
+        let base: any RegionFile
+        let reservation: Reservation
+
+        init(_ base: any RegionFile, reservation: Reservation) {
+            self.base = base
+            self.reservation = reservation
+        }
+
+        var isInMemory: Bool { true }
+
+        func forEachSlice(at offset: Int64, count: Int, _ body: (ByteSlice) -> Void) {
+            self.base.forEachSlice(at: offset, count: count, body)
+        }
+
+        func readRegion(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int {
+            self.base.readRegion(into: room, at: offset)
+        }
+    }
+
+    private let shares: Mutex<SharedBudget>
+
+    init(capacity: Int) { self.shares = Mutex(SharedBudget(limit: capacity)) }
+
+    /// Nil if the share of the account has no room.
+    func reserve(_ byteCount: Int, for account: Account) -> Reservation? {
+        guard self.shares.withLock({ $0.take(byteCount, for: account) }) else { return nil }
+        return Reservation(byteCount, for: account, in: self)
+    }
+
+    private func release(_ byteCount: Int, of account: Account) {
+        self.shares.withLock { $0.add(-byteCount, for: account) }
+    }
+}
