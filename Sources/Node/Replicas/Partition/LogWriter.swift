@@ -64,6 +64,10 @@ package final class LogWriter: Sendable {
             while let (turn, needsWorker) = self.state.withLock({ $0.queue.next() }) {
                 if needsWorker { self.startWorker() }
                 self.write(turn)
+                guard self.clock.host != nil else { continue }
+                // In virtual time, other events run only between jobs.
+                if self.state.withLock({ $0.queue.needsWorker() }) { self.startWorker() }
+                return
             }
         }
     }
