@@ -275,6 +275,10 @@ package final class FutureLog: Sendable {
         } catch {
             self.partition.withState { $0.log.fail() }
             old.files.close()
+            if failing == self.source, store.failedTarget(of: self.partition.id, error) != nil {
+                store.stranded.withLock { $0[self.partition.id] = self.target }
+                failing = self.target
+            }
             store.fail(failing, error)
             return .failed(error)
         }

@@ -31,6 +31,9 @@ package final class LogStore: Sendable {
     private let unopened = Mutex<Set<TopicIDPartition>>([])
     /// The copies of the replicas that are being moved to another log directory.
     let futures = Mutex<[TopicIDPartition: FutureLog]>([:])
+    /// The replicas whose move has failed in its target during the swap, with the index of the target. They count as replicas
+    /// of the failed target, but their original may remain in its log directory, as after a crash.
+    let stranded = Mutex<[TopicIDPartition: Int]>([:])
     /// The future logs that were found at the start and whose moves have not resumed yet.
     let resumable = Mutex<[FoundFuture]>([])
     /// The log directories of the future logs that the start has made replicas, until they are opened.
@@ -273,7 +276,10 @@ package final class LogStore: Sendable {
     func isCordoned(directory index: Int) -> Bool { self.cordoned.withLock { $0.contains(index) } }
 
     /// The log of a partition will be deleted. Returns the index of its log directory, or nil if it is not open.
-    func removePlace(of id: TopicIDPartition) -> Int? { self.setPlace(nil, of: id) }
+    func removePlace(of id: TopicIDPartition) -> Int? {
+        self.stranded.withLock { $0[id] = nil }
+        return self.setPlace(nil, of: id)
+    }
 
     /// The log of a partition is now in another log directory.
     func moved(_ partition: Partition, from source: Int, to target: Int) {
@@ -356,8 +362,18 @@ package final class LogStore: Sendable {
         for future in plan.futures { entries.append((future.partition.topicPartition, future.progress.checkpoint)) }
         entries += plan.untouched
         // After the offsets were read, so that no offset is ahead of the files.
-        for partition in plan.partitions where !partition.isRetired && self.directoryIndex(of: partition.id) == index {
-            try partition.settle()
+        for (position, partition) in plan.partitions.enumerated()
+        where !partition.isRetired && self.directoryIndex(of: partition.id) == index {
+            do throws(LogError) {
+                try partition.settle()
+            } catch {
+                guard let target = self.failedTarget(of: partition.id, error), target != index else { throw error }
+                // The log has the recovery point of the copy.
+                let point = entries[position].point
+                entries[position].point = PartitionCheckpoint(
+                    recoveryPoint: 0, highWatermark: point.highWatermark, logStartOffset: point.logStartOffset,
+                    compactedEnd: 0)
+            }
         }
         try Self.write(entries, in: self.directories[index].directory)
         self.outdated.withLock { $0[index].subtract(plan.outdated) }
@@ -431,15 +447,16 @@ package final class LogStore: Sendable {
     /// Closes all logs, writes the checkpoint files, and marks the log directories as cleanly shut down.
     ///
     /// When this returns without an error, the next start needs no log recovery. Exceptions are failed log directories,
-    /// and log directories with a log that was not recovered after a crash because it was never opened. Blocks on the
-    /// disk.
+    /// and log directories with a log that was not recovered after a crash because it was never opened, or with the
+    /// original of a `stranded` replica. Blocks on the disk.
     package func close(_ partitions: [Partition], brokerEpoch: BrokerEpoch) throws(LogError) {
         for partition in partitions { partition.endCompaction() }
         for partition in partitions where !self.isFailed(partition.id) { try partition.close() }
         try self.writeCheckpoints(partitions)
+        let unclosed = self.stranded.withLock { Array($0.keys) }.compactMap { self.directoryIndex(of: $0) }
         try self.forEachInService { (index, place) throws(LogError) in
             guard place.isClean || self.untouched.withLock({ $0[index].isEmpty }) else { return }
-            guard self.promoted.withLock({ !$0.values.contains(index) }) else { return }
+            guard self.promoted.withLock({ !$0.values.contains(index) }), !unclosed.contains(index) else { return }
             try place.directory.write(CleanShutdownMark(brokerEpoch: brokerEpoch))
         }
     }
@@ -450,7 +467,19 @@ package final class LogStore: Sendable {
 extension LogStore {
     /// The log directory of an open replica.
     package func directoryID(of id: TopicIDPartition) -> KafkaUUID? {
-        self.directoryIndex(of: id).map { self.directories[$0].id }
+        self.reportedIndex(of: id).map { self.directories[$0].id }
+    }
+
+    private func reportedIndex(of id: TopicIDPartition) -> Int? {
+        self.stranded.withLock { $0[id] } ?? self.directoryIndex(of: id)
+    }
+
+    /// The target of a replica's move, if the error of the replica comes from there. During a swap, a log writes to both log
+    /// directories.
+    func failedTarget(of id: TopicIDPartition, _ error: LogError) -> Int? {
+        guard let future = self.futures.withLock({ $0[id] }) else { return self.stranded.withLock { $0[id] } }
+        let copy = self.directories[future.target].directory.path(of: future.folder)
+        return error.cause?.path.hasPrefix(copy) == true ? future.target : nil
     }
 
     func directoryIndex(of id: TopicIDPartition) -> Int? { self.places.withLock { $0[id] } }
@@ -458,8 +487,9 @@ extension LogStore {
     /// The replicas in each working log directory.
     package func byDirectory(_ partitions: [Partition]) -> [[Partition]] {
         let places = self.places.withLock { $0 }
+        let stranded = self.stranded.withLock { $0 }
         var groups = [[Partition]](repeating: [], count: self.directories.count)
-        for partition in partitions {
+        for partition in partitions where stranded[partition.id] == nil {
             guard let index = places[partition.id], !self.isFailed(directory: index) else { continue }
             groups[index].append(partition)
         }
@@ -468,7 +498,7 @@ extension LogStore {
 
     /// Whether the replica is in a failed log directory.
     func isFailed(_ id: TopicIDPartition) -> Bool {
-        guard !self.failed.withLock({ $0.isEmpty }), let index = self.places.withLock({ $0[id] }) else { return false }
+        guard !self.failed.withLock({ $0.isEmpty }), let index = self.reportedIndex(of: id) else { return false }
         return self.isFailed(directory: index)
     }
 
@@ -484,7 +514,8 @@ extension LogStore {
     package func fail(directoryOf partition: Partition) {
         guard let index = self.places.withLock({ $0[partition.id] }) else { return }
         let unknown = LogError(.storage, "the log of \(partition.topicPartition) has failed; see the previous errors")
-        self.fail(index, partition.withState { $0.failure } ?? unknown)
+        let error = partition.withState { $0.failure } ?? unknown
+        self.fail(self.failedTarget(of: partition.id, error) ?? index, error)
     }
 
     /// Calls `work` for every working log directory, and marks those in which it fails. A lack of file descriptors is

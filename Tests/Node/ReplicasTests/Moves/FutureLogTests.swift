@@ -19,6 +19,15 @@ import Testing
 private final class RestlessProducer: DiskObserver {
     let partition = Mutex<Partition?>(nil)
     let errors = Mutex<Set<ErrorCode>>([])
+    /// Its writes to `/b` fail as soon as the log uses the files there.
+    let failingDisk = Mutex<SimulatedFileSystem?>(nil)
+
+    func diskIsCalled(_ call: String, path: String) {
+        guard let disk = self.failingDisk.withLock({ $0 }), let partition = self.partition.withLock({ $0 }) else {
+            return
+        }
+        disk.fail(.write, errno: path.hasPrefix("/b") && partition.folder.hasPrefix("/b") ? EIO : 0)
+    }
 
     func diskWorks(_ operation: FileSystemError.Operation, bytes: Int) -> Int64 {
         guard let partition = self.partition.withLock({ $0 }) else { return 0 }
@@ -341,6 +350,29 @@ struct FutureLogTests {
         #expect(future.swap(in: store, time: TwoDisks.time) == .overtaken)
         try disks.append(1, to: partition, flushing: true)
         #expect(partition.folder == "/a/t-0")
+    }
+
+    @Test("fails only the target if a write of the swap fails there, and is recovered from its original")
+    func failingSwap() throws {
+        let producer = RestlessProducer()
+        let disks = try TwoDisks(observer: producer)
+        let (store, partition, future) = try disks.moving()
+        let disk = disks.disk
+        producer.failingDisk.withLock { $0 = disk }
+        producer.partition.withLock { $0 = partition }
+        #expect(future.swap(in: store, time: TwoDisks.time) == .failed(LogError(.storage, "")))
+        producer.partition.withLock { $0 = nil }
+        producer.failingDisk.withLock { $0 = nil }
+        disk.fail(.write, errno: 0)
+        _ = store.endFuture(future, keepsCopy: true)
+        store.fail(directoryOf: partition)
+        try store.close([partition], brokerEpoch: 10)
+        #expect(store.failedDirectoryIDs == [TwoDisks.directoryID(1)])
+        #expect(store.isFailed(TwoDisks.id) && store.directoryID(of: TwoDisks.id) == TwoDisks.directoryID(1))
+        let next = try disks.start(["/a"], named: 1).store
+        let written = partition.withState { $0.log.writtenEnd }
+        #expect(next.previousBrokerEpoch == .unknown)
+        #expect(try disks.open(in: next, epoch: 2).figures.logEndOffset >= written)
     }
 
     @Test("is not served from its copy while the original may be offline, but when that directory was given up")
