@@ -51,12 +51,18 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     var refreshes: [TopicIDPartition: (scope: CancellationScope, waiters: [@Sendable () -> Void])] = [:]
     /// The partitions with a watched `UnreadableRange`.
     var unreadable: Set<TopicIDPartition> = []
+    /// Work that may use several disks. A hung disk must not take the whole general pool.
+    private let sharedWork: WorkInTurn
+
+    /// Half of the default of `num.io.threads`.
+    private static let sharedThreadsMax = 4
 
     /// - Parameter loop: the loop on which the tier works.
     package init(store: ObjectStore, loop: EventLoop, clusterID: String, services: ReplicaServices) {
         self.loop = loop
         self.store = store
         self.services = services
+        self.sharedWork = WorkInTurn(pool: services.storageWork.pool, threadCountMax: Self.sharedThreadsMax)
         self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
         self.problems = TierProblems(log: services.log)
         self.trials = ContractTrials(
@@ -165,6 +171,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.trials.abandon()
         self.uploads.abandon()
         self.retriever.abandon()
+        self.sharedWork.abandon()
     }
 
     private func apply(_ publication: MetadataPublication) {
@@ -317,18 +324,14 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         on partition: Partition? = nil, for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
         then completion: @escaping @Sendable (Value) -> Void
     ) {
-        let threads = self.services.storageWork
-        let pool = partition.map { threads.disk(of: $0).upkeep } ?? threads.pool
-        let isQueued = pool.submit {
+        let job: @Sendable () -> Void = {
             guard self.objects.isWanted(scope) else { return }
             let value = work()
             self.loop.execute {
                 if self.objects.isWanted(scope) { completion(value) }
             }
         }
-        guard !isQueued else { return }
-        self.objects.after(.milliseconds(10), for: scope) {
-            self.offLoop(on: partition, for: scope, work, then: completion)
-        }
+        guard let partition else { return self.sharedWork.perform(job) }
+        self.services.storageWork.perform(on: partition, job)
     }
 }

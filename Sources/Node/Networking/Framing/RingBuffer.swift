@@ -1,5 +1,5 @@
 /// A queue in a ring buffer that doubles its capacity when it is full. Indices start at the head.
-struct RingBuffer<Element> {
+package struct RingBuffer<Element> {
     private var places: [Element?]
     private var head = 0
     private(set) var count = 0
@@ -7,11 +7,11 @@ struct RingBuffer<Element> {
     /// The capacity that an empty queue keeps.
     private static var keptMax: Int { 16 }
 
-    init() {
+    package init() {
         self.places = []
     }
 
-    var isEmpty: Bool { self.count == 0 }
+    package var isEmpty: Bool { self.count == 0 }
 
     /// The element at `index`, which must be less than `count`.
     subscript(index: Int) -> Element {
@@ -26,13 +26,13 @@ struct RingBuffer<Element> {
         }
     }
 
-    mutating func append(_ element: Element) {
+    package mutating func append(_ element: Element) {
         if self.count == self.places.count { self.grow() }
         self.places[self.place(of: self.count)] = element
         self.count += 1
     }
 
-    mutating func popFirst() -> Element? {
+    package mutating func popFirst() -> Element? {
         guard self.count > 0 else { return nil }
         let element = self.places[self.head].take()
         // A queue with one element at a time always uses the same memory.

@@ -1,46 +1,58 @@
 package import EventLoop
+import Networking
 import Synchronization
 
-/// Executes demanding work one after the other, on one of the threads for blocking work at a time.
+/// Executes demanding work in its order, on one thread of a pool at a time, or on a few.
 ///
 /// Very large requests at the same time would need memory for all their responses, keep all threads from flushes, and slow
 /// down other requests, because they need the same locks for each partition.
 package final class WorkInTurn: Sendable {
-    private struct Queue {
-        var waiting: [@Sendable () -> Void] = []
-        var isRunning = false
+    private struct Job: Sendable {
+        let work: @Sendable () -> Void
+    }
 
-        /// - Returns: whether a thread must be started.
-        mutating func add(_ work: @escaping @Sendable () -> Void) -> Bool {
-            self.waiting.append(work)
-            defer { self.isRunning = true }
-            return !self.isRunning
+    private struct Queue {
+        var waiting = RingBuffer<Job>()
+        /// How many more threads may be started.
+        var spareThreadCount: Int
+
+        /// - Returns: whether a thread must be started for the job. Otherwise the job waits.
+        mutating func add(_ job: Job) -> Bool {
+            guard self.spareThreadCount > 0 else {
+                self.waiting.append(job)
+                return false
+            }
+            self.spareThreadCount -= 1
+            return true
         }
 
-        /// All waiting work; nil ends the thread.
-        mutating func next() -> [@Sendable () -> Void]? {
-            self.isRunning = !self.waiting.isEmpty
-            return self.isRunning ? exchange(&self.waiting, with: []) : nil
+        /// Nil ends the thread.
+        mutating func next() -> Job? {
+            if self.waiting.isEmpty { self.spareThreadCount += 1 }
+            return self.waiting.popFirst()
         }
     }
 
     private let pool: BlockingPool
-    private let queue = Mutex(Queue())
+    private let queue: Mutex<Queue>
 
-    package init(pool: BlockingPool) {
+    package init(pool: BlockingPool, threadCountMax: Int = 1) {
+        precondition(threadCountMax > 0)
         self.pool = pool
+        self.queue = Mutex(Queue(spareThreadCount: threadCountMax))
     }
 
     package func perform(_ work: @escaping @Sendable () -> Void) {
-        guard self.queue.withLock({ $0.add(work) }) else { return }
-        self.pool.enqueue(self.performAll)
-    }
-
-    private func performAll() {
-        while var batch = self.queue.withLock({ $0.next() }) {
-            batch.reverse()
-            // Finished work frees its memory at once.
-            while let work = batch.popLast() { work() }
+        let job = Job(work: work)
+        guard self.queue.withLock({ $0.add(job) }) else { return }
+        // The pool keeps its closure until the thread ends, but finished work must free its memory at once.
+        let first = Mutex<Job?>(job)
+        self.pool.enqueue {
+            first.withLock { $0.take() }?.work()
+            while let next = self.queue.withLock({ $0.next() }) { next.work() }
         }
     }
+
+    /// Releases the waiting work, like the exit of a process.
+    package func abandon() { _ = self.queue.withLock { exchange(&$0.waiting, with: RingBuffer()) } }
 }
