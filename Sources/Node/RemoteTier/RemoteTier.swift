@@ -51,12 +51,18 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
     var refreshes: [TopicIDPartition: (scope: CancellationScope, waiters: [@Sendable () -> Void])] = [:]
     /// The partitions with a watched `UnreadableRange`.
     var unreadable: Set<TopicIDPartition> = []
+    /// Work that may use several disks. A hung disk must not take the whole general pool.
+    private let sharedWork: WorkInTurn
+
+    /// Half of the default of `num.io.threads`.
+    private static let sharedThreadsMax = 4
 
     /// - Parameter loop: the loop on which the tier works.
     package init(store: ObjectStore, loop: EventLoop, clusterID: String, services: ReplicaServices) {
         self.loop = loop
         self.store = store
         self.services = services
+        self.sharedWork = WorkInTurn(pool: services.storageWork.pool, threadCountMax: Self.sharedThreadsMax)
         self.objects = RetryingStore(store, loop: loop, lifetime: self.lifetime)
         self.problems = TierProblems(log: services.log)
         self.trials = ContractTrials(
@@ -165,6 +171,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.trials.abandon()
         self.uploads.abandon()
         self.retriever.abandon()
+        self.sharedWork.abandon()
     }
 
     private func apply(_ publication: MetadataPublication) {
@@ -311,18 +318,20 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
 
     /// Runs `work` on a thread that may block on the disk, and then `completion` on the loop unless `scope` is
     /// cancelled.
+    ///
+    /// - Parameter partition: the replica whose files the work uses, if there is only one.
     package func offLoop<Value: Sendable>(
-        for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
+        on partition: Partition? = nil, for scope: CancellationScope, _ work: @escaping @Sendable () -> Value,
         then completion: @escaping @Sendable (Value) -> Void
     ) {
-        let isQueued = self.services.storageWork.offer {
+        let job: @Sendable () -> Void = {
             guard self.objects.isWanted(scope) else { return }
             let value = work()
             self.loop.execute {
                 if self.objects.isWanted(scope) { completion(value) }
             }
         }
-        guard !isQueued else { return }
-        self.objects.after(.milliseconds(10), for: scope) { self.offLoop(for: scope, work, then: completion) }
+        guard let partition else { return self.sharedWork.perform(job) }
+        self.services.storageWork.perform(on: partition, job)
     }
 }
