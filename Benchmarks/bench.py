@@ -10,6 +10,7 @@ KAFKA_HOME is the installation of Kafka.
 import argparse
 import datetime
 import functools
+import itertools
 import os
 import platform
 import shutil
@@ -74,26 +75,52 @@ def give_up(*_):
     raise TimeoutError("the step hangs")
 
 
-def measure_all(kind, make, plan, wanted, found, failures):
-    """Adds the results of one cluster to `found`. What a step leaves unmeasured is added to `failures`, and the other steps
-    still run."""
+def measure_all(clusters, plan, pending, publish):
+    """Runs each step with one kind of cluster after the other. If a step fails, the others still run.
+
+    For each kind, `clusters` has the maker of a cluster and the results, and `pending` has the names to measure. When a
+    measurement succeeds, its name leaves `pending` and `publish` is called."""
+    def finish(kind, names):
+        pending[kind] -= names
+        publish()
+
     signal.signal(signal.SIGALRM, give_up)
-    for step in filter(None, (wanted & step for step in STEPS)):
+    for step, (kind, (make, found)) in itertools.product(STEPS, clusters.items()):
+        if not (wanted := pending[kind] & step):
+            continue
         # The disk may still be busy with the files of the step before.
         os.sync()
         # It repeats, because the step may catch the error or hang again while it cleans up.
         signal.setitimer(signal.ITIMER_REAL, BUILDS_SECONDS_MAX if "builds" in step else STEP_SECONDS_MAX[plan.size], 60)
         try:
-            measure(kind, make, plan, step, found)
+            if step == shared.NAMES:
+                measure_shared(kind, make, plan, wanted, found, finish)
+            else:
+                measure(kind, make, plan, wanted, found)
+                finish(kind, wanted)
         except Exception:
             traceback.print_exc()
-            failures += [(kind, name) for name in sorted(step)]
         finally:
             signal.setitimer(signal.ITIMER_REAL, 0)
 
 
+def measure_shared(kind, make, plan, wanted, found, finish):
+    """After a measurement has failed, the remaining measurements get a new cluster."""
+    left = [(names, run) for names, run in shared.MEASUREMENTS if wanted & names]
+    while left:
+        with warmed(make, plan, metrics=kind == "apus") as cluster:
+            while left:
+                names, run = left.pop(0)
+                try:
+                    clear(cluster)
+                    found |= run(cluster, plan, lambda text: say(f"{kind}: {text}"))
+                except Exception:
+                    traceback.print_exc()
+                    break
+                finish(kind, names)
+
+
 def measure(kind, make, plan, wanted, found):
-    """Measures one step. Those on the shared cluster leave `wanted` as they end, so that a later failure spares them."""
     if "start" in wanted:
         times = []
         for _ in range(plan.starts):
@@ -109,13 +136,6 @@ def measure(kind, make, plan, wanted, found):
         with groups.started(make) as cluster:
             traffic.create_topic(cluster, "idle", 6)
             measure_idle(kind, cluster, plan, wanted, found)
-    if wanted & shared.NAMES:
-        with warmed(make, plan, metrics=kind == "apus") as cluster:
-            for names, run in shared.MEASUREMENTS:
-                if wanted & names:
-                    clear(cluster)
-                    found |= run(cluster, plan, lambda text: say(f"{kind}: {text}"))
-                    wanted -= names
     if "security" in wanted:
         with warmed(make, plan, secured=True) as cluster:
             security.measure(kind, cluster, plan, found, say)
@@ -226,26 +246,33 @@ def main():
     release = None if options.no_kafka else kafka_version(parser)
     if not release and not options.no_kafka:
         say("KAFKA_HOME is not set, so only Apus is measured")
-    origin = f"Commit {commit()}, a {plan.size} run: `{command(parser, options)}`."
-    folder, ours, kafka, failures = Path(tempfile.mkdtemp(prefix="apus-bench-")), {}, {}, []
+    origin = (f"Commit {commit()}, a {plan.size} run: `{command(parser, options)}`. "
+              f"{os.cpu_count()} cores ({processor()}, Linux {platform.release().split('-')[0]}), "
+              f"{version(apus, '--version')}, librdkafka {confluent_kafka.libversion()[0]}")
+    run = page.Run(plan, {}, {}, origin, f"Apache Kafka {release} (`{jvm.HEAP}`, G1)", slow_store.name())
+    folder = Path(tempfile.mkdtemp(prefix="apus-bench-"))
+    clusters = {
+        "apus": (functools.partial(Cluster, "apus", [apus], folder / "apus"), run.ours),
+        "kafka": (functools.partial(Cluster, "kafka", [KAFKA], folder / "kafka", environment=jvm.environment()), run.kafka)}
+    pending = {"apus": set(wanted), "kafka": wanted - alone if release else set()}
+
+    def publish():
+        if options.output:
+            page.update(Path(options.output), run, wanted.difference(*pending.values()))
+
     try:
-        measure_all("apus", functools.partial(Cluster, "apus", [apus], folder / "apus"), plan, wanted, ours, failures)
-        if release:
-            measure_all("kafka", functools.partial(Cluster, "kafka", [KAFKA], folder / "kafka", environment=jvm.environment()),
-                        plan, wanted - alone, kafka, failures)
+        # A file that cannot be written ends the run before its first measurement.
+        publish()
+        measure_all(clusters, plan, pending, publish)
     except KeyboardInterrupt:
-        failures.append(("interrupted", "all that follow"))
-        options.output = None
+        say("interrupted")
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-    origin += (f" {os.cpu_count()} cores ({processor()}, Linux {platform.release().split('-')[0]}), "
-               f"{version(apus, '--version')}, librdkafka {confluent_kafka.libversion()[0]}")
-    run = page.Run(plan, ours, kafka, origin, f"Apache Kafka {release} (`{jvm.HEAP}`, G1)", slow_store.name())
     print("\n\n".join(run.text(section) for section in SECTIONS if run.rows(section)))
-    if options.output:
-        page.update(Path(options.output), run, wanted - {name for _, name in failures})
-    if failures:
-        sys.exit(f"These measurements failed, so their figures are missing: {'; '.join(map(': '.join, failures))}")
+    # An error or the interruption may have cut off the last write.
+    publish()
+    if missing := [f"{kind}: {', '.join(sorted(names))}" for kind, names in pending.items() if names]:
+        sys.exit(f"These measurements did not finish, so their figures are missing: {'; '.join(missing)}")
 
 
 if __name__ == "__main__":

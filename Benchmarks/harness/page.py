@@ -65,4 +65,7 @@ def update(path: Path, run: Run, measured: set[str]) -> None:
             image.write_text(chart.svg({"Apus": run.ours, "Kafka": run.kafka}))
             texts[section.title] += f"\n\n![The median and the p99 of the latency at each rate]({image.name})"
     known = [texts.pop(section.title) for section in SECTIONS if section.title in texts]
-    path.write_text("\n\n".join([INTRODUCTION, *known, *texts.values()]) + "\n")
+    # The page is replaced whole, because a load may have filled the disk.
+    draft = path.with_name(f"{path.name}.new")
+    draft.write_text("\n\n".join([INTRODUCTION, *known, *texts.values()]) + "\n")
+    draft.replace(path)

@@ -1,5 +1,6 @@
 """The benchmark compares only what is comparable, and a run replaces only the sections that it has measured."""
 
+import contextlib
 import sys
 from xml.etree import ElementTree
 
@@ -56,6 +57,22 @@ def test_a_run_replaces_only_the_sections_that_it_has_measured_whole(tmp_path):
     page.update(path, run("Second", figures), {"start", "growth", "cold-read"})
     assert [(title, text.splitlines()[-1]) for title, text in page.sections_of(path.read_text()).items()] == [
         ("Start and idle cluster", "First."), ("Reading old records", "Second."), ("Growing a cluster", "Second.")]
+
+
+def test_a_measurement_is_published_at_once_and_a_failure_spares_the_others(monkeypatch):
+    def only_apus(cluster, *_):
+        return {"apus": {}}[cluster]
+
+    monkeypatch.setattr(bench, "warmed", lambda make, *_, **__: contextlib.nullcontext(make()))
+    monkeypatch.setattr(bench.shared, "MEASUREMENTS", [({"latency"}, only_apus), ({"gzip"}, lambda *_: {})])
+    for name in ("measure", "clear", "os.sync", "signal.signal", "signal.setitimer"):
+        monkeypatch.setattr(f"bench.{name}", lambda *_: None)
+    wanted, published = {"start", "latency", "gzip", "growth"}, []
+    pending = {"apus": set(wanted), "kafka": wanted - {"growth"}}
+    bench.measure_all({"apus": (lambda: "apus", {}), "kafka": (lambda: "kafka", {})}, PLAN, pending,
+                      lambda: published.append(wanted.difference(*pending.values())))
+    assert published == [set(), *[{"start"}] * 3, {"start", "gzip"}, {"start", "gzip", "growth"}]
+    assert pending == {"apus": set(), "kafka": {"latency"}}
 
 
 def test_the_published_page_survives_a_run_that_measured_nothing(tmp_path):
