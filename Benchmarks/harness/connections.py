@@ -16,6 +16,16 @@ def spread(leaders, count):
     return [leaders[index % len(leaders)] for index in range(count)]
 
 
+def ready_leaders(cluster, topic):
+    """Creates the topic, and returns its leaders when each has acknowledged records.
+
+    The metadata names a leader before it has opened its log, and prepared requests are not retried."""
+    traffic.create_topic(cluster, topic, PARTITIONS)
+    # The producer moves to the next partition after each MB.
+    traffic.produce_volume(cluster, topic, PARTITIONS / 1000, PARTITIONS)
+    return wire.leaders(cluster, topic)
+
+
 def idle_consumers(cluster, count, seconds):
     """The CPU of the cluster in % of a core while so many consumers wait for records, and the longest time in ms until
     another client has its first response."""
@@ -59,8 +69,7 @@ def first_response(address):
 def small_producers(cluster, count, warm_up, seconds, interval=0.1):
     """The CPU of the cluster in microseconds for each acknowledged record, and the records acknowledged each second,
     while so many producers write one record at each interval, acks=all."""
-    traffic.create_topic(cluster, "small", PARTITIONS)
-    leaders = wire.leaders(cluster, "small")
+    leaders = ready_leaders(cluster, "small")
     batch = wire.record_batch([bytes(100)])
     requests = [wire.produce("small", index, batch) for index in range(PARTITIONS)]
     with wire.Connections(spread(leaders, count)) as connections:
@@ -96,8 +105,7 @@ def small_producers(cluster, count, warm_up, seconds, interval=0.1):
 
 def compressed_batches(cluster, gigabytes):
     """CPU seconds of the cluster for each GB of records in gzip batches, before their compression."""
-    traffic.create_topic(cluster, "gzip", PARTITIONS)
-    leaders = wire.leaders(cluster, "gzip")
+    leaders = ready_leaders(cluster, "gzip")
     source = random.Random(1)
     values = [
         f'{{"time":{1_700_000_000_000 + index * 37},"sensor":"sensor-{source.randrange(5000)}","unit":"celsius",'

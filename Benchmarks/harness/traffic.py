@@ -161,7 +161,8 @@ def latencies(cluster, topic, partitions, seconds, rate=20_000, warm_up=8, idemp
     """Milliseconds from produce() to the acknowledgement of each record, at 20 MB/s with acks=all."""
     producer = Producer({
         **cluster.client, "acks": "all", "linger.ms": 1, "log_level": 0, "enable.idempotence": idempotent,
-        "queue.buffering.max.messages": 1_000_000})
+        # All records of the highest rate fit, so that a backlog is a result and not an error.
+        "queue.buffering.max.messages": 2_000_000, "queue.buffering.max.kbytes": 2_000_000})
     payload, taken, begin = bytes(RECORD), [], time.monotonic()
 
     def delivered(error, message):
