@@ -9,4 +9,4 @@ COLLECTOR = "-XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:Initiatin
 
 def environment(heap: str = HEAP) -> dict[str, str]:
     options = f"{COLLECTOR} {os.environ.get('KAFKA_OPTS', '')}"
-    return {"KAFKA_HEAP_OPTS": heap, "KAFKA_OPTS": options, "KAFKA_LOG_LEVEL": "WARN"}
+    return {"KAFKA_HEAP_OPTS": heap, "KAFKA_OPTS": options, "KAFKA_JIT": "4", "KAFKA_LOG_LEVEL": "WARN"}
