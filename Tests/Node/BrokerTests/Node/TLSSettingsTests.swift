@@ -3,6 +3,8 @@ import Networking
 import SecurityConfigs
 import Testing
 
+@testable import Logins
+
 /// The `ssl.*` settings reach the TLS configuration, whose effect on handshakes `TLSTests` checks.
 @Suite struct TLSSettingsTests {
     private func tls(_ lines: String) throws -> TLSConfiguration {
