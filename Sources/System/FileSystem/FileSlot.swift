@@ -46,13 +46,19 @@ public final class FileSlot: Sendable {
 
     /// Like `file`, but does not wait for deferred changes. For reading bytes that are known to be written.
     public func fileAsWritten() throws(FileSystemError) -> OpenFile {
+        if let file = try self.fileIfPresent() { return file }
+        // A change may have renamed the directory, and not yet have updated the path.
+        try self.settle()
+        return try self.file(.readWrite)
+    }
+
+    /// Like `fileAsWritten`, but nil if no file has the path, as before a deferred creation or during a rename.
+    public func fileIfPresent() throws(FileSystemError) -> OpenFile? {
         do throws(FileSystemError) {
             return try self.file(.readWrite)
         } catch {
             guard error.errno == ENOENT else { throw error }
-            // A change may have renamed the directory, and not yet have updated the path.
-            try self.settle()
-            return try self.file(.readWrite)
+            return nil
         }
     }
 

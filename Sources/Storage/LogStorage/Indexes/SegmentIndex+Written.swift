@@ -1,6 +1,5 @@
 import ApusCore
 import FileSystem
-import Glibc
 import KafkaPrimitives
 
 extension SegmentIndex {
@@ -14,7 +13,7 @@ extension SegmentIndex {
             return (known.entry, try self.entry(after: known.index))
         }
         var found: (last: Entry?, next: Entry?) = (nil, nil)
-        guard let file = try self.fileIfCreated() else { return found }
+        guard let file = try self.slot.fileIfPresent() else { return found }
         var low = 0
         var high = self.count
         while low < high {
@@ -33,14 +32,5 @@ extension SegmentIndex {
             if split < wantedCount { high = start + split }
         }
         return found
-    }
-
-    private func fileIfCreated() throws(FileSystemError) -> OpenFile? {
-        do throws(FileSystemError) {
-            return try self.slot.fileAsWritten()
-        } catch {
-            guard error.errno == ENOENT else { throw error }
-            return nil
-        }
     }
 }
