@@ -236,6 +236,7 @@ extension Partition.State {
         reply.writes.mustFlush = result.rolled
         (reply.writes.mustWriteOut, reply.writes.cachedByteCount) = self.noteCachedBytes()
         reply.writes.isWriterBehind = writer?.isBehind(unwrittenByteCount: self.log.unwrittenByteCount) == true
+        if self.unwrittenUrgency != .immediate { self.unwrittenUrgency = effects.urgency }
         self.noteUnwritten()
         self.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
     }

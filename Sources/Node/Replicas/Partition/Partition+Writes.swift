@@ -30,6 +30,9 @@ extension Partition {
         return self.change { state, effects in
             state.log.noteWritten(keepsLatest: true)
             state.replica.written(upTo: state.log.writtenEnd, now: now, effects: &effects)
+            // Without followers in the ISR, the write and not the append wakes the first readers.
+            if state.replica.leaderRole?.isr.count == 1 { effects.urgency = state.unwrittenUrgency }
+            if state.log.writtenEnd == state.log.logEndOffset { state.unwrittenUrgency = nil }
             return state.log.holdsBatches
         }
     }

@@ -70,6 +70,8 @@ package final class Partition: Sendable {
         /// Whether a flush required by `flush.messages` is in progress.
         var isFlushInProgress = false
         var announced = AnnouncedWrites()
+        /// The highest urgency of the leader's appends since the log was last written to its end.
+        var unwrittenUrgency: AppendUrgency?
         var writeOut = WriteOut()
         var cache: CachedLog
         var agreement: StoreAgreement

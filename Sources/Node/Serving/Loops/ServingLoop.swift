@@ -169,18 +169,20 @@ package final class ServingLoops: DelayedRequests {
         self.wake(fetches: fetches, produces: effects.completedProduces)
     }
 
-    /// Returns true if the fetches will be woken later, by a timer of the calling loop.
+    /// Returns true if the fetches will be woken later, by a timer. Any thread may call it.
     private func delays(_ fetches: [FetchWaiterID]) -> Bool {
-        guard !fetches.isEmpty, let loop = self.loops.first(where: \.loop.isInEventLoop)?.loop else { return false }
+        guard let first = fetches.first else { return false }
+        let current = self.loops.first(where: \.loop.isInEventLoop)
+        let loop = (current ?? self.all[ServingLoop.index(ofWaiter: first.rawValue)]).loop
         let action = self.linger.withLock { linger in
-            let action = linger.appended(waking: fetches, now: loop.now)
+            let action = linger.appended(waking: fetches, now: loop.clock.monotonic)
             self.isLingering.store(action != .wake, ordering: .relaxed)
             return action
         }
         switch action {
         case .wake: return false
         case .wait: break
-        case .setTimer(let instant): _ = loop.schedule(at: instant) { self.endLinger() }
+        case .setTimer(let instant): loop.execute { _ = loop.schedule(at: instant) { self.endLinger() } }
         }
         return true
     }
