@@ -19,10 +19,18 @@ struct CloudScenarios {
         s.replica(of: partition, on: try s.leader(of: partition))?.logEndOffset
     }
 
+    /// A broker whose first trial of the store with a silent peer is still running takes nothing over until the peer is fenced.
+    private func awaitTrial(of broker: NodeID, with peer: NodeID, _ s: Scenario) throws {
+        let prefix = "trials/\(broker)/\(peer)/"
+        try s.wait(until: "\(broker) has begun a trial with \(peer)") { !s.store.keys(prefix: prefix).isEmpty }
+        try s.wait(until: "the trial has ended") { s.store.keys(prefix: prefix).isEmpty }
+    }
+
     @Test("A leader that was replaced acknowledges nothing, although its put succeeds", arguments: [Int16(-1), 1])
     func deposedLeader(acks: Int16) throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
+            try self.awaitTrial(of: 2, with: 1, s)
             try s.write(2, to: events)
             try s.inflict(.cutFromNodes(1))
             try s.move(events, to: 2)
@@ -40,6 +48,7 @@ struct CloudScenarios {
     func pausedLeader() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
+            try self.awaitTrial(of: 2, with: 1, s)
             try s.write(to: events)
             let put = s.hold(.put, ObjectKeys.writeAheadLogs, of: 1)
             let stale = s.beginWrite(to: events, at: 1)
@@ -58,6 +67,7 @@ struct CloudScenarios {
     func lateNotice() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
+            try self.awaitTrial(of: 2, with: 1, s)
             try s.write(to: events)
             try s.inflict(.cutFromNodes(1))
             let notice = s.hold(.put, ObjectKeys.notices, of: 2)
@@ -110,6 +120,7 @@ struct CloudScenarios {
     func thereAndBack() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud)
+            try self.awaitTrial(of: 2, with: 1, s)
             try s.write(2, to: events)
             let put = s.hold(.put, ObjectKeys.writeAheadLogs, of: 1)
             let stale = s.beginWrite(to: events, at: 1)

@@ -40,13 +40,16 @@ import Testing
         }
     }
 
+    /// Leaves out the jobs of the disk's writer, whose number depends on how many appends share a write.
+    private var generalJobCount: Int { self.node.machine.jobCount - self.node.machine.diskJobCount }
+
     /// The responses to these batches, and the number of jobs for other threads compared with small batches.
     private func outcomes(_ batches: [ByteSlice], small: ByteSlice) throws -> (responses: [String], jobs: Int) {
-        let start = self.node.machine.jobCount
+        let start = self.generalJobCount
         _ = try self.produce(batches.map { _ in small })
-        let middle = self.node.machine.jobCount
+        let middle = self.generalJobCount
         let responses = try self.produce(batches).map { "\($0) \($1)" }
-        return (responses, self.node.machine.jobCount - middle - (middle - start))
+        return (responses, self.generalJobCount - middle - (middle - start))
     }
 
     @Test("Large batches are compressed again by another thread, in the order of the requests")

@@ -19,6 +19,8 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
     private var jobs: [@Sendable () -> Void] = []
     /// The number of jobs for threads that may block.
     private(set) var jobCount = 0
+    /// The part of `jobCount` that went to the pools of disks.
+    fileprivate(set) var diskJobCount = 0
     /// Whether the next job waits for `releaseJobs`, as on a slow disk.
     var holdsNextJob = false
     private var heldJobs: [@Sendable () -> Void] = []
@@ -56,6 +58,8 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
         self.jobCount += 1
         return true
     }
+
+    func makePool(for work: PoolWork) -> BlockingPool { BlockingPool(host: DiskPoolHost(self)) }
 
     func releaseJobs() {
         self.jobs += self.heldJobs
@@ -98,5 +102,23 @@ final class TestMachine: VirtualHost, @unchecked Sendable {
         let wanted = loop.turn()
         if let wanted { self.seats[next].due = min(self.seats[next].due ?? wanted, wanted) }
         return true
+    }
+}
+
+/// Counts the jobs of a disk's pool, and passes them to the machine.
+private final class DiskPoolHost: VirtualHost {
+    private let machine: TestMachine
+
+    init(_ machine: TestMachine) { self.machine = machine }
+
+    var now: Instant { self.machine.now }
+    var wallClock: Timestamp { self.machine.wallClock }
+
+    func wake(_ loop: EventLoop) { self.machine.wake(loop) }
+    func nextSeed() -> UInt64 { self.machine.nextSeed() }
+
+    func submit(_ work: @escaping @Sendable () -> Void) -> Bool {
+        self.machine.diskJobCount += 1
+        return self.machine.submit(work)
     }
 }

@@ -171,6 +171,13 @@ private final class TwoDisks {
         return (store, partition, future)
     }
 
+    /// Like `moving`, with a record that the copy lacks, so that a swap uses the disk before it switches the files.
+    func movingBehind() throws -> (store: LogStore, partition: Partition, future: FutureLog) {
+        let (store, partition, future) = try self.moving()
+        try self.append(1, to: partition, flushing: false)
+        return (store, partition, future)
+    }
+
     /// Like `moving`, with a mark in both logs. The next start finds a cloud topic, whose appends would need a store.
     func movingCache() throws -> (store: LogStore, partition: Partition, future: FutureLog) {
         let (store, partition, future) = try self.moving()
@@ -239,7 +246,7 @@ struct FutureLogTests {
         for operations in stride(from: 0, to: Int.max, by: scaled(7, thorough: 1)) {
             let producer = RestlessProducer()
             let disks = try TwoDisks(observer: producer)
-            let (store, partition, future) = try disks.moving()
+            let (store, partition, future) = try disks.movingBehind()
             disks.disk.crash(afterOperations: operations)
             producer.partition.withLock { $0 = partition }
             let step = future.swap(in: store, time: TwoDisks.time)
@@ -356,7 +363,7 @@ struct FutureLogTests {
     func failingSwap() throws {
         let producer = RestlessProducer()
         let disks = try TwoDisks(observer: producer)
-        let (store, partition, future) = try disks.moving()
+        let (store, partition, future) = try disks.movingBehind()
         let disk = disks.disk
         producer.failingDisk.withLock { $0 = disk }
         producer.partition.withLock { $0 = partition }
