@@ -1,7 +1,7 @@
 /// The budget for the newest blocks, if none is configured: between a 128th and a quarter of the memory.
 ///
 /// Recent records spare a later consumer the disk. But an append to new memory takes more CPU than an append to memory that
-/// was just released, so the tail does not grow while producers are at their limit.
+/// was just released, so the tail grows slowly, and not at all while producers are at their limit.
 ///
 /// | The budget | While |
 /// |---|---|
@@ -17,11 +17,15 @@ package struct TailBudget: Sendable {
     package private(set) var blockCount: Int
     private let bounds: ClosedRange<Int>
     private let reserve: Int
+    private let growthMax: Int
     private var updatesUnderPressure = 0
 
-    /// - Parameter memory: the blocks that the process and its page cache may use.
-    package init(memory: Int) {
-        precondition(memory >= 0)
+    /// - Parameters:
+    ///   - memory: the blocks that the process and its page cache may use.
+    ///   - growthMax: the blocks that one update may add.
+    package init(memory: Int, growthMax: Int) {
+        precondition(memory >= 0 && growthMax > 0)
+        self.growthMax = growthMax
         self.bounds = (memory / 128)...(memory / 4)
         self.reserve = memory / 8
         self.blockCount = self.bounds.lowerBound
@@ -41,7 +45,7 @@ package struct TailBudget: Sendable {
         } else if self.updatesUnderPressure > 0 {
             wanted = min(self.blockCount, cached)
         } else {
-            wanted = cached + spare / Self.growthDivisor
+            wanted = min(cached + spare / Self.growthDivisor, self.blockCount + self.growthMax)
         }
         self.blockCount = min(max(wanted, self.bounds.lowerBound), self.bounds.upperBound)
     }

@@ -82,7 +82,7 @@ struct RecordParts: Sendable {
         let clock = platform.clock
         let pools =
             platform.diskPools ?? (0..<diskCount).map { _ in DiskPools(host: clock.host, shared: platform.pool) }
-        let disks = pools.map { Disk(pools: $0, clock: clock) }
+        let disks = pools.map { Disk(pools: $0, clock: clock, dataLoops: platform.dataNetwork.loops.loops) }
         let pageCache = PageCache(
             pool: platform.pool, disks: disks, clock: clock, blockBytes: platform.fileSystem.cacheBlockBytes,
             memoryBytes: platform.memoryBytes, freeBytes: platform.freeBytes)

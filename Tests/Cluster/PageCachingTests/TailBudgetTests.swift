@@ -4,7 +4,7 @@ import Testing
 @Suite("The default budget of the tail")
 struct TailBudgetTests {
     /// Between 10 and 320 blocks, with a reserve of 160.
-    private var budget = TailBudget(memory: 1280)
+    private var budget = TailBudget(memory: 1280, growthMax: 320)
 
     private mutating func update(hot: Int = 0, tail: Int, free: Int = 960, wasDiskBehind: Bool = false) -> Int {
         self.budget.update(kept: CacheSizes(hot: hot, tail: tail), free: free, wasDiskBehind: wasDiskBehind)
@@ -17,6 +17,12 @@ struct TailBudgetTests {
         #expect(self.update(tail: 10) == 60)
         #expect(self.update(hot: 50, tail: 10) == 110)
         #expect(self.update(tail: 110, free: .max) == 320)
+    }
+
+    @Test("grows by a limited step, however much was written")
+    mutating func step() {
+        self.budget = TailBudget(memory: 1280, growthMax: 8)
+        for expected in [18, 26] { #expect(self.update(hot: 200, tail: 10) == expected) }
     }
 
     @Test("keeps what is cached without growing, until the disks have kept up for a while")

@@ -79,6 +79,10 @@ final class WaitingFetch: DelayedFetch {
 
     private func answerOrWait() {
         let mayWait = self.reader.maxWait > .zero || (!self.reads.cold.signals.isEmpty && self.waitMax > .zero)
+        if mayWait, self.hasOnlyLingeringRecords, self.source.loops.delays([self.registered()]) {
+            // Otherwise each response would lead to another one, for the few records that arrived in between.
+            return self.schedule(after: self.waitMax)
+        }
         if self.reads.isSatisfied || !mayWait || self.isEmpty {
             self.answer()
             return
@@ -89,6 +93,13 @@ final class WaitingFetch: DelayedFetch {
         self.schedule(after: self.isHurried ? min(Self.highWatermarkPatience, self.waitMax) : self.waitMax)
         // If a partition has changed since the read or has too many waiting fetches, read again immediately.
         if !self.registerWaits(id) { self.wake() }
+    }
+
+    private var hasOnlyLingeringRecords: Bool {
+        self.reader.isFollower && self.reads.isSatisfied && self.reads.replies.contains { $0.byteCount > 0 }
+            && self.reads.replies.allSatisfy {
+                $0.error == .noError && $0.divergence == nil && ($0.mayLinger || $0.byteCount == 0)
+            }
     }
 
     /// Whether the request has no partitions. A session without partitions does not exist.

@@ -15,10 +15,10 @@ package final class Disk: Sendable {
     /// Deletes the files of logs, so that changes of leadership do not wait for it.
     let deletions: WorkInTurn
 
-    package init(pools: DiskPools, clock: NodeClock) {
+    package init(pools: DiskPools, clock: NodeClock, dataLoops: [EventLoop]) {
         self.reads = pools.reads
         self.upkeep = pools.upkeep
-        self.writer = LogWriter(pool: pools.writes, clock: clock)
+        self.writer = LogWriter(pool: pools.writes, clock: clock, dataLoops: dataLoops)
         self.readAhead = WorkInTurn(pool: pools.upkeep)
         self.releases = WorkInTurn(pool: pools.upkeep)
         self.deletions = WorkInTurn(pool: pools.upkeep)

@@ -13,6 +13,8 @@ package import Telemetry
 package final class PageCache: Sendable {
     /// How often the budgets are divided. Until then, the replicas together may exceed them by what they read and write.
     package static let divisionInterval = Interval.seconds(1)
+    /// For each division. Writing this much to new memory costs about 2 % of a core on a virtual machine.
+    private static let tailGrowthBytes = 16 << 20
 
     private struct Cause: OptionSet {
         let rawValue: UInt8
@@ -71,7 +73,7 @@ package final class PageCache: Sendable {
         func blocks(_ bytes: Int, or divisor: Int) -> Int {
             (bytes < 0 ? self.memoryBytes / divisor : bytes) / self.blockBytes
         }
-        let initialTail = TailBudget(memory: self.memoryBytes / self.blockBytes)
+        let initialTail = TailBudget(memory: self.memoryBytes / self.blockBytes, growthMax: Self.tailGrowthBytes / self.blockBytes)
         self.state.withLock { state in
             state.tail = configuration.tailCacheBytes < 0 ? state.tail ?? initialTail : nil
             state.budget = CacheSizes(

@@ -1,6 +1,5 @@
 import ApusCore
 import EventLoop
-import Replication
 import Synchronization
 
 /// Performs the queued changes of the logs on one disk, and limits the memory of their records. Thread-safe.
@@ -29,11 +28,13 @@ package final class LogWriter: Sendable {
 
     private let pool: BlockingPool
     private let clock: NodeClock
+    private let dataLoops: [EventLoop]
     private let state = Mutex(State())
     /// The queue's count, to be read without the lock.
     private let byteCount = Atomic(0)
 
-    init(pool: BlockingPool, clock: NodeClock) {
+    init(pool: BlockingPool, clock: NodeClock, dataLoops: [EventLoop] = []) {
+        self.dataLoops = dataLoops
         self.pool = pool
         self.clock = clock
     }
@@ -45,7 +46,12 @@ package final class LogWriter: Sendable {
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             return state.queue.needsWorker()
         }
-        if needsWorker { self.startWorker() }
+        guard needsWorker else { return }
+        guard byteCount <= Queue.smallBytesMax, let loop = self.dataLoops.first(where: \.isInEventLoop) else {
+            return self.startWorker()
+        }
+        // The small appends of this iteration share one wake-up.
+        loop.execute { self.startWorker() }
     }
 
     /// Calls `body` when any write ends, or at once if there is none. So a hung disk delays `body`, but a backlog does not.

@@ -139,6 +139,7 @@ extension Partition {
                 state.policy.producerLimits.tally.add(state.log.trackedProducerCount - producerCount)
                 if batch.header.isControl { state.guards.markerAppended(batch.header.producerID) }
                 effects.urgency = urgency
+                state.announced.isPostponed = urgency == .mayLinger && requiredAcks == -1 && !reply.isDuplicate
                 state.appended(
                     result, byteCount: batch.header.sizeInBytes, writer: writer, reply: &reply, now: now,
                     effects: &effects)
@@ -237,6 +238,7 @@ extension Partition.State {
         (reply.writes.mustWriteOut, reply.writes.cachedByteCount) = self.noteCachedBytes()
         reply.writes.isWriterBehind = writer?.isBehind(unwrittenByteCount: self.log.unwrittenByteCount) == true
         if self.unwrittenUrgency != .immediate { self.unwrittenUrgency = effects.urgency }
+        self.lingerStart = effects.urgency == .mayLinger ? self.lingerStart ?? result.previousEndOffset : nil
         self.noteUnwritten()
         self.replica.appended(endOffset: result.logEndOffset, now: now, effects: &effects)
     }

@@ -32,6 +32,8 @@ package struct FetchReply: Sendable {
     package var availableBytes = 0
     /// Whether the reader can see records in a later segment, which a reply never includes.
     package var endsWithSegment = false
+    /// Whether all records for a follower are from occasional producers; see `ReplicationLinger`.
+    package var mayLinger = false
 
     package init() {}
 
@@ -130,7 +132,9 @@ extension Partition {
         self.change { state, effects in
             let decision = state.replica.followerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch), now: now, effects: &effects)
-            let reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
+            var reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
+            reply.mayLinger = state.lingerStart.map { $0 <= fetch.fetchOffset } == true && !reply.records.needsDisk
+            state.announced.isPostponed = false
             if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
             return reply
         }
@@ -139,6 +143,7 @@ extension Partition {
     /// Reads again for a delayed fetch of a follower, without updating its state again.
     package func fetchAgain(_ fetch: FollowerFetch, budget: FetchBudget) -> FetchReply {
         self.withState { state in
+            state.announced.isPostponed = false
             let refusal = state.replica.refusal(currentLeaderEpoch: fetch.currentLeaderEpoch, leaderOnly: true)
             let decision: FetchDecision =
                 refusal == .noError ? .read(upTo: state.log.logEndOffset) : .refuse(refusal)

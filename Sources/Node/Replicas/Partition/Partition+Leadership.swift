@@ -59,7 +59,10 @@ extension Partition {
     }
 
     package func tick(now: Instant) {
-        self.change { state, effects in state.replica.tick(now: now, effects: &effects) }
+        self.change { state, effects in
+            state.announced.isPostponed = false
+            state.replica.tick(now: now, effects: &effects)
+        }
     }
 
     package func stop(refusal: ErrorCode) {
@@ -87,6 +90,7 @@ extension Partition.State {
         if !self.replica.isLeader { self.guards.removeAll() }
         if let start = effects.epochStart {
             effects.epochStart = nil
+            self.lingerStart = nil
             do throws(LogError) {
                 try self.log.assignEpochAtEnd(start.leaderEpoch)
             } catch {

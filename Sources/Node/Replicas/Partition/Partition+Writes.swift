@@ -10,6 +10,11 @@ extension Partition {
     struct AnnouncedWrites {
         var changeCount = 0
         var byteCount = 0
+        /// The later changes are lingering records with `acks=all`. Their write begins when a follower fetches them, because
+        /// they cannot be acknowledged earlier.
+        var isPostponed = false
+
+        static let postponedBytesMax = 32 << 10
     }
 
     /// Performs the queued changes, which survive kill -9 when this returns. Blocks on the disk.
@@ -62,12 +67,18 @@ extension Partition {
 }
 
 extension Partition.State {
-    /// The size of the batches that were queued since the last call; nil if no change was queued.
+    /// The size of the batches that were queued since the last call; nil if the writer has nothing to do yet.
     mutating func takeQueuedWrites() -> Int? {
         let queued = Partition.AnnouncedWrites(changeCount: self.log.changes.count, byteCount: self.log.queuedByteCount)
         guard queued.changeCount > self.announced.changeCount else { return nil }
-        defer { self.announced = queued }
-        return queued.byteCount - self.announced.byteCount
+        let byteCount = queued.byteCount - self.announced.byteCount
+        if self.announced.isPostponed, byteCount <= Partition.AnnouncedWrites.postponedBytesMax,
+            self.replica.leaderRole?.isr.count ?? 0 > 1
+        {
+            return nil
+        }
+        self.announced = queued
+        return byteCount
     }
 
     /// Must be called after an append, before the replica is told of the new records.

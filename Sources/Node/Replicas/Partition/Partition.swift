@@ -72,6 +72,8 @@ package final class Partition: Sendable {
         var announced = AnnouncedWrites()
         /// The highest urgency of the leader's appends since the log was last written to its end.
         var unwrittenUrgency: AppendUrgency?
+        /// From here on, the log has only records that may linger; nil if its last record is urgent.
+        var lingerStart: Offset?
         var writeOut = WriteOut()
         var cache: CachedLog
         var agreement: StoreAgreement

@@ -170,7 +170,7 @@ package final class ServingLoops: DelayedRequests {
     }
 
     /// Returns true if the fetches will be woken later, by a timer. Any thread may call it.
-    private func delays(_ fetches: [FetchWaiterID]) -> Bool {
+    package func delays(_ fetches: [FetchWaiterID]) -> Bool {
         guard let first = fetches.first else { return false }
         let current = self.loops.first(where: \.loop.isInEventLoop)
         let loop = (current ?? self.all[ServingLoop.index(ofWaiter: first.rawValue)]).loop
