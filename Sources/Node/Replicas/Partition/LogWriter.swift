@@ -1,6 +1,5 @@
 import ApusCore
 import EventLoop
-import Replication
 import Synchronization
 
 /// Performs the queued changes of the logs on one disk, and limits the memory of their records. Thread-safe.

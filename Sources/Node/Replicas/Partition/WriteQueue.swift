@@ -4,18 +4,21 @@
 /// than they do. A large write gets a worker of its own, so that small writes do not wait for it.
 ///
 /// States of a log: absent -> waiting (`add`) -> being written (`next`) -> absent, or waiting again (`finished`).
-package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
+///
+/// Every append calls the queue under the lock of its disk. The queue is in the target of `LogWriter`, because the compiler
+/// does not specialize it across targets.
+struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     /// What has been added for a log since its last write began.
-    package struct Turn: Sendable {
-        package let log: Log
-        package fileprivate(set) var byteCount = 0
-        package fileprivate(set) var waiters: [Waiter] = []
+    struct Turn: Sendable {
+        let log: Log
+        fileprivate(set) var byteCount = 0
+        fileprivate(set) var waiters: [Waiter] = []
     }
 
-    package static var smallBytesMax: Int { 64 << 10 }
+    static var smallBytesMax: Int { 64 << 10 }
 
     /// The size of the records in all turns that have not finished.
-    package private(set) var byteCount = 0
+    private(set) var byteCount = 0
     private var turns: [Log: Turn] = [:]
     private var small: ArraySlice<Log> = []
     private var large: ArraySlice<Log> = []
@@ -25,12 +28,12 @@ package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable 
     /// Whether the latest turn was taken from `large`.
     private var wasLarge = false
 
-    package init() {}
+    init() {}
 
     /// Whether no log waits or is being written.
-    package var isIdle: Bool { self.turns.isEmpty && self.beingWritten.isEmpty }
+    var isIdle: Bool { self.turns.isEmpty && self.beingWritten.isEmpty }
 
-    package mutating func add(_ log: Log, byteCount: Int, waiter: Waiter?) {
+    mutating func add(_ log: Log, byteCount: Int, waiter: Waiter?) {
         precondition(byteCount >= 0)
         if self.turns[log] == nil, !self.beingWritten.contains(log) { self.enqueue(log, byteCount: byteCount) }
         self.turns[log, default: Turn(log: log)].byteCount += byteCount
@@ -39,19 +42,19 @@ package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable 
     }
 
     /// Whether to start a worker, which calls `workerBegan` and then `next` until it returns nil.
-    package mutating func needsWorker() -> Bool {
+    mutating func needsWorker() -> Bool {
         guard !self.isWorkerComing, !self.small.isEmpty || !self.large.isEmpty else { return false }
         self.isWorkerComing = true
         return true
     }
 
-    package mutating func workerBegan() {
+    mutating func workerBegan() {
         precondition(self.isWorkerComing, "no worker was requested")
         self.isWorkerComing = false
     }
 
     /// The next log for a worker, and whether to start another worker for the rest. Small and large writes alternate.
-    package mutating func next() -> (turn: Turn, needsWorker: Bool)? {
+    mutating func next() -> (turn: Turn, needsWorker: Bool)? {
         self.wasLarge = self.small.isEmpty || !self.wasLarge && !self.large.isEmpty
         guard let log = self.wasLarge ? self.large.popFirst() : self.small.popFirst() else {
             // A slice keeps the elements that were removed from it.
@@ -65,14 +68,14 @@ package struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable 
     }
 
     /// The worker has written the log, or has failed to.
-    package mutating func finished(_ turn: Turn) {
+    mutating func finished(_ turn: Turn) {
         guard self.beingWritten.remove(turn.log) != nil else { preconditionFailure("the log was not being written") }
         self.byteCount -= turn.byteCount
         if let next = self.turns[turn.log] { self.enqueue(turn.log, byteCount: next.byteCount) }
     }
 
     /// Forgets the turns that have not begun.
-    package mutating func removeWaiting() {
+    mutating func removeWaiting() {
         self.byteCount -= self.turns.values.reduce(0) { $0 + $1.byteCount }
         (self.turns, self.small, self.large) = ([:], [], [])
     }

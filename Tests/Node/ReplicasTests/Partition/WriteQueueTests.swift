@@ -1,5 +1,6 @@
-import Replication
 import Testing
+
+@testable import Replicas
 
 @Suite struct WriteQueueTests {
     private var queue = WriteQueue<String, Int>()
