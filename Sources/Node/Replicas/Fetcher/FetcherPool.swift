@@ -150,7 +150,8 @@ package final class FetcherPool: Sendable {
             configuration.tls = self.tls
             configuration.login = self.login
             let loops = self.services.dataLoops
-            let place = seat.leader.place(among: loops.count) + seat.index
+            // The fetchers of consecutive leaders get different loops, as long as there are enough loops.
+            let place = seat.leader.place(among: loops.count) * state.fetcherCount + seat.index
             let fetcher = ReplicaFetcher(
                 leader: seat.leader, index: seat.index, endpoint: configuration, loop: loops[place % loops.count],
                 network: self.network, services: self.services, tier: self.tier)

@@ -27,8 +27,9 @@ package final class Disk: Sendable {
 
 /// The threads of a `Disk`, which belong to the process. Each pool begins with one thread.
 package struct DiskPools: Sendable {
-    /// An append sleeps for its own file, so a few threads let the other logs go on.
-    private static let writeThreadsMax = 4
+    /// An append sleeps for its own file, so a few threads let the other logs go on. With small requests, the writes are
+    /// a fifth of a node's work.
+    private static let writeThreadsMax = max(4, WorkerThread.processorCount / 4)
     private static let readThreadsMax = 8
     /// Write-outs, read-ahead and releases can be busy all the time, and must not take the threads of flushes.
     private static let pageCacheThreadsMax = WriteOutLimits.piecesPerDisk + 2
