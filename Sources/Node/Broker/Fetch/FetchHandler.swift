@@ -60,12 +60,12 @@ struct FetchHandler: Sendable {
             $0.begin(reader.session, partitions: requested.wanted, forgotten: requested.forgotten, now: loop.loop.now)
         }
         var partitions: [FetchSessionPartition] = []
+        partitions.reserveCapacity(requested.wanted.count)
         switch context {
         case .refused(let error):
             request.respond(FetchResponse(error: error))
             return
         case .sessionless, .full:
-            partitions.reserveCapacity(requested.wanted.count)
             for (slot, wanted) in requested.wanted.enumerated() {
                 partitions.append(FetchSessionPartition(request: wanted, slot: Int32(slot)))
             }

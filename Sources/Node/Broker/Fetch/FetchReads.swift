@@ -44,19 +44,21 @@ struct FetchReads {
 
     /// Finds the replicas of partitions that were added.
     mutating func findReplicas(for request: Request) {
+        // All loops share the reference counts of these objects, so they are not retained for each partition.
+        let metadata = self.source.metadata
+        let local = self.source.replicas
+        let steering = self.reader.isFollower ? nil : self.source.steering.whereNeeded
         for partition in self.partitions[self.replicas.count...] {
             let key = partition.request.key
-            if let denial = self.access.denial(of: key, for: request, metadata: self.source.metadata) {
+            if let denial = self.access.denial(of: key, for: request, metadata: metadata) {
                 self.replicas.append(.missing(denial))
             } else if self.reader.session.usesTopicIDs {
-                self.replicas.append(
-                    self.source.replicas.replica(TopicIDPartition(topicID: key.topicID, partition: key.partition)))
+                self.replicas.append(local.replica(TopicIDPartition(topicID: key.topicID, partition: key.partition)))
             } else {
-                self.replicas.append(
-                    self.source.replicas.replica(TopicPartition(topic: key.topic, partition: key.partition)))
+                self.replicas.append(local.replica(TopicPartition(topic: key.topic, partition: key.partition)))
             }
-            if let steering = self.source.steering.whereNeeded, !self.reader.isFollower,
-                case .here(let replica) = self.replicas.last, steering.refusesFetch(of: replica, on: request.connection)
+            if let steering, case .here(let replica) = self.replicas.last,
+                steering.refusesFetch(of: replica, on: request.connection)
             {
                 self.replicas[self.replicas.count - 1] = .missing(.notLeaderOrFollower)
             }

@@ -196,12 +196,11 @@ package final class ServingLoops: DelayedRequests {
     /// Passes events to the loops on which their requests wait. Thread-safe.
     package func wake(fetches: [FetchWaiterID], produces: [ProduceCompletion]) {
         guard !fetches.isEmpty || !produces.isEmpty else { return }
-        for loop in self.all {
-            let fetches = fetches.lazy.filter { ServingLoop.index(ofWaiter: $0.rawValue) == loop.index }
-            let produces = produces.lazy.filter {
-                ServingLoop.index(ofWaiter: $0.waiter.rawValue) == loop.index
-            }
-            if !fetches.isEmpty || !produces.isEmpty { loop.deliver(fetches: fetches, produces: produces) }
+        // By index, or each call would write to the reference count of every loop.
+        for index in self.all.indices {
+            let fetches = fetches.lazy.filter { ServingLoop.index(ofWaiter: $0.rawValue) == index }
+            let produces = produces.lazy.filter { ServingLoop.index(ofWaiter: $0.waiter.rawValue) == index }
+            if !fetches.isEmpty || !produces.isEmpty { self.all[index].deliver(fetches: fetches, produces: produces) }
         }
     }
 }
