@@ -73,7 +73,8 @@ package final class PageCache: Sendable {
         func blocks(_ bytes: Int, or divisor: Int) -> Int {
             (bytes < 0 ? self.memoryBytes / divisor : bytes) / self.blockBytes
         }
-        let initialTail = TailBudget(memory: self.memoryBytes / self.blockBytes, growthMax: Self.tailGrowthBytes / self.blockBytes)
+        let initialTail = TailBudget(
+            memory: self.memoryBytes / self.blockBytes, growthMax: Self.tailGrowthBytes / self.blockBytes)
         self.state.withLock { state in
             state.tail = configuration.tailCacheBytes < 0 ? state.tail ?? initialTail : nil
             state.budget = CacheSizes(

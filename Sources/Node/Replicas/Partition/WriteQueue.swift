@@ -1,12 +1,13 @@
-import Networking
-
 /// The logs of one disk that have queued changes, and the workers that write them.
 ///
 /// A log has one worker at a time, and the logs take turns. Small writes share a worker, because waking a thread costs more
 /// than they do. A large write gets a worker of its own, so that small writes do not wait for it.
 ///
 /// States of a log: absent -> waiting (`add`) -> being written (`next`) -> absent, or waiting again (`finished`).
-struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable> {
+///
+/// Every append calls the queue under the lock of its disk. The queue is in the target of `LogWriter`, because the compiler
+/// does not specialize it across targets.
+struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     /// What has been added for a log since its last write began.
     struct Turn: Sendable {
         let log: Log
@@ -19,13 +20,15 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable> {
     /// The size of the records in all turns that have not finished.
     private(set) var byteCount = 0
     private var turns: [Log: Turn] = [:]
-    private var small = RingBuffer<Log>()
-    private var large = RingBuffer<Log>()
+    private var small: ArraySlice<Log> = []
+    private var large: ArraySlice<Log> = []
     private var beingWritten: Set<Log> = []
     /// Whether a worker was asked for and has not begun.
     private var isWorkerComing = false
     /// Whether the latest turn was taken from `large`.
     private var wasLarge = false
+
+    init() {}
 
     /// Whether no log waits or is being written.
     var isIdle: Bool { self.turns.isEmpty && self.beingWritten.isEmpty }
@@ -54,6 +57,8 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable> {
     mutating func next() -> (turn: Turn, needsWorker: Bool)? {
         self.wasLarge = self.small.isEmpty || !self.wasLarge && !self.large.isEmpty
         guard let log = self.wasLarge ? self.large.popFirst() : self.small.popFirst() else {
+            // A slice keeps the elements that were removed from it.
+            (self.small, self.large) = ([], [])
             return nil
         }
         guard let turn = self.turns.removeValue(forKey: log), self.beingWritten.insert(log).inserted else {
@@ -72,7 +77,7 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable> {
     /// Forgets the turns that have not begun.
     mutating func removeWaiting() {
         self.byteCount -= self.turns.values.reduce(0) { $0 + $1.byteCount }
-        (self.turns, self.small, self.large) = ([:], RingBuffer(), RingBuffer())
+        (self.turns, self.small, self.large) = ([:], [], [])
     }
 
     private mutating func enqueue(_ log: Log, byteCount: Int) {
