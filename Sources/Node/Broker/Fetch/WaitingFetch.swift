@@ -81,7 +81,8 @@ final class WaitingFetch: DelayedFetch {
         let mayWait = self.reader.maxWait > .zero || (!self.reads.cold.signals.isEmpty && self.waitMax > .zero)
         if mayWait, self.hasOnlyLingeringRecords, self.source.loops.delays([self.registered()]) {
             // Otherwise each response would lead to another one, for the few records that arrived in between.
-            return self.schedule(after: self.waitMax)
+            return self.schedule(
+                after: self.tellsHighWatermarks ? min(Self.highWatermarkPatience, self.waitMax) : self.waitMax)
         }
         if self.reads.isSatisfied || !mayWait || self.isEmpty {
             self.answer()
