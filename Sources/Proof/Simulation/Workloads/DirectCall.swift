@@ -15,23 +15,27 @@ final class DirectCall<Message: KafkaRequest>: RequestChannelObserver, @unchecke
     private let message: Message
     private let newest: Int16
     private let copies: Int
+    private let prelude: Message?
     private var completion: ((Message.Response?) -> Void)?
     private var channel: RequestChannel?
     private var timer: TimerID?
 
     private static var timeout: Interval { .seconds(15) }
+    private static var pauseAfterPrelude: Interval { .milliseconds(100) }
 
     /// - Parameter copies: how often the request is in flight at once. The first response counts.
+    /// - Parameter prelude: a request that the connection sends 100 ms earlier. Its response is ignored.
     /// - Parameter completion: called once; with nil if there is no response.
     init(
         _ message: Message, newest: Int16 = Message.validVersions.upperBound, copies: Int = 1,
-        from client: SimulatedClient,
+        prelude: Message? = nil, from client: SimulatedClient,
         completion: @escaping (Message.Response?) -> Void
     ) {
         self.client = client
         self.message = message
         self.newest = newest
         self.copies = copies
+        self.prelude = prelude
         self.completion = completion
     }
 
@@ -47,6 +51,14 @@ final class DirectCall<Message: KafkaRequest>: RequestChannelObserver, @unchecke
     }
 
     func channelOpened(_ channel: RequestChannel) {
+        guard let prelude = self.prelude else { return self.sendCopies(on: channel) }
+        channel.send(prelude, newest: self.newest) { _ in }
+        _ = self.client.loop.schedule(after: Self.pauseAfterPrelude) {
+            if let current = self.channel, current.isOpen { self.sendCopies(on: current) }
+        }
+    }
+
+    private func sendCopies(on channel: RequestChannel) {
         for _ in 0..<self.copies {
             channel.send(self.message, newest: self.newest) { [weak self] result in
                 if case .success(let response) = result { self?.end(response) } else { self?.end(nil) }

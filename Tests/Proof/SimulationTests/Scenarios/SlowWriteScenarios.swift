@@ -42,6 +42,31 @@ struct SlowWriteScenarios {
         }
     }
 
+    @Test("A postponed write is acknowledged when the follower fetches or leaves the ISR", arguments: [true, false])
+    func postponedWrite(followerReturns: Bool) throws {
+        // The follower is fenced before the request's timeout or a check for lag can begin the write.
+        let cluster = ClusterShape.brokers(3).with("broker.session.timeout.ms", "3000")
+            .with("broker.heartbeat.interval.ms", "500")
+        try Scenario.run(cluster) { s in
+            let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
+            try s.write(to: events)
+            try s.inflict(.pause(2))
+            // Longer than the follower's last fetch waits.
+            try s.pass(.seconds(1))
+            let write = s.beginOccasionalWrite(to: events, at: 1)
+            try s.wait(until: "the leader has appended") { s.replica(of: events, on: 1)?.logEndOffset == 2 }
+            try s.pass(.milliseconds(100))
+            #expect(s.hasQueuedWrites(of: events, on: 1))
+            #expect(write.result == nil)
+            if followerReturns { try s.heal() }
+            #expect(try s.result(of: write) == .noError)
+            let isr: [NodeID] = followerReturns ? [1, 2] : [1]
+            #expect(s.replica(of: events, on: 1)?.isr == isr)
+            try s.heal()
+            try s.inflict(.killAll)
+        }
+    }
+
     @Test("A kill loses a record that is appended but not written, which was not acknowledged", arguments: Self.cases)
     func killBeforeWrite(acks: Int16, replicas: [NodeID]) throws {
         try Scenario.run(.brokers(3)) { s in

@@ -75,6 +75,18 @@ extension Scenario {
             batch.value, nil, to: partition, at: broker, options: batch.options, acks: acks, copies: copies)
     }
 
+    /// Sends a record with `acks=all` on a connection that has paused since its last produce request, so the record may linger.
+    package func beginOccasionalWrite(to partition: TopicPartition, at broker: NodeID) -> PendingRequest<ErrorCode> {
+        let absent = TopicPartition(topic: "absent", partition: 0)
+        let prelude = ProduceRequest(nil, padding: 0, to: absent, at: self.client.host.wallClock)
+        return self.produce(self.context.makeValue(), nil, to: partition, at: broker, prelude: prelude)
+    }
+
+    /// Whether a running broker has records or other changes of a log only in memory.
+    package func hasQueuedWrites(of partition: TopicPartition, on broker: NodeID) -> Bool {
+        self.node(broker).node?.replicas.first(where: { $0.topicPartition == partition })?.isWritten == false
+    }
+
     /// Fetches from offset 0 at a broker that need not be the leader. The fetch may wait for ten seconds.
     package func beginRead(of partition: TopicPartition, at broker: NodeID) -> PendingRequest<ErrorCode> {
         self.fetch(partition, at: broker, epoch: .unknown) { $0?.errorCode ?? .networkException }
@@ -124,7 +136,7 @@ extension Scenario {
         let pending = send(leader)
         try self.wait(until: "\(leader) appends to \(partition)") {
             self.replica(of: partition, on: leader)?.logEndOffset != end
-                && self.node(leader).node?.replicas.first(where: { $0.topicPartition == partition })?.isWritten != false
+                && !self.hasQueuedWrites(of: partition, on: leader)
         }
         return pending
     }
@@ -136,7 +148,8 @@ extension Scenario {
 
     private func produce(
         _ value: WrittenValue?, _ key: String?, to partition: TopicPartition, at leader: NodeID,
-        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options(), acks: Int16 = -1, copies: Int = 1
+        options: RecordBatchBuilder.Options = RecordBatchBuilder.Options(), acks: Int16 = -1, copies: Int = 1,
+        prelude: ProduceRequest? = nil
     ) -> PendingRequest<ErrorCode> {
         let context = self.context
         var request = ProduceRequest(
@@ -145,7 +158,9 @@ extension Scenario {
         let isFirst = value.map { self.sentValues.insert($0).inserted } ?? false
         let began = context.world.now
         let open = self.start { _ in OpenRequest() }
-        return self.send(request, newest: ProduceRequest.versionWithNames, to: leader, copies: copies) { response in
+        return self.send(
+            request, newest: ProduceRequest.versionWithNames, to: leader, copies: copies, prelude: prelude
+        ) { response in
             open.isQuiet = true
             let result = response?.responses.first?.partitionResponses.first
             let offset = result?.errorCode == .noError ? result?.baseOffset : nil

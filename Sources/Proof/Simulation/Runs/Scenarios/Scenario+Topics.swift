@@ -17,12 +17,15 @@ extension Scenario {
     /// Sends a request once, without waiting. `read` gets the response, or nil if there is none.
     func send<Message: KafkaRequest, Value>(
         _ message: Message, newest: Int16 = Message.validVersions.upperBound, to node: NodeID,
-        port: UInt16 = ClusterShape.clientPort, copies: Int = 1, _ read: @escaping (Message.Response?) -> Value
+        port: UInt16 = ClusterShape.clientPort, copies: Int = 1, prelude: Message? = nil,
+        _ read: @escaping (Message.Response?) -> Value
     ) -> PendingRequest<Value> {
         let pending = PendingRequest<Value>()
         self.context.world.note(.client, "sending \(Message.self) to \(node)")
-        DirectCall(message, newest: newest, copies: copies, from: self.client) { pending.result = .some(read($0)) }
-            .send(to: node, port: port)
+        DirectCall(message, newest: newest, copies: copies, prelude: prelude, from: self.client) {
+            pending.result = .some(read($0))
+        }
+        .send(to: node, port: port)
         return pending
     }
 
