@@ -91,6 +91,16 @@ struct DeletedProducersTests {
         #expect(local.log.producerStates[9]?.lastSequence == 0)
     }
 
+    @Test("A snapshot that is added for a deletion has all remembered batches of a producer")
+    func rewoundBatches() throws {
+        let local = try TieredLog { $0.storage = .local }
+        for _ in 0..<7 { try local.put(producer: 9) }
+        try self.kill(local)
+        try local.log.deleteSegments(1, now: TieredLog.now)
+        try self.kill(local)
+        #expect(local.log.producerStates[9]?.batches.map(\.lastOffset) == [2, 3, 4, 5, 6])
+    }
+
     @Test("A transaction goes on where a truncation has left it, although its start was deleted without a snapshot")
     func truncatedTransaction() throws {
         let tiered = try self.filled(6)

@@ -48,7 +48,7 @@ extension PartitionLog {
             self.epochs = beginning.epochs
             try self.truncated()
             try self.noteVerified()
-            // The file has only the last batch of each producer, and a truncation drops an epoch without records.
+            // The file lacks the times of some batches, and a truncation drops an epoch without records.
             (self.producers.table, self.epochs) = (beginning.producers, beginning.epochs)
             try self.writeSpareSnapshot()
         }

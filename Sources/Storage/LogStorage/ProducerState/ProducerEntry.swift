@@ -21,7 +21,7 @@ package struct ProducerEntry: Hashable, Sendable {
         package var lastOffset: Offset
         /// The last offset less the first; the same for the sequence numbers.
         package var offsetDelta: Int32
-        /// Whether `timestamp` is that of a later marker, because a snapshot has only one for each producer.
+        /// Whether `timestamp` may be the time of a later marker, because a row of a snapshot has only one time.
         var hasMarkerTime = false
         /// `none` if it is unknown.
         package var timestamp: Timestamp
@@ -52,7 +52,10 @@ package struct ProducerEntry: Hashable, Sendable {
     }
 
     /// Replaces the batches by the latest of `batches`.
-    mutating func remember(_ batches: [Batch]) { self.batches = batches.suffix(Self.batchCountMax) }
+    mutating func remember(_ batches: [Batch]) {
+        self.batches = batches
+        if batches.count > Self.batchCountMax { self.batches.removeFirst(batches.count - Self.batchCountMax) }
+    }
 
     /// `none` without a batch of this epoch.
     package var lastSequence: SequenceNumber { self.batches.last?.lastSequence ?? .none }
@@ -67,19 +70,24 @@ package struct ProducerEntry: Hashable, Sendable {
     /// - Parameter transactionFirstOffset: the start of a transaction that has no marker before `offset`.
     func rewound(to offset: Offset, transactionFirstOffset: Offset?) -> ProducerEntry? {
         let first = transactionFirstOffset.flatMap { $0 < offset ? $0 : nil }
-        var batch = self.batches.last { $0.lastOffset < offset }
+        var batches = self.batches.filter { $0.lastOffset < offset }
         // A retry in the open transaction would not match the time of its marker.
-        if first != nil, batch?.hasMarkerTime == true { batch?.timestamp = Timestamp.none }
+        for index in batches.indices where first != nil && batches[index].hasMarkerTime {
+            batches[index].timestamp = Timestamp.none
+        }
+        let batch = batches.last
         // An entry without batches still fences older epochs.
         guard first != nil || batch != nil || self.batches.isEmpty && self.epoch != .none else { return nil }
         // A snapshot gives its one timestamp to the batch. With its last batch and no transaction, the entry keeps
         // its own, which decides its expiry.
         let time = first == nil && batch == self.batches.last ? nil : batch?.timestamp
         // Without a batch, the epoch may be that of the transaction's marker, which it would then refuse.
-        return ProducerEntry(
-            epoch: first != nil && batch == nil ? .none : self.epoch, batch: batch,
+        var earlier = ProducerEntry(
+            epoch: first != nil && batch == nil ? .none : self.epoch,
             lastTimestamp: time ?? self.lastTimestamp, coordinatorEpoch: self.coordinatorEpoch,
             transactionFirstOffset: first)
+        earlier.remember(batches)
+        return earlier
     }
 
     /// Adds a batch. A new epoch removes the batches of the old one. Returns whether a transaction begins with it.

@@ -25,6 +25,25 @@ struct SlowWriteScenarios {
         }
     }
 
+    /// A stop writes the queued batches of a producer, which may get no response to any of them.
+    @Test("The only replica recognizes the retries of five batches after a clean restart")
+    func retriesAfterRestart() throws {
+        try Scenario.run(.brokers(1)) { s in
+            let events = try s.topic("events", on: [1], ["min.insync.replicas": "1"])
+            var batches = [s.idempotentBatch()]
+            for index in 0..<4 { batches.append(s.batch(after: batches[index])) }
+            for isRetry in [false, true] {
+                if isRetry { try s.restart(1) }
+                let leader = try s.leader(of: events)
+                for batch in batches {
+                    let error = try s.result(of: s.beginWrite(batch, to: events, at: leader))
+                    #expect(error == .noError)
+                }
+                #expect(s.replica(of: events, on: 1)?.logEndOffset == 5)
+            }
+        }
+    }
+
     @Test("A follower acknowledges a record only when it has written the record")
     func followerWritesFirst() throws {
         try Scenario.run(.brokers(3)) { s in

@@ -61,6 +61,45 @@ struct ProducersInLogTests {
         #expect([outcomes[1], outcomes[2], outcomes[4]] == [duplicate, other, other])
     }
 
+    /// Writes six batches for each of two producers, and retries all batches in the log that `restart` returns.
+    private func expectRetries(
+        after restart: (PartitionLog, LogFixture, SimulatedFileSystem) throws -> PartitionLog
+    ) throws {
+        let disk = SimulatedFileSystem()
+        var fixture = try LogFixture(disk)
+        fixture.configuration.segmentBytes = 300
+        let log = try fixture.open()
+        let batches = (0..<Int32(6)).flatMap { [self.batch($0), self.batch($0, producer: 8, transactional: true)] }
+        for batch in batches { _ = try self.append(batch, to: log) }
+        try #require(log.segmentCount > 2)
+        let restarted = try restart(log, fixture, disk)
+        for (index, batch) in batches.enumerated() {
+            let offset = Offset(Int64(index))
+            let duplicate = AppendOutcome.duplicate(
+                baseOffset: offset, lastOffset: offset, timestamp: 1_700_000_000_000)
+            let expected = index < 2 ? AppendOutcome.refused(.outOfOrderSequenceNumber) : duplicate
+            #expect(try self.append(batch, to: restarted) == expected)
+        }
+        #expect(try self.append(self.batch(6), to: restarted) == .appended(baseOffset: 12, lastOffset: 12))
+    }
+
+    @Test("a retry of any of the last five batches is recognized after a clean restart")
+    func retriesAfterClose() throws {
+        try self.expectRetries { log, fixture, _ in
+            try log.close()
+            return try fixture.open(recoveryPoint: 12, isClean: true)
+        }
+    }
+
+    @Test("a retry of any of the last five batches is recognized after a kill behind the snapshot of a roll")
+    func retriesAfterKill() throws {
+        try self.expectRetries { log, fixture, disk in
+            try log.flush()
+            disk.restartAfterKill()
+            return try fixture.open(recoveryPoint: 12, isClean: false)
+        }
+    }
+
     @Test("the last stable offset stops at an open transaction, and at an unreplicated marker")
     func lastStable() throws {
         let log = try LogFixture(SimulatedFileSystem()).open()

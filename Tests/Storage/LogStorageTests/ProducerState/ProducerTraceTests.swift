@@ -33,7 +33,7 @@ struct ProducerTraceTests {
                 self.table.removeExpired(now: now, expirationMs: ProducerTraceTests.expirationMs)
                 result = "\(self.table.producerCount)"
             default:
-                let bytes = ProducerSnapshotFile.encode(self.table)
+                let bytes = try self.table.lastSnapshotRows()
                 let endOffset = self.table.endOffset
                 self.table = ProducerStateTable(
                     try ProducerSnapshotFile.decode(bytes), endOffset: endOffset, now: now,

@@ -63,6 +63,13 @@ extension Scenario {
         return batch
     }
 
+    /// The next batch of the idempotent producer of `previous`.
+    package func batch(after previous: ScenarioBatch) -> ScenarioBatch {
+        var batch = ScenarioBatch(value: self.context.makeValue(), options: previous.options)
+        batch.options.baseSequence = previous.options.baseSequence.advanced(by: 1)
+        return batch
+    }
+
     /// Sends a batch, or a new record, to a broker that need not be the leader.
     ///
     /// - Parameter copies: the number of requests with the batch on one connection.
