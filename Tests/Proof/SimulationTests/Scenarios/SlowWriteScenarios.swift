@@ -26,21 +26,33 @@ struct SlowWriteScenarios {
     }
 
     /// A stop writes the queued batches of a producer, which may get no response to any of them.
-    @Test("The only replica recognizes the retries of five batches after a clean restart")
+    @Test("The only replica recognizes the retries of five batches after a stop with held writes")
     func retriesAfterRestart() throws {
         try Scenario.run(.brokers(1)) { s in
             let events = try s.topic("events", on: [1], ["min.insync.replicas": "1"])
             var batches = [s.idempotentBatch()]
             for index in 0..<4 { batches.append(s.batch(after: batches[index])) }
-            for isRetry in [false, true] {
-                if isRetry { try s.restart(1) }
-                let leader = try s.leader(of: events)
-                for batch in batches {
-                    let error = try s.result(of: s.beginWrite(batch, to: events, at: leader))
-                    #expect(error == .noError)
-                }
-                #expect(s.replica(of: events, on: 1)?.logEndOffset == 5)
+            try s.write(to: events)
+            try s.inflict(.hangWrites(1))
+            var writes: [PendingRequest<ErrorCode>] = []
+            for batch in batches {
+                writes.append(s.beginWrite(batch, to: events, at: 1))
+                let end = Offset(Int64(1 + writes.count))
+                try s.wait(until: "the leader has appended") { s.replica(of: events, on: 1)?.logEndOffset == end }
             }
+            #expect(s.hasQueuedWrites(of: events, on: 1))
+            try s.inflict(.shutDown(1))
+            for write in writes { #expect(try s.result(of: write) != .noError) }
+            try s.undo(.hangWrites(1))
+            try s.wait(until: "the node has stopped") { !s.node(1).isRunning }
+            try s.heal()
+            let leader = try s.leader(of: events)
+            #expect(s.replica(of: events, on: 1)?.logEndOffset == 6)
+            for batch in batches {
+                let error = try s.result(of: s.beginWrite(batch, to: events, at: leader))
+                #expect(error == .noError)
+            }
+            #expect(s.replica(of: events, on: 1)?.logEndOffset == 6)
         }
     }
 
