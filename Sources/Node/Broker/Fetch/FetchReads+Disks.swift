@@ -32,6 +32,11 @@ extension FetchReads {
         return false
     }
 
+    /// Nil for a follower. There are few followers, so their memory is not counted.
+    var memoryShare: SendMemory.Share? {
+        self.reader.isFollower ? nil : self.source.disks.unsentMemory.share(of: self.cold.account)
+    }
+
     func isInSync(_ replica: Partition) -> Bool {
         self.source.metadata.current.image.partition(replica.id)?.isr.contains(self.reader.replicaID) ?? false
     }
@@ -64,7 +69,9 @@ extension FetchReads {
                 groups.append((queue, [part]))
             }
         }
-        return groups.map { DiskRead($0.parts, queue: $0.queue, usesTLS: usesTLS, loadsPages: mayLeaveOut) }
+        return groups.map {
+            DiskRead($0.parts, queue: $0.queue, share: self.memoryShare, usesTLS: usesTLS, loadsPages: mayLeaveOut)
+        }
     }
 
     /// Leaves a read to a later pass or fetch. Returns false if the fetch has to wait for it.

@@ -137,7 +137,7 @@ extension FetchReads {
         case .file(let region):
             data.records = .file(region)
             if !region.owner.isInMemory, case .here(let replica) = self.replicas[index] {
-                data.records = .file(self.queue(of: replica).adopt(region))
+                data.records = .file(self.queue(of: replica).adopt(region, share: self.memoryShare))
             }
         case .bytes(let bytes): data.records = .bytes(bytes)
         case .none, .pending: data.records = .bytes(.empty)

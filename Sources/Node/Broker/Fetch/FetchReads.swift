@@ -191,6 +191,13 @@ struct FetchReads {
         }
     }
 
+    /// Counts what the response to a consumer takes from the memory of logs.
+    mutating func countHeldRecords() {
+        guard let share = self.memoryShare else { return }
+        var allowance = self.connection.hasUnsentOutput ? 0 : FetchReply.uncountedBytesMax
+        for index in self.replies.indices { self.replies[index].countHeldRecords(allowance: &allowance, share: share) }
+    }
+
     /// The result for a client that does not support record batches. If there are records, another thread converts
     /// them.
     private func legacyReply(

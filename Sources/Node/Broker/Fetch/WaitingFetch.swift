@@ -321,6 +321,7 @@ final class WaitingFetch: DelayedFetch {
         if let id = self.id { self.loop.confined.fetches.removeValue(forKey: id) }
         self.id = nil
 
+        self.reads.countHeldRecords()
         self.reads.respond(to: self.request, in: self.context)
     }
 }

@@ -31,7 +31,7 @@ final class DiskRead: Sendable {
         var reply: FetchReply
     }
 
-    /// A client that stops reading holds the copies. The connection reads further records while it sends them.
+    /// The connection reads further records while it sends them.
     private static let copiedBytesMax = 1 << 20
     /// More than the default size of a response to a follower.
     private static let lateBytesMax = 16 << 20
@@ -42,16 +42,19 @@ final class DiskRead: Sendable {
     /// The memory that the read may take if it is late.
     let lateByteCount: Int
     private let parts: [Part]
+    private let share: SendMemory.Share?
     private let usesTLS: Bool
     private let loadsPages: Bool
-    private let lateness = Mutex<(isLate: Bool, memory: LateMemory.Reservation?)>((false, nil))
+    private let lateness = Mutex<(isLate: Bool, memory: SendMemory.Reservation?)>((false, nil))
     private let finished = Mutex<[Part]?>(nil)
 
     /// - Parameter loadsPages: whether records that are not copied are read into the page cache, so that a slow disk shows
     ///   before the response is fixed.
-    init(_ parts: [Part], queue: ReadQueue, usesTLS: Bool, loadsPages: Bool) {
+    /// - Parameter share: counts the copies, unless the read is late.
+    init(_ parts: [Part], queue: ReadQueue, share: SendMemory.Share?, usesTLS: Bool, loadsPages: Bool) {
         self.parts = parts
         self.queue = queue
+        self.share = share
         self.usesTLS = usesTLS
         self.loadsPages = loadsPages
         self.lateByteCount = min(Self.lateBytesMax, parts.reduce(0) { $0 + $1.reply.byteCount })
@@ -64,7 +67,7 @@ final class DiskRead: Sendable {
     var results: [Part]? { self.finished.withLock { $0 } }
 
     /// - Parameter memory: stays reserved until the read and all its copies are released.
-    func markLate(with memory: LateMemory.Reservation?) { self.lateness.withLock { $0 = (true, memory) } }
+    func markLate(with memory: SendMemory.Reservation?) { self.lateness.withLock { $0 = (true, memory) } }
 
     /// If the queue is full, the read ends at once with an error after which clients retry.
     func begin() {
@@ -77,25 +80,23 @@ final class DiskRead: Sendable {
     private func perform() {
         var parts = self.parts
         var copiedBytes = 0
-        func copyRecords(at index: Int, bytesMax: Int) {
+        func copyRecords(at index: Int, bytesMax: Int, share: SendMemory.Share?) {
             let count = parts[index].reply.byteCount
             guard parts[index].reply.records.needsDisk, copiedBytes + count <= bytesMax else { return }
-            copiedBytes += count
-            parts[index].reply.copyRecords()
+            parts[index].reply.copyRecords(within: share)
+            if !parts[index].reply.records.needsDisk { copiedBytes += count }
         }
         for index in parts.indices {
             parts[index].reply.findRecords()
             if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
-                copyRecords(at: index, bytesMax: Self.copiedBytesMax)
+                copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share)
             }
             if self.loadsPages, case .file(let region) = parts[index].reply.records { region.load() }
         }
         let (isLate, memory) = self.lateness.withLock { $0 }
         for index in parts.indices where isLate {
-            copyRecords(at: index, bytesMax: self.lateByteCount)
-            if let memory, case .file(let copy) = parts[index].reply.records, copy.owner.isInMemory {
-                parts[index].reply.records = .file(memory.covering(copy))
-            }
+            copyRecords(at: index, bytesMax: self.lateByteCount, share: nil)
+            if let memory { parts[index].reply.cover(with: memory) }
         }
         self.finish(parts)
     }

@@ -17,12 +17,15 @@ final class DiskReaders: Sendable {
     private static let threadsPerQueue = 4
     /// The memory for the late reads of consumers. Further fetches wait for their disks.
     private static let lateBytesMax = 128 << 20
+    /// The memory for the other records that wait for consumers to read their sockets.
+    private static let unsentBytesMax = 32 << 20
     /// How often the result of a late read is dropped if no fetch has come for it.
     private static let expiryInterval = Interval.seconds(5)
 
+    let unsentMemory = SendMemory(capacity: DiskReaders.unsentBytesMax)
     private let storageWork: StorageWork
     private let queues: [ObjectIdentifier: Queues]
-    private let memory = LateMemory(capacity: DiskReaders.lateBytesMax)
+    private let lateMemory = SendMemory(capacity: DiskReaders.lateBytesMax)
     /// By connection.
     private let late = Mutex<[UInt64: [DiskRead]]>([:])
     /// Spares fetches the lock while all disks are fast.
@@ -53,7 +56,7 @@ final class DiskReaders: Sendable {
     ///
     /// - Parameter account: nil for a follower. There are few followers, so their memory is not counted.
     func keep(_ read: DiskRead, for connection: UInt64, of account: Account?, on loop: EventLoop) -> Bool {
-        let reservation = account.flatMap { self.memory.reserve(read.lateByteCount, for: $0) }
+        let reservation = account.flatMap { self.lateMemory.reserve(read.lateByteCount, for: $0) }
         guard account == nil || reservation != nil else { return false }
         self.late.withLock { late in
             late[connection, default: []].append(read)

@@ -176,6 +176,8 @@ struct ShareFetch {
         return nil
     }
 
+    var memoryShare: SendMemory.Share { self.source.disks.unsentMemory.share(of: self.cold.account) }
+
     /// Continues the pass. Returns a read that a thread of its disk must scan for `add`; nil when the pass is complete.
     mutating func read() -> (read: ShareRead, disk: ReadQueue)? {
         while let index = self.unread.first, self.left.records > 0, self.left.bytes > 0 || self.isEmpty {

@@ -29,11 +29,11 @@ struct ShareRead: Sendable {
     }
 
     /// Scans records that are not in memory, on a thread of `queue`.
-    mutating func scan(on queue: ReadQueue) {
+    mutating func scan(on queue: ReadQueue, share: SendMemory.Share) {
         self.reply.findRecords()
-        if self.reply.byteCount < FileRegion.sendfileBytesMin { self.reply.copyRecords() }
+        if self.reply.byteCount < FileRegion.sendfileBytesMin { self.reply.copyRecords(within: share) }
         self.scan()
-        if case .file(let region) = self.reply.records { self.reply.records = .file(queue.adopt(region)) }
+        if case .file(let region) = self.reply.records { self.reply.records = .file(queue.adopt(region, share: share)) }
     }
 
     /// Reads the headers of the batches. A failure becomes the error of the reply.

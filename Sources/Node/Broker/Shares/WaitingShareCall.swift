@@ -138,9 +138,9 @@ final class WaitingShareCall: DelayedFetch {
     private func continueReading(isWoken: Bool) {
         guard let slow = self.fetch.read() else { return self.conclude(isWoken: isWoken) }
         self.step = .reading(isWoken: isWoken)
-        let isAccepted = slow.disk.submit { [id = self.id, loop = self.loop] in
+        let isAccepted = slow.disk.submit { [id = self.id, loop = self.loop, share = self.fetch.memoryShare] in
             var read = slow.read
-            read.scan(on: slow.disk)
+            read.scan(on: slow.disk, share: share)
             loop.loop.execute { [read] in (loop.confined.fetches[id] as? WaitingShareCall)?.found(read) }
         }
         // The member fetches again.

@@ -217,6 +217,9 @@ extension Connection {
         self.socket.resume(.order)
     }
 
+    /// Whether earlier responses are known to wait for the socket. Other threads than the loop get false.
+    package var hasUnsentOutput: Bool { self.loop.isInEventLoop && !self.socket.output.isEmpty }
+
     /// Allows at least `count` requests in flight from now on. Only on the loop.
     package func deepenPipeline(to count: Int) {
         self.loop.assertInEventLoop()

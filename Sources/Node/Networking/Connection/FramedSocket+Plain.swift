@@ -52,7 +52,7 @@ extension FramedSocket {
         var socket: Int32?
         if self.tls == nil, region.descriptor >= 0, case .descriptor(let descriptor) = self.wire { socket = descriptor }
         let queue = region.readQueue
-        let transfer = FileTransfer(self.output, queue: queue, socket: socket)
+        let transfer = FileTransfer(self.output, queue: queue, share: region.memoryShare, socket: socket)
         let work: @Sendable () -> Void = {
             let outcome = transfer.perform()
             self.lane.loop.execute { self.transferEnded(outcome) }
@@ -73,8 +73,8 @@ extension FramedSocket {
             self.isBlocked = isBlocked
             self.noteSent(count)
             if !isBlocked, !self.output.isEmpty { self.flush() }
-        case .read(let bytes):
-            self.output.staged = bytes
+        case .read(let bytes, let memory):
+            self.output.stage(bytes, memory: memory)
             self.flush()
         case .failed(let reason):
             self.close(reason)

@@ -11,7 +11,7 @@ final class FileTransfer: Sendable {
         /// `isBlocked` tells whether the socket has accepted fewer bytes than offered.
         case sent(Int, isBlocked: Bool)
         /// The next bytes, for the loop to send.
-        case read(ByteSlice)
+        case read(ByteSlice, memory: SendMemory.Reservation?)
         case failed(CloseReason)
     }
 
@@ -25,22 +25,26 @@ final class FileTransfer: Sendable {
 
     /// After so many bytes, other connections get the thread.
     private static let sentBytesMax = 4 << 20
-    /// A client that stops reading holds this memory. It is less than the size from which the allocator maps fresh pages.
+    /// Less than the size from which the allocator maps fresh pages.
     private static let readBytesMax = 768 << 10
+    /// TLS encrypts so many bytes at once, so a client that stops reading does not hold their copy.
+    private static let uncountedBytesMax = TLSSession.plainBytesMax
     /// A fast client nearby makes room within this time.
     private static let roomWaitMilliseconds: Int32 = 2
 
     private let output: OutputQueue
     private let queue: ReadQueue?
+    private let share: SendMemory.Share?
     /// The non-blocking socket that the connection lends for `sendfile`; nil if the bytes have to pass through the loop.
     private let socket: Int32?
     /// While the thread is sending, only the thread closes the descriptor, so that it never sends to another connection with
     /// the same number.
     private let loan = Mutex(Loan.idle)
 
-    init(_ output: OutputQueue, queue: ReadQueue?, socket: Int32?) {
+    init(_ output: OutputQueue, queue: ReadQueue?, share: SendMemory.Share?, socket: Int32?) {
         self.output = output
         self.queue = queue
+        self.share = share
         self.socket = socket
     }
 
@@ -101,7 +105,13 @@ final class FileTransfer: Sendable {
     }
 
     private func read() -> Outcome {
-        let storage = ByteStorage(capacity: min(self.output.unsentBytes, Self.readBytesMax))
+        var capacity = min(self.output.unsentBytes, Self.readBytesMax)
+        var memory: SendMemory.Reservation?
+        if capacity > Self.uncountedBytesMax, let share = self.share {
+            memory = share.reserve(capacity)
+            if memory == nil { capacity = Self.uncountedBytesMax }
+        }
+        let storage = ByteStorage(capacity: capacity)
         var cursor = self.output.start
         var total = 0
         filling: while total < storage.capacity, let piece = self.output.next(&cursor) {
@@ -121,6 +131,6 @@ final class FileTransfer: Sendable {
             total += room.count
         }
         precondition(total > 0, "a transfer begins with a region of its disk")
-        return .read(ByteSlice(storage: storage, start: 0, count: total))
+        return .read(ByteSlice(storage: storage, start: 0, count: total), memory: memory)
     }
 }

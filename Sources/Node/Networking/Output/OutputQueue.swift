@@ -16,7 +16,8 @@ package struct OutputQueue: Sendable {
     /// The number of unsent bytes.
     package private(set) var unsentBytes = 0
     /// A copy of the next bytes, which another thread has read from their files. Never empty.
-    var staged: ByteSlice?
+    private(set) var staged: ByteSlice?
+    private var stagedMemory: SendMemory.Reservation?
 
     package init() {}
 
@@ -28,6 +29,12 @@ package struct OutputQueue: Sendable {
     package mutating func append(_ message: OutgoingMessage) {
         self.messages.append(message)
         self.unsentBytes += message.count
+    }
+
+    /// Keeps a copy of the next bytes, and its reservation, until the bytes are sent.
+    mutating func stage(_ bytes: ByteSlice, memory: SendMemory.Reservation?) {
+        self.staged = bytes
+        self.stagedMemory = memory
     }
 
     /// The position of the next byte.
@@ -53,7 +60,10 @@ package struct OutputQueue: Sendable {
     package mutating func advance(by count: Int, finished: (UInt64) -> Void) {
         precondition(count <= self.unsentBytes)
         self.unsentBytes -= count
-        if let staged = self.staged { self.staged = count < staged.count ? staged[count..<staged.count] : nil }
+        if let staged = self.staged {
+            self.staged = count < staged.count ? staged[count..<staged.count] : nil
+            if count >= staged.count { self.stagedMemory = nil }
+        }
         if self.unsentBytes == 0 {
             self.head = Cursor()
             while let message = self.messages.popFirst() { finished(message.tag) }
@@ -80,6 +90,7 @@ package struct OutputQueue: Sendable {
     package mutating func removeAll() {
         self.messages.removeAll()
         self.staged = nil
+        self.stagedMemory = nil
         self.head = Cursor()
         self.unsentBytes = 0
     }

@@ -18,10 +18,12 @@ package final class ReadQueue: Sendable {
     fileprivate final class File: RegionFile {
         let base: any RegionFile
         let queue: ReadQueue
+        let share: SendMemory.Share?
 
-        init(_ base: any RegionFile, queue: ReadQueue) {
+        init(_ base: any RegionFile, queue: ReadQueue, share: SendMemory.Share?) {
             self.base = base
             self.queue = queue
+            self.share = share
         }
 
         var isInMemory: Bool { false }
@@ -62,10 +64,12 @@ package final class ReadQueue: Sendable {
     var isEmpty: Bool { self.state.withLock { $0.waiting.isEmpty } }
 
     /// The same bytes as `region`. A connection that sends them reads them through this queue.
-    package func adopt(_ region: FileRegion) -> FileRegion {
+    ///
+    /// - Parameter share: counts the bytes that the connection reads ahead for TLS.
+    package func adopt(_ region: FileRegion, share: SendMemory.Share? = nil) -> FileRegion {
         guard !region.owner.isInMemory else { return region }
         return FileRegion(
-            owner: File(region.owner, queue: self), descriptor: region.descriptor, offset: region.offset,
+            owner: File(region.owner, queue: self, share: share), descriptor: region.descriptor, offset: region.offset,
             count: region.count)
     }
 
@@ -89,4 +93,7 @@ package final class ReadQueue: Sendable {
 extension FileRegion {
     /// The queue that has adopted the region, if any.
     var readQueue: ReadQueue? { (self.owner as? ReadQueue.File)?.queue }
+
+    /// The share that counts copies of the region, if any.
+    var memoryShare: SendMemory.Share? { (self.owner as? ReadQueue.File)?.share }
 }

@@ -15,7 +15,7 @@ struct DiskReadTests {
     /// The replies for regions of these sizes at the start of a file.
     private func replies(
         _ sizes: [Int], fileSize: Int = 600_000, usesTLS: Bool = false, isLate: Bool = false, isStopped: Bool = false,
-        memory: LateMemory.Reservation? = nil
+        memory: SendMemory.Reservation? = nil, share: SendMemory.Share? = nil
     ) throws -> [FetchReply] {
         let disk = SimulatedFileSystem()
         try disk.createDirectory("/data")
@@ -30,7 +30,8 @@ struct DiskReadTests {
             return DiskRead.Part(index: index, key: key, reply: reply)
         }
         let pool = try BlockingPool(threadCount: 1)
-        let read = DiskRead(parts, queue: ReadQueue(pool: pool, threadCountMax: 1), usesTLS: usesTLS, loadsPages: true)
+        let read = DiskRead(
+            parts, queue: ReadQueue(pool: pool, threadCountMax: 1), share: share, usesTLS: usesTLS, loadsPages: true)
         if isLate { read.markLate(with: memory) }
         if isStopped { pool.stop() }
         read.begin()
@@ -50,14 +51,40 @@ struct DiskReadTests {
 
     @Test("counts late copies until their response releases them")
     func lateMemory() throws {
-        let memory = LateMemory(capacity: 1_200_000)
-        func reserve() -> LateMemory.Reservation? { memory.reserve(600_000, for: Account(of: "a")) }
+        let memory = SendMemory(capacity: 1_200_000)
+        func reserve() -> SendMemory.Reservation? { memory.reserve(600_000, for: Account(of: "a")) }
         func hasRoomBesideCopies() throws -> Bool {
             let replies = try self.replies([600_000], isLate: true, memory: reserve())
             return withExtendedLifetime(replies) { reserve() != nil }
         }
         #expect(try !hasRoomBesideCopies())
         #expect(reserve() != nil)
+    }
+
+    @Test("leaves records in their file while unsent copies fill the account's share", arguments: [false, true])
+    func unsentCopies(usesTLS: Bool) throws {
+        let memory = SendMemory(capacity: 200_000)
+        func read(as user: String) throws -> [FetchReply] {
+            try self.replies([60_000, 60_000], usesTLS: usesTLS, share: memory.share(of: Account(of: user)))
+        }
+        let unsent = try read(as: "a")
+        defer { withExtendedLifetime(unsent) {} }
+        #expect(unsent.map(\.records.needsDisk) == [false, true])
+        #expect(try read(as: "a").map(\.records.needsDisk) == [true, true])
+        #expect(try read(as: "b").map(\.records.needsDisk) == [false, true])
+    }
+
+    @Test("counts the whole buffer of a held batch, and leaves the batch out without room")
+    func heldBatches() {
+        let share = SendMemory(capacity: 2000).share(of: Account(of: "a"))
+        let file = HeldFile([ByteSlice([UInt8](repeating: 7, count: 1000))[0..<10]], at: 0)
+        var replies = [FetchReply](repeating: FetchReply(), count: 3)
+        var allowance = 1000
+        for index in replies.indices {
+            replies[index].records = .file(FileRegion(owner: file, descriptor: -1, offset: 0, count: 10))
+            replies[index].countHeldRecords(allowance: &allowance, share: share)
+        }
+        #expect(replies.map(\.byteCount) == [10, 10, 0])
     }
 
     @Test("fails only the partition whose file is too short, and all partitions without a thread")

@@ -1,16 +1,25 @@
-import ApusCore
-import KafkaPrimitives
+package import ApusCore
+package import KafkaPrimitives
 import Synchronization
 
-/// Limits the memory for the copies of late reads, until their last byte is sent. Each account has a share. Thread-safe.
-final class LateMemory: Sendable {
+/// Limits the memory that records take until their last byte is sent. Each account has a share. Thread-safe.
+package final class SendMemory: Sendable {
+    /// The part of the memory that one account may take.
+    package struct Share: Sendable {
+        fileprivate let memory: SendMemory
+        fileprivate let account: Account
+
+        /// Nil if the share has no room.
+        package func reserve(_ byteCount: Int) -> Reservation? { self.memory.reserve(byteCount, for: self.account) }
+    }
+
     /// Memory that is counted as long as this object lives.
-    final class Reservation: Sendable {
+    package final class Reservation: Sendable {
         private let byteCount: Int
         private let account: Account
-        private let memory: LateMemory
+        private let memory: SendMemory
 
-        fileprivate init(_ byteCount: Int, for account: Account, in memory: LateMemory) {
+        fileprivate init(_ byteCount: Int, for account: Account, in memory: SendMemory) {
             self.byteCount = byteCount
             self.account = account
             self.memory = memory
@@ -19,7 +28,7 @@ final class LateMemory: Sendable {
         deinit { self.memory.release(self.byteCount, of: self.account) }
 
         /// The same bytes as `copy`, which is in memory. They keep the reservation alive.
-        func covering(_ copy: FileRegion) -> FileRegion {
+        package func covering(_ copy: FileRegion) -> FileRegion {
             FileRegion(
                 owner: CountedCopy(copy.owner, reservation: self), descriptor: -1, offset: copy.offset,
                 count: copy.count)
@@ -48,10 +57,12 @@ final class LateMemory: Sendable {
 
     private let shares: Mutex<SharedBudget>
 
-    init(capacity: Int) { self.shares = Mutex(SharedBudget(limit: capacity)) }
+    package init(capacity: Int) { self.shares = Mutex(SharedBudget(limit: capacity)) }
+
+    package func share(of account: Account) -> Share { Share(memory: self, account: account) }
 
     /// Nil if the share of the account has no room.
-    func reserve(_ byteCount: Int, for account: Account) -> Reservation? {
+    package func reserve(_ byteCount: Int, for account: Account) -> Reservation? {
         guard self.shares.withLock({ $0.take(byteCount, for: account) }) else { return nil }
         return Reservation(byteCount, for: account, in: self)
     }
