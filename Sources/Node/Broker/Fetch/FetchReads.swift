@@ -191,11 +191,12 @@ struct FetchReads {
         }
     }
 
-    /// Counts what the response to a consumer takes from the memory of logs.
-    mutating func countHeldRecords() {
-        guard let share = self.memoryShare else { return }
+    /// Counts what the response to a consumer takes from the memory of logs. Returns false if all its records are left out.
+    mutating func countHeldRecords() -> Bool {
+        guard self.replies.contains(where: { $0.byteCount > 0 }), let share = self.memoryShare else { return true }
         var allowance = self.connection.hasUnsentOutput ? 0 : FetchReply.uncountedBytesMax
         for index in self.replies.indices { self.replies[index].countHeldRecords(allowance: &allowance, share: share) }
+        return self.replies.contains { $0.byteCount > 0 }
     }
 
     /// The result for a client that does not support record batches. If there are records, another thread converts

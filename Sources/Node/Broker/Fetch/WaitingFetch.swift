@@ -33,6 +33,7 @@ final class WaitingFetch: DelayedFetch {
     private var lastRound: UInt64?
     /// Whether the response will be sent soon to report a new high watermark to the follower.
     private var isHurried = false
+    private var hasAwaitedRoom = false
     private var diskWait: DiskWait?
     /// Whether the current pass has waited for a disk.
     private var hasUsedDisk = false
@@ -314,14 +315,21 @@ final class WaitingFetch: DelayedFetch {
         self.signals = []
     }
 
+    /// The pause of a consumer that has no room for any of its records. After an empty response, it would ask again at once.
+    private static let roomPatience = Interval.milliseconds(20)
+
     private func answer() {
         self.cancelWaits()
+        if !self.reads.countHeldRecords(), !self.hasAwaitedRoom {
+            self.hasAwaitedRoom = true
+            _ = self.registered()
+            return self.schedule(after: Self.roomPatience)
+        }
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         self.timer = nil
         if let id = self.id { self.loop.confined.fetches.removeValue(forKey: id) }
         self.id = nil
 
-        self.reads.countHeldRecords()
         self.reads.respond(to: self.request, in: self.context)
     }
 }
