@@ -456,7 +456,7 @@ let targets: [Target] =
                     "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
-                    "Telemetry", "TimeZones", "Transactions", "RequestChannels",
+                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness",
                 ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
