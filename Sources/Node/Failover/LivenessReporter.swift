@@ -24,6 +24,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     private let steering: ClientSteering
     private let platform: NodePlatform
     private let store: LogStore
+    private let disks: DiskWatch
     /// The threads on which clients depend. While the metadata thread hangs, the broker learns of no new leaders.
     private let threads: [NodePlatform.Executor]
     private let links: BrokerLinks
@@ -49,13 +50,15 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
 
     /// - Parameter controller: a connection of its own, because other requests wait for their commits.
     package init(
-        replication: ReplicaServices, steering: ClientSteering, store: LogStore, platform: NodePlatform,
+        replication: ReplicaServices, steering: ClientSteering, store: LogStore, disks: DiskWatch,
+        platform: NodePlatform,
         peers: PeerAccess, calls: NodeCalls, controller: ControllerChannel, log: Logger
     ) {
         self.replication = replication
         self.steering = steering
         self.platform = platform
         self.store = store
+        self.disks = disks
         var threads = [platform.onMetadataThread]
         for loop in platform.dataNetwork.loops.loops + [platform.storage] {
             threads.append { work in loop.execute(work) }
@@ -142,7 +145,9 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             }
         case .flush(let index):
             self.platform.diskProbes.submit {
+                self.disks.began(.probe, in: index)
                 self.store.directories[index].directory.probe()
+                self.disks.ended(.probe, in: index)
                 let end = self.platform.clock.monotonic
                 self.update { $0.flushed(directory: index, now: end) }
             }

@@ -27,6 +27,7 @@ package struct BrokerParts: Sendable {
     let topicCreation: AutoTopicCreation
     let shares: ShareLeader
     let store: LogStore
+    let disks: DiskWatch
     let incarnationID: KafkaUUID
     /// The components in the order of their start.
     let components: [any NodeComponent]
@@ -87,6 +88,7 @@ package struct BrokerParts: Sendable {
         self.reports = ReportKeeper(metadata: metadata, calls: self.calls, loop: platform.largeRequests)
         self.recoveries = RecoveryCaller(calls: self.calls)
         self.storeMonitor = StoreMonitor(records.tier, coldReads: records.coldReads, metrics: node.metrics)
+        self.disks = Self.diskWatch(node, replication, store)
         var components: [any NodeComponent] = [
             ControllerLink(forwarding.channel), forwarding, producerIDs, records.source, self.runtime, records.loops,
             self.throttle, self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter,
@@ -103,7 +105,7 @@ package struct BrokerParts: Sendable {
         components += Self.ofUpkeep(node, records, store, access)
         components += Self.ofStore(self.storeMonitor, records.tier, self.coordinators, self.reporter)
         components += Self.statementSenders(replication, store, self.calls, on: platform.largeRequests)
-        components += Self.ofFailover(node, records, store, access, self.calls, channel)
+        components += Self.ofFailover(node, records, store, self.disks, access, self.calls, channel)
         self.components = components + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
     }
 
@@ -131,19 +133,26 @@ package struct BrokerParts: Sendable {
             calls: calls, metrics: node.metrics, log: node.logs.logger("broker"), seed: seed)
     }
 
+    private static func diskWatch(_ node: SharedParts, _ replication: ReplicaServices, _ store: LogStore) -> DiskWatch {
+        DiskWatch(
+            store: store, disks: replication.storageWork.disks, control: node.platform.control, metrics: node.metrics,
+            log: node.logs.logger("storage"))
+    }
+
     private static func ofFailover(
-        _ node: SharedParts, _ records: RecordParts, _ store: LogStore, _ peers: PeerAccess, _ calls: NodeCalls,
-        _ controller: ControllerChannel
+        _ node: SharedParts, _ records: RecordParts, _ store: LogStore, _ disks: DiskWatch, _ peers: PeerAccess,
+        _ calls: NodeCalls, _ controller: ControllerChannel
     ) -> [any NodeComponent] {
         let channel = controller.another(for: "liveness")
         return [
-            ControllerLink(channel),
+            disks, ControllerLink(channel),
             ClientNudger(
                 configuration: node.configuration, metadata: node.metadata, steering: records.steering,
                 storage: node.platform.storage),
             LivenessReporter(
-                replication: records.replication, steering: records.steering, store: store, platform: node.platform,
-                peers: peers, calls: calls, controller: channel, log: node.logs.logger("broker")),
+                replication: records.replication, steering: records.steering, store: store, disks: disks,
+                platform: node.platform, peers: peers, calls: calls, controller: channel,
+                log: node.logs.logger("broker")),
         ]
     }
 

@@ -3,6 +3,7 @@ import Broker
 import ClusterMetadata
 import Configuration
 import ControllerRole
+import Failover
 import Replicas
 import Serving
 import Synchronization
@@ -16,6 +17,7 @@ extension Node {
         status.votingProblem = quorum.votingProblem
         status.isStalled = self.parts.quorum.isStalled
         status.isHung = self.parts.quorum.isHung
+        status.hungDirectories = self.parts.broker?.disks.hungPaths ?? []
         status.broker = self.parts.broker.map {
             NodeStatus.Broker(
                 epoch: $0.records.replication.brokerEpoch.value, refusal: $0.runtime.refusal.withLock { $0 })

@@ -31,6 +31,8 @@ package struct NodeStatus: Sendable {
     package var isStalled = false
     /// Whether that has lasted so long that the node is not healthy.
     package var isHung = false
+    /// The paths of the log directories whose writes stand still.
+    package var hungDirectories: [String] = []
 
     package init(nodeID: NodeID, image: MetadataImage, leader: NodeID) {
         self.nodeID = nodeID
@@ -55,9 +57,11 @@ package struct NodeStatus: Sendable {
     /// Why the node does not serve its roles, for a node that does not or is hung.
     package var healthProblem: String {
         if self.isShuttingDown { return "the node is shutting down" }
+        var hangs = self.hungDirectories.map { "the log directory \($0) hangs; check its disk and the kernel's log" }
         if self.isHung {
-            return "the node has stopped handling metadata; check whether the disk of its metadata log hangs"
+            hangs.append("the node has stopped handling metadata; check whether the disk of its metadata log hangs")
         }
+        guard hangs.isEmpty else { return hangs.joined(separator: ". ") }
         return self.joinProblem
             ?? (self.broker == nil
                 ? "the controller is reading the metadata log"
@@ -71,6 +75,7 @@ package struct NodeStatus: Sendable {
             return
                 "the node is late in handling metadata; if this lasts, check whether the disk of its metadata log hangs"
         }
+        guard self.hungDirectories.isEmpty else { return self.healthProblem }
         if let incarnation = self.controllerIncarnation {
             // The registration of this process follows everything that was committed before its start.
             let hasCaughtUp = self.image.metadataVersion.map {

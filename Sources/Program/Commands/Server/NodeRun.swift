@@ -34,7 +34,9 @@ enum NodeRun {
     private static func health(of node: NodeServer) -> HealthReport {
         let health = node.health
         let status = node.status
-        guard health.isServing, !status.isHung else { return self.report(health, problem: status.healthProblem) }
+        guard health.isServing, !status.isHung, status.hungDirectories.isEmpty else {
+            return self.report(health, problem: status.healthProblem)
+        }
         let problems = StoreProblems(node.storeProblems)
         var report = self.report(health, problem: problems.reason)
         report.facts += problems.facts

@@ -7,6 +7,7 @@ import Inspection
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
+import Liveness
 import Networking
 import Serving
 import StateMachine
@@ -31,6 +32,7 @@ final class Inspector: @unchecked Sendable {
         enum Part: Sendable {
             case broker(NodeID, ClusterView.Answer)
             case quorum([ClusterView.Voter]?, controllers: [NodeID: ClusterView.Answer])
+            case disks([Observation])
             case figures(ReportedFigures)
         }
 
@@ -43,6 +45,7 @@ final class Inspector: @unchecked Sendable {
                 case .quorum(let voters, let controllers):
                     self.voters = voters
                     self.controllers = controllers
+                case .disks(let seen): self.others.observations += seen
                 case .figures(let figures): self.figures = figures
                 }
             }
@@ -154,7 +157,7 @@ final class Inspector: @unchecked Sendable {
         let (loop, image) = (self.parts.loop, self.parts.image)
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         let others = self.sources.observe(at: loop.clock.wall)
-        let count = brokers.count + (scope == .whole ? 2 : 1)
+        let count = brokers.count + (scope == .whole ? 3 : 2)
         let collected = CollectedParts<Gathered.Part>(count: count, within: Self.patience, on: loop) {
             completion(Gathered($0, scope, others: others))
         }
@@ -171,7 +174,21 @@ final class Inspector: @unchecked Sendable {
             }
             for (index, id) in controllers.enumerated() { self.askForHealth(of: id) { answers.add($0, at: index) } }
         }
-        if scope == .whole { self.parts.environment.collect { collected.add(.figures($0), at: brokers.count + 1) } }
+        self.askBlockedBrokers(in: image) { collected.add(.disks($0), at: brokers.count + 1) }
+        if scope == .whole { self.parts.environment.collect { collected.add(.figures($0), at: brokers.count + 2) } }
+    }
+
+    /// A broker that was fenced for a hung disk can name the disk. Its other observations may rest on old metadata.
+    private func askBlockedBrokers(in image: MetadataImage, completion: @escaping @Sendable ([Observation]) -> Void) {
+        let causes = SuspicionCauses(image).byBroker
+        let brokers = image.fencedSuspects.sorted().filter { causes[$0] == .blocked || causes[$0] == .hungDisk }
+        let seen = CollectedParts<[Observation]>(count: brokers.count) { completion(Array($0.joined())) }
+        for (index, broker) in brokers.enumerated() {
+            self.askForHealth(of: broker) { answer in
+                guard case .health(let health, _, _) = answer else { return seen.add([], at: index) }
+                seen.add(health.observations.filter { $0.check == "disk" && $0.severity == .critical }, at: index)
+            }
+        }
     }
 
     private func askForHealth(of node: NodeID, completion: @escaping @Sendable (ClusterView.Answer) -> Void) {

@@ -52,6 +52,12 @@ package final class BrokerSampler: Sendable {
         (sample.topClients, sample.oldClients) = (clients?.top ?? [], clients?.old ?? [])
         (sample.totals.bytesIn, sample.totals.bytesOut) = (Int64(traffic.bytesIn), Int64(traffic.bytesOut))
         sample.totals.batches = self.metrics.sum("apus_produced_batches_total")
+        // A frozen file system takes no write, but still answers the flush of a directory.
+        for (labels, seconds) in self.metrics.samples(of: "apus_log_directory_stalled_seconds") {
+            guard let index = sample.directories.firstIndex(where: { $0.path == labels["directory"] }) else { continue }
+            let stall = Interval.seconds(Int64(exactly: seconds) ?? 0)
+            sample.directories[index].silence = max(sample.directories[index].silence, stall)
+        }
     }
 
     /// Adds the rest to the measurements of the process. It may wait for a disk.

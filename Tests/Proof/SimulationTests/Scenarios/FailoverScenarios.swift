@@ -107,6 +107,24 @@ struct FailoverScenarios {
         }
     }
 
+    @Test("A broker names a hung log directory, with and without the fast failover", arguments: ["0", "1000"])
+    func hungDirectory(silence: String) throws {
+        try Scenario.run(self.split.with(ClusterShape.silenceKey, silence)) { s in
+            let events = try self.events(s, on: [1, 2, 3])
+            try s.inflict(.hangWrites(1))
+            _ = s.beginWrite(to: events, at: 1)
+            try s.pass(.seconds(4))
+            #expect(s.node(1).node?.status.hungDirectories.isEmpty == true)
+            try s.wait(until: "it is named") { s.node(1).node?.status.hungDirectories.isEmpty == false }
+            let status = try #require(s.node(1).node?.status)
+            for path in status.hungDirectories { #expect(status.healthProblem.contains("directory \(path) hangs")) }
+            #expect(status.readinessProblem != nil)
+            #expect(s.node(2).node?.status.hungDirectories.isEmpty == true)
+            try s.heal()
+            try s.wait(until: "it works again") { s.node(1).node?.status.hungDirectories.isEmpty == true }
+        }
+    }
+
     @Test("Writes do not wait for a demoted follower that still fetches, until the ISR needs it")
     func demotedFollower() throws {
         try Scenario.run(self.split) { s in
