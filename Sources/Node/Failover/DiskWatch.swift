@@ -12,6 +12,9 @@ package import Telemetry
 package final class DiskWatch: NodeComponent {
     enum Work: Hashable, Sendable {
         case write, probe
+
+        /// A probe flushes, which can take many seconds on a disk that is only busy.
+        var hangSeconds: Int { self == .write ? 5 : 30 }
     }
 
     private struct Directory: Sendable {
@@ -20,11 +23,8 @@ package final class DiskWatch: NodeComponent {
         var ages: [Work: Int] = [:]
         /// As of the last tick.
         var stalledSeconds = 0
-
-        var isHung: Bool { self.stalledSeconds >= DiskWatch.hangSeconds }
+        var isHung = false
     }
-
-    private static let hangSeconds = 5
 
     private let store: LogStore
     private let disks: [Disk]
@@ -76,11 +76,12 @@ package final class DiskWatch: NodeComponent {
     private func check(_ index: Int) {
         // A failed directory serves no partition, so it may hang.
         guard !self.store.isFailed(directory: index) else {
-            return self.directories.withLock { $0[index].stalledSeconds = 0 }
+            return self.directories.withLock { $0[index] = Directory(path: $0[index].path) }
         }
         let (before, after) = self.directories.withLock { directories -> (Directory, Directory) in
             let before = directories[index]
             directories[index].stalledSeconds = before.ages.values.max() ?? 0
+            directories[index].isHung = before.ages.contains { $0.value >= $0.key.hangSeconds }
             directories[index].ages = before.ages.mapValues { $0 + 1 }
             return (before, directories[index])
         }
