@@ -2,13 +2,14 @@
 
 import contextlib
 import itertools
+import re
 import select
 import ssl
 import threading
 import time
 
 import pytest
-from cluster import PROGRAM, Cluster, alter_broker, create_topic, free_port, wait_until
+from cluster import PROGRAM, Cluster, alter_broker, create_topic, free_port, log, wait_until
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from records import assigned, consume, produce
@@ -144,6 +145,26 @@ def test_clients_of_another_disk_are_served(disks, assignment, uses_tls, fault):
             assert wire.receive(request).responses[0].partition_responses[0].error_code == 0
         for wire, request in zip(readers, reads):
             assert bytes(SIZES[-1]) in bytes(wire.receive(request).responses[0].partitions[0].records)
+
+
+def test_a_hung_directory_is_named(disks):
+    def stalled_seconds(name):
+        [seconds] = re.findall(rf'^apus_log_directory_stalled_seconds{{directory=".*/0/{name}"}} (\S+)', disks.scrape(), re.M)
+        return float(seconds)
+
+    def named(event):
+        return re.findall(rf"log directory {event}.*/0/(good|bad)", log(disks))
+
+    disks.create("bad", [[0]])
+    with disks.connect(uses_tls=False) as wire:
+        with disks.fault("hang-all"):
+            write = wire.tell(ProduceRequest, 9, **produce_fields("bad", batch([b"waits"]), acks=1, timeout_ms=600_000))
+            wait_until(lambda: named("hangs"), 30, "the hang is logged")
+            assert stalled_seconds("bad") >= 5
+            assert stalled_seconds("good") == 0
+        assert wire.receive(write).responses[0].partition_responses[0].error_code == 0
+    wait_until(lambda: named("works again") and stalled_seconds("bad") == 0, 20, "the directory works again")
+    assert named("hangs") == named("works again") == ["bad"]
 
 
 def test_a_heavy_load_beside_a_light_one_survives_a_kill_of_all_nodes(disks):
