@@ -3,17 +3,21 @@ import FileSystem
 
 /// Deleted files whose delay has passed.
 package struct RemovableFiles: Sendable {
-    let slots: [FileSlot]
+    let deletions: [PartitionLog.PendingDeletion]
     let fileSystem: FileSystemPort
     let changes: FileChanges
 
-    /// Deletes the files. Responses that are being sent from them are not affected. Call it on an I/O thread without
-    /// the log's lock. After a crash, remaining files are deleted when the log is opened.
+    /// Deletes and closes the files. Responses that are being sent from them are not affected. Call it on an I/O thread
+    /// without the log's lock. After a crash, remaining files are deleted when the log is opened.
     package func perform() throws(LogError) {
+        // A late read or flush may have opened a file again, and the cache would keep its disk space in use.
+        defer { for slot in self.deletions.flatMap(\.slots) { slot.discard() } }
         // Until its rename is performed, a slot has the path that a compacted segment is about to get.
         try self.changes.settleLog()
         try LogError.storage { () throws(FileSystemError) in
-            for slot in self.slots { try self.fileSystem.removeIfPresent(slot.path) }
+            for deletion in self.deletions where !deletion.keepsFiles {
+                for slot in deletion.slots { try self.fileSystem.removeIfPresent(slot.path) }
+            }
         }
     }
 }
@@ -104,15 +108,15 @@ extension PartitionLog {
     /// The deleted files whose `file.delete.delay.ms` has passed. The delay begins with the first call after the
     /// deletion.
     package func takeRemovableFiles(now: Instant) -> RemovableFiles? {
-        var removable: [FileSlot] = []
+        var removable: [PendingDeletion] = []
         for index in self.deletions.indices {
             let due = self.deletions[index].due ?? now + self.configuration.fileDeleteDelay
             self.deletions[index].due = due
-            if due <= now { removable += self.deletions[index].slots }
+            if due <= now { removable.append(self.deletions[index]) }
         }
         self.deletions.removeAll { ($0.due ?? .distantFuture) <= now }
         return removable.isEmpty
-            ? nil : RemovableFiles(slots: removable, fileSystem: self.fileSystem, changes: self.changes)
+            ? nil : RemovableFiles(deletions: removable, fileSystem: self.fileSystem, changes: self.changes)
     }
 
     /// Whether there are deleted files whose delay has not passed.

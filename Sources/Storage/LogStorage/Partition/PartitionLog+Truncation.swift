@@ -120,6 +120,7 @@ extension PartitionLog {
     func retire(_ segment: LogSegment) throws(LogError) -> [FileSlot] {
         self.isFolderChanged = true
         let isKept = try LogError.storage { () throws(FileSystemError) in try self.moveToTail(segment) }
+        if isKept { self.deletions.append(PendingDeletion(slots: [segment.log], due: nil, keepsFiles: true)) }
         let retired = segment.slots.filter { !isKept || $0 !== segment.log }
         try self.changeFolder { _, fileSystem in
             for slot in retired {

@@ -92,6 +92,8 @@ package final class PartitionLog {
         var slots: [FileSlot]
         /// When to delete the files; nil until the first poll, which starts the delay.
         var due: Instant?
+        /// Whether the files are only closed, because they have records that were set aside.
+        var keepsFiles = false
     }
 
     init(

@@ -66,6 +66,36 @@ struct DeferredUpkeepTests {
         #expect(try self.fixture().open(recoveryPoint: 2).newestValues() == ["a": "2"])
     }
 
+    @Test("closes the removed files that a late flush has opened again", arguments: [false, true])
+    func lateFlush(restarts: Bool) throws {
+        let fixture = try self.fixture()
+        let log = try self.filled(fixture)
+        try log.append()
+        let flush = try #require(try log.prepareFlush())
+        if restarts {
+            try log.completeTruncation(log.prepareTruncation(.restart(10)).perform())
+        } else {
+            try log.deleteSegments(3, now: 0)
+        }
+        try flush.perform()
+        try #require(log.takeRemovableFiles(now: Instant(nanoseconds: 0))).perform()
+        log.discardFiles()
+        #expect(fixture.cache.openCount == 0)
+    }
+
+    @Test("closes the removable files even if their renames fail")
+    func failedRemoval() throws {
+        let fixture = try self.fixture()
+        let log = try self.filled(fixture)
+        try log.append()
+        try log.deleteSegments(3, now: 0)
+        let removable = try #require(log.takeRemovableFiles(now: Instant(nanoseconds: 0)))
+        self.disk.fail(.write, errno: ENOSPC)
+        #expect(throws: LogError(.storage, "")) { try removable.perform() }
+        log.discardFiles()
+        #expect(fixture.cache.openCount == 0)
+    }
+
     @Test("does not take a missing file in a queued change for a deleted segment")
     func failedBeforeFlush() throws {
         let log = try self.filled(self.fixture())
