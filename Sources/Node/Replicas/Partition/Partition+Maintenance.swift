@@ -57,8 +57,11 @@ extension Partition {
     /// it is too old. Blocks on the disk. The changes survive `kill -9` when this returns.
     ///
     /// - Returns: the number of deleted segments, and the work to be done without the lock.
+    /// - Throws: `unavailable` if the log is closed or has failed earlier.
     package func retain(now: Instant, time: Timestamp, mayRoll: Bool = true) throws(LogError) -> RetentionResult {
-        let retained = try self.changeBetweenTruncations { (state, effects) throws(LogError) -> RetentionResult in
+        var retained = try self.changeBetweenTruncations { (state, effects) throws(LogError) -> RetentionResult in
+            // `settle` would throw the error of a failed change again at every call.
+            guard !state.log.isFailed else { throw LogError(.unavailable, "the log is closed or has failed") }
             var result = RetentionResult()
             if mayRoll {
                 result.needsFlush = try state.log.rollIfAged(now: time)
@@ -66,10 +69,11 @@ extension Partition {
             }
             try state.dropSegments(time: time, result: &result)
             state.replica.logStartAdvanced(to: state.log.logStartOffset, effects: &effects)
-            result.removable = state.log.takeRemovableFiles(now: now)
             return result
         }
         try self.settle()
+        // Taken last, because nothing would close the files after an error.
+        retained.removable = self.changeBetweenTruncations { state, _ in state.log.takeRemovableFiles(now: now) }
         return retained
     }
 

@@ -132,6 +132,18 @@ struct LogWriterTests {
         #expect(results.withLock(\.self) == [isWritten, isWritten])
     }
 
+    @Test("retention throws the error of a failed write only once")
+    func retentionOnFullDisk() throws {
+        let fileSystem = SimulatedFileSystem()
+        let partition = try self.leader(on: fileSystem)
+        fileSystem.fail(.write, errno: ENOSPC)
+        #expect(try self.append(1, to: partition).error == .noError)
+        for code in [LogError.Code.storage, .unavailable] {
+            #expect(throws: LogError(code, "")) { try partition.retain(now: Instant(nanoseconds: 0), time: 0) }
+        }
+        self.host.run()
+    }
+
     @Test("at most 256 logs hold written batches")
     func holding() throws {
         let partitions = try (0...256).map { _ in try self.leader() }
