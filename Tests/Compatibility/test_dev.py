@@ -95,7 +95,10 @@ def test_it_ends_with_its_parent_process_and_not_with_the_thread(apus, temporary
 
 def test_only_the_data_of_a_killed_node_is_deleted_by_the_next(apus, temporary):
     with dev(apus) as (_, running):
-        with dev(apus) as (_, killed):
+        with dev(apus) as (process, killed):
+            # A running node may rename a file while it is being copied.
+            process.kill()
+            process.wait()
             subprocess.run(["cp", "-R", killed["directory"], temporary / "apus-dev-backup"], check=True)
         with dev(apus) as (process, _):
             assert end(process) == (0, [f"deleting {killed['directory']}, the temporary data of a killed 'apus dev'"])
