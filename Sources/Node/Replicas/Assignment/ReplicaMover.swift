@@ -89,8 +89,8 @@ package final class ReplicaMover: Sendable {
     }
 
     private func accept(_ request: Request) -> ErrorCode {
-        let wanted = DirectoryPath(self.store.absolute(request.path))
-        func isWanted(_ path: String) -> Bool { DirectoryPath(self.store.absolute(path)) == wanted }
+        let wanted = self.store.absolute(request.path)
+        func isWanted(_ path: String) -> Bool { self.store.absolute(path) == wanted }
         guard let target = self.store.directories.firstIndex(where: { isWanted($0.directory.path) }) else {
             return self.store.offlinePaths.contains(where: isWanted) ? .kafkaStorageError : .logDirNotFound
         }
