@@ -149,7 +149,8 @@ def test_clients_of_another_disk_are_served(disks, assignment, uses_tls, fault):
 
 def test_a_hung_directory_is_named(disks):
     def stalled_seconds(name):
-        [seconds] = re.findall(rf'^apus_log_directory_stalled_seconds{{directory=".*/0/{name}"}} (\S+)', disks.scrape(), re.M)
+        [seconds] = re.findall(rf'^apus_log_directory_stalled_seconds{{directory=".*/0/{name}"}} (\S+)',
+                               disks.scrape(), re.MULTILINE)
         return float(seconds)
 
     def named(event):

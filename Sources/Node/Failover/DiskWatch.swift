@@ -2,7 +2,7 @@ import ApusCore
 package import EventLoop
 import LogStorage
 package import Replicas
-package import Serving
+import Serving
 import Synchronization
 package import Telemetry
 

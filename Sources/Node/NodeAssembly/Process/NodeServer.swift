@@ -100,7 +100,8 @@ package final class NodeServer: Sendable {
         let components = self.node.parts.components
         self.watch = components.add(StatusWatch(self.node, platform: platform, log: self.log))
         let sizing = components.add(
-            ThreadSizing(configuration, counts: counts, loops: self.dataLoops, pool: pool, disks: self.diskPools, log: self.log))
+            ThreadSizing(
+                configuration, counts: counts, loops: self.dataLoops, pool: pool, disks: self.diskPools, log: self.log))
         self.registerMetrics(sizing)
     }
 
