@@ -86,7 +86,9 @@ struct SimulatedDisk: @unchecked Sendable {
     ) throws(FileSystemError) -> (file: DiskFile, life: Int) {
         try self.checkReadable(.open, path)
         let (folder, name) = Self.split(path)
-        guard self.folders[folder] != nil else { throw FileSystemError(.open, errno: ENOENT, path: path) }
+        guard !path.isEmpty, self.folders[folder] != nil else {
+            throw FileSystemError(.open, errno: ENOENT, path: path)
+        }
         switch (self.target(path), mode) {
         case (.folder?, _): throw FileSystemError(.open, errno: EISDIR, path: path)
         case (.file?, .createNew): throw FileSystemError(.open, errno: EEXIST, path: path)
