@@ -75,9 +75,9 @@ struct SlowWriteScenarios {
 
     @Test("A postponed write is acknowledged when the follower fetches or leaves the ISR", arguments: [true, false])
     func postponedWrite(followerReturns: Bool) throws {
-        // The follower is fenced before the request's timeout or a check for lag can begin the write.
+        // The follower is fenced before the request's timeout, retention or a check for lag can begin the write.
         let cluster = ClusterShape.brokers(3).with("broker.session.timeout.ms", "3000")
-            .with("broker.heartbeat.interval.ms", "500")
+            .with("broker.heartbeat.interval.ms", "500").with("log.retention.check.interval.ms", "300000")
         try Scenario.run(cluster) { s in
             let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
             try s.write(to: events)
