@@ -31,13 +31,12 @@ extension PartitionReplica {
     /// still write or flush.
     mutating func advanceHighWatermark(_ leader: LeaderRole, now: Instant, effects: inout ReplicaEffects) {
         if leader.isUnderMinISR(self.policy) { return }
-        let logEndOffset = self.log.endOffset
         var candidate = self.storedEnd
         for index in leader.replicas.indices where leader.replicas[index].logEndOffset < candidate {
             if leader.replicas[index].isInMaximalISR
                 || leader.replicas[index].isISREligible && !leader.replicas[index].status.isDemoted
                     && leader.replicas[index].isCaughtUp(
-                        leaderEndOffset: logEndOffset, now: now, lagTimeMax: self.policy.lagTimeMax)
+                        leaderEndOffset: self.log.endOffset, now: now, lagTimeMax: self.policy.lagTimeMax)
             {
                 candidate = leader.replicas[index].logEndOffset
             }
