@@ -105,7 +105,7 @@ extension PartitionLog {
         }
     }
 
-    /// For a log that skips records: it can join the ISR before its first flush. The directory and the contents of its
+    /// For a log that skips or sets aside records before its first flush. The directory and the contents of its
     /// `partition.metadata` survive a power loss when this returns; the caller synchronizes the names in the directory.
     func synchronizeIdentity() throws(LogError) {
         // Also without `isFolderNew`: a truncation's copy never has it, and the flush that has reset it may still be running.

@@ -64,6 +64,8 @@ extension PartitionLog {
     ///
     /// - Parameter offset: nil if all segments will be removed.
     func keepTail(from offset: Offset?, as tail: TailMark) throws(LogError) {
+        // A directory without its topic id becomes a stray, whose tails no loss report would name.
+        try self.synchronizeIdentity()
         try self.changing { () throws(LogError) in
             self.tailMark = tail
             guard let offset, let segment = self.segments.last(where: { $0.baseOffset <= offset }),

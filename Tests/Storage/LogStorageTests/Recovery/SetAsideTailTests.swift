@@ -57,6 +57,19 @@ struct SetAsideTailTests {
         }
     }
 
+    @Test("keeps the topic id of a new directory in a power loss", arguments: 0..<10 as Range<UInt64>)
+    func newFolder(seed: UInt64) throws {
+        let fileSystem = SimulatedFileSystem()
+        let fixture = try Self.fixture(fileSystem)
+        let file = "\(fixture.folder)/\(PartitionMetadata.name)"
+        try fileSystem.replaceContents(of: file, with: [1, 2, 3], durable: false)
+        let log = try fixture.open()
+        _ = try log.append(epoch: 1, timestamp: Self.start)
+        try Self.truncate(log, .end(0))
+        fileSystem.restartAfterPowerLoss(seed: seed)
+        #expect(try fileSystem.contents(of: file, maxBytes: 3)?.array == [1, 2, 3])
+    }
+
     @Test("keeps an older checkpoint from committing the records that replace it")
     func staleCheckpoint() throws {
         let fileSystem = SimulatedFileSystem()
