@@ -93,6 +93,13 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
         self.disk.withLock { $0.failures[operation] = errno == 0 ? nil : errno }
     }
 
+    /// Lets a check read what the disk holds, also while reads fail for the disk's own node.
+    public func inspecting<Value>(_ body: () -> Value) -> Value {
+        let errno = self.disk.withLock { $0.failures.removeValue(forKey: .read) }
+        defer { self.fail(.read, errno: errno ?? 0) }
+        return body()
+    }
+
     /// Limits the total size of all files. Writes beyond it fail with `ENOSPC`, half done.
     public func limit(bytes: Int64?) {
         self.disk.withLock { $0.capacity = bytes }

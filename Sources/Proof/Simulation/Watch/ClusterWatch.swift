@@ -142,7 +142,7 @@ package final class ClusterWatch {
             }
         }
         self.memory.noteMetadataCommitted(upTo: now.highWatermark ?? 0, in: now.election.epoch)
-        self.extendMetadata(to: now.highWatermark ?? 0, from: process)
+        self.cluster.node(id).disk.inspecting { self.extendMetadata(to: now.highWatermark ?? 0, from: process) }
         self.show(.quorum(id, was: was, now: now))
     }
 
