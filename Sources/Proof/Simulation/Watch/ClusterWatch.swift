@@ -7,6 +7,7 @@ import LogStorage
 import NodeAssembly
 import Raft
 import Replicas
+import SimulatedStorage
 import Telemetry
 
 /// Observes a cluster: after every event it inspects the affected node, updates `ClusterMemory` and calls the checks.
