@@ -74,9 +74,10 @@ extension PartitionLog {
             let source = try segment.openFile()
             let path = "\(self.folder)/\(tail.fileName(first.baseOffset))"
             try LogError.storage { () throws(FileSystemError) in
-                // A crash has interrupted the same truncation after the copy.
-                guard try self.fileSystem.attributes(path) == nil else { return }
-                try self.copy(source, first.position..<segment.size, to: path)
+                // The copy exists if a crash has interrupted the same truncation, but its name may not be durable.
+                if try self.fileSystem.attributes(path) == nil {
+                    try self.copy(source, first.position..<segment.size, to: path)
+                }
                 try self.fileSystem.synchronizeDirectory(self.folder)
             }
         }

@@ -70,6 +70,21 @@ struct SetAsideTailTests {
         #expect(try fileSystem.contents(of: file, maxBytes: 3)?.array == [1, 2, 3])
     }
 
+    @Test("keeps the copy of an interrupted truncation in a power loss", arguments: 0..<10 as Range<UInt64>)
+    func interruptedCopy(seed: UInt64) throws {
+        let fileSystem = SimulatedFileSystem()
+        let fixture = try Self.fixture(fileSystem)
+        let log = try fixture.open()
+        _ = try log.append(epoch: 1, timestamp: Self.start)
+        try log.flush()
+        let copy = "\(fixture.folder)/00000000000000000000.log\(Self.tail.suffix)"
+        try fileSystem.open(copy + ".tmp", .createNew).synchronize()
+        try fileSystem.rename(copy + ".tmp", to: copy)
+        try Self.truncate(log, .end(0))
+        fileSystem.restartAfterPowerLoss(seed: seed)
+        #expect(try fileSystem.attributes(copy) != nil)
+    }
+
     @Test("keeps an older checkpoint from committing the records that replace it")
     func staleCheckpoint() throws {
         let fileSystem = SimulatedFileSystem()
