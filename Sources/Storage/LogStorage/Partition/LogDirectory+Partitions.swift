@@ -115,7 +115,7 @@ extension LogDirectory {
     /// Creates a partition directory with the topic's id. Does nothing if it already exists.
     ///
     /// With `durable`, the directory survives a power loss when this returns. Otherwise it survives only `kill -9`
-    /// until `synchronize`, which covers many directories at once, or until the first flush of its log.
+    /// until the first flush of its log. `synchronize` covers its name, but not its topic id.
     package func createFolder(
         _ folder: PartitionFolder, topicID: TopicID, durable: Bool = true
     ) throws(LogError) {
@@ -132,8 +132,8 @@ extension LogDirectory {
 
     /// Creates a partition directory that does not exist, with the topic's id.
     ///
-    /// It survives a power loss after `synchronize` or the first flush of its log. If the process is killed during the call,
-    /// the directory may have no topic id.
+    /// It survives a power loss after the first flush of its log; `synchronize` covers only its name. If the process is
+    /// killed during the call, the directory may have no topic id.
     package func createNewFolder(_ folder: PartitionFolder, topicID: TopicID) throws(LogError) {
         let path = self.path(of: folder)
         try LogError.storage { () throws(FileSystemError) in
