@@ -41,6 +41,17 @@ def test_a_relative_log_directory_has_both_of_its_names(apus, tmp_path, monkeypa
             shell(node).run("log-dirs uncordon --broker 1", path)
 
 
+def test_a_plan_finds_a_log_directory_that_is_configured_with_a_final_slash(apus, tmp_path):
+    with serving(Node(apus, tmp_path, free_port(), [f"log.dirs={tmp_path}/one/,{tmp_path}/two/"])) as node:
+        shell(node).run("topics create -t orders --partitions 1")
+        for name in ("two", "one/"):
+            entry = {"topic": "orders", "partition": 0, "replicas": [1], "log_dirs": [f"{tmp_path}/{name}"]}
+            plan = json.dumps({"partitions": [entry]})
+            shell(node).run("reassign execute -f -", input=plan)
+            shell(node).run("reassign verify -f - --wait", input=plan)
+            assert (tmp_path / name / "orders-0").exists()
+
+
 def test_relative_log_directories_with_the_same_end_are_told_apart(apus, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with serving(Node(apus, tmp_path, free_port(), ["log.dirs=one,more/one", f"cordoned.log.dirs={tmp_path}/one"])) as node:

@@ -90,7 +90,11 @@ package final class ReplicaMover: Sendable {
 
     private func accept(_ request: Request) -> ErrorCode {
         let wanted = self.store.absolute(request.path)
-        func isWanted(_ path: String) -> Bool { self.store.absolute(path) == wanted }
+        // Kafka drops extra slashes from `log.dirs`, but not from a request.
+        func isWanted(_ path: String) -> Bool {
+            let reported = self.store.absolute(path)
+            return wanted == reported || wanted == DirectoryPath(reported).text
+        }
         guard let target = self.store.directories.firstIndex(where: { isWanted($0.directory.path) }) else {
             return self.store.offlinePaths.contains(where: isWanted) ? .kafkaStorageError : .logDirNotFound
         }
