@@ -1,6 +1,7 @@
 import EventLoop
 import Glibc
 import Telemetry
+import TestSupport
 import Testing
 
 @testable import NodeAssembly
@@ -19,9 +20,22 @@ struct LogThreadTests {
         let logs = LogSink(descriptor: STDOUT_FILENO)
         try LogThread(logs).start()
         let slowDisk = try BlockingPool(threadCount: 1)
-        slowDisk.submit { _ = usleep(100_000) }
+        let threadStatus = open("/proc/thread-self/status", O_RDONLY)
+        let crashBegins = ThreadSignal()
+        slowDisk.submit {
+            crashBegins.wait()
+            // From now on, the crashing thread sleeps only if the signal handler waits for the line.
+            _ = eventually { LogThreadTests.isSleeping(threadStatus) }
+        }
         logs.deferWrites { write in slowDisk.submit(write) }
         logs.logger("node").error("last words")
+        crashBegins.signal()
         abort()
+    }
+
+    private static func isSleeping(_ threadStatus: CInt) -> Bool {
+        var bytes = [UInt8](repeating: 0, count: 256)
+        _ = bytes.withUnsafeMutableBytes { pread(threadStatus, $0.baseAddress, $0.count, 0) }
+        return String(decoding: bytes, as: UTF8.self).contains("(sleeping)")
     }
 }
