@@ -13,7 +13,8 @@ final class LogThread: Sendable {
     private static let lineCountMax = 16_384
     private static let crashSignals = [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV]
 
-    // Unsafe, both: `start` sets them before it installs the signal handler, which only reads them.
+    // Unsafe, both: a process runs one node, so calls of `start` never overlap. `start` sets them before it installs the
+    // signal handler, which only reads them.
     private nonisolated(unsafe) static var awaitedLogs: LogSink?
     private nonisolated(unsafe) static var previousActions: [CInt: sigaction] = [:]
 

@@ -8,7 +8,8 @@ import Raft
 /// What the jobs of a `QuorumDriver` do with the metadata log, its snapshots and the quorum state. Every function blocks
 /// on the disk.
 final class MetadataFiles: @unchecked Sendable {
-    // Unchecked: only jobs use it, and the driver starts a job only after the previous job has ended.
+    // Unchecked: only jobs use it, and the driver starts a job only after the previous job has ended. Other
+    // holders of `log` use the log only before the first job, or on the single thread of a simulation.
 
     let log: MetadataLog
     private let scratch = CompressionScratch()
