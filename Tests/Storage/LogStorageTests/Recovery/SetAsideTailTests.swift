@@ -77,6 +77,17 @@ struct SetAsideTailTests {
         #expect(try Self.fixture(fileSystem).open().trustedHighWatermark(checkpointed: 8) == 2)
     }
 
+    @Test("keeps its records when the retired files are removed")
+    func removal() throws {
+        let fileSystem = SimulatedFileSystem()
+        let log = try Self.filled(fileSystem)
+        try Self.truncate(log, .end(4))
+        let begin = Instant(nanoseconds: 0)
+        #expect(log.takeRemovableFiles(now: begin) == nil)
+        try #require(log.takeRemovableFiles(now: begin + log.configuration.fileDeleteDelay)).perform()
+        #expect(try Self.kept(fileSystem) == [4, 5, 6, 7, 8, 9])
+    }
+
     @Test("counts from the divergence in its mark, wherever its files begin", arguments: [2, 6] as [Offset])
     func divergence(offset: Offset) throws {
         let log = try Self.filled(SimulatedFileSystem())
