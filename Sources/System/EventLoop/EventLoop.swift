@@ -204,6 +204,8 @@ extension EventLoop {
             let timeout = self.timeoutBeforeSleep(now: now)
             let count = apus_epoll_wait(self.epoll, events, Int32(Self.eventCountMax), timeout)
             precondition(count >= 0, "epoll_wait failed: \(SystemError.text(of: -count))")
+            // `runWork` will find the work that other threads add during the handlers, so they need not signal the loop.
+            self.inbox.withLock { $0.isWakeNeeded = false }
             let start = MonotonicClock.now()
             self.confined.now = start
             self.stalls.withLock { $0.begin(now: start) }
