@@ -54,7 +54,7 @@ public final class FileChanges: Sendable {
     /// - Throws: the error of `work`, unless the changes are deferred.
     public func add(to slots: [FileSlot] = [], _ work: @escaping Work) throws(FileSystemError) {
         guard self.isDeferred else { return try work() }
-        self.add([.other(work)], of: slots)
+        self.enqueue(for: slots) { $0.append(.other(work)) }
     }
 
     /// Adds the creation of a file, unless it exists.
@@ -70,17 +70,20 @@ public final class FileChanges: Sendable {
             defer { withExtendedLifetime(pieces) {} }
             return try slot.file().write(gathered, at: Int64(position))
         }
-        var end = position
-        let writes = pieces.map { piece in
-            defer { end += piece.count }
-            return Change.write(piece, to: slot, position: end)
+        self.enqueue(for: CollectionOfOne(slot)) { changes in
+            if changes.isEmpty { changes.reserveCapacity(pieces.count) }
+            var end = position
+            for piece in pieces {
+                changes.append(.write(piece, to: slot, position: end))
+                end += piece.count
+            }
         }
-        self.add(writes, of: CollectionOfOne(slot))
     }
 
-    private func add(_ changes: [Change], of slots: some Sequence<FileSlot> & Sendable) {
+    /// Gives the next number to the changes that `append` adds. `append` runs under the lock, unless a change has failed.
+    private func enqueue(for slots: some Sequence<FileSlot> & Sendable, _ append: @Sendable (inout [Change]) -> Void) {
         self.queue.withLock { queue in
-            if queue.failure == nil { queue.changes += changes }
+            if queue.failure == nil { append(&queue.changes) }
             queue.addedCount += 1
             self.addedCount.store(queue.addedCount, ordering: .relaxed)
             // With the lock, or another thread could rename a directory before its slots know what to wait for.
