@@ -17,6 +17,8 @@ public struct ByteReader {
     @usableFromInline var elementWeight = 1
     /// Whether strings with too many combining marks are rejected. Stored records must stay readable with them.
     @usableFromInline var checksMarks = false
+    /// Whether an array may have more than `arrayCountMax` elements, for a file whose size is limited instead.
+    public var allowsLongArrays = false
 
     /// The maximum number of elements of an array.
     public static let arrayCountMax = 1_000_000
@@ -198,13 +200,15 @@ extension ByteReader {
         return length
     }
 
-    /// Reads the length of an array. It is at most `arrayCountMax`, and the elements must fit into the remaining bytes
-    /// if each takes at least `elementSizeMin` bytes. Nil is null.
+    /// Reads the length of an array. It is at most `arrayCountMax` unless `allowsLongArrays` is set. The elements must
+    /// fit into the remaining bytes if each takes at least `elementSizeMin` bytes. Nil is null.
     @inlinable
     public mutating func readArrayCount(compact: Bool, elementSizeMin: Int = 1) throws(DecodeError) -> Int? {
         let count = compact ? Int(try self.readUnsignedVarint()) - 1 : Int(try self.readInt32())
         if count == -1 { return nil }
-        guard count >= 0, count <= Self.arrayCountMax else { throw self.failure(.invalidLength) }
+        guard count >= 0, count <= Self.arrayCountMax || self.allowsLongArrays else {
+            throw self.failure(.invalidLength)
+        }
         guard count <= self.remaining / elementSizeMin else { throw self.failure(.truncated) }
         guard count * self.elementWeight <= self.elementsLeft else { throw self.failure(.tooManyElements) }
         self.elementsLeft -= count * self.elementWeight

@@ -14,6 +14,7 @@ enum ProducerSnapshotDump {
     ) throws(FileSystemError) {
         let content = try fileSystem.wholeContents(of: file.path)
         var reader = ByteReader(content)
+        reader.allowsLongArrays = true
         let snapshot: ProducerSnapshot
         do throws(DecodeError) {
             snapshot = try ProducerSnapshot(from: &reader, version: try reader.readInt16())

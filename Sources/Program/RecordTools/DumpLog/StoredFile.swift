@@ -105,7 +105,7 @@ struct StoredFile {
 
 extension FileSystemPort {
     /// Larger than any file except a segment.
-    private static let wholeBytesMax = 256 << 20
+    private static let wholeBytesMax = 1 << 30
 
     /// The contents of an existing file.
     func wholeContents(of path: String) throws(FileSystemError) -> ByteSlice {

@@ -20,7 +20,8 @@ package enum ProducerSnapshotFile {
 
     /// Encodes `table`, sorted by producer id. The file is named after `table.endOffset`.
     ///
-    /// - Parameter rowsMax: the oldest earlier batches are left out to stay within this count. No release reads more rows.
+    /// - Parameter rowsMax: the oldest earlier batches are left out to stay within this count, because 0.3.0 reads no
+    ///   more rows. The last row of each producer is written even beyond the count.
     package static func encode(_ table: ProducerStateTable, rowsMax: Int = ByteReader.arrayCountMax) -> ByteSlice {
         var snapshot = ProducerSnapshot()
         let entries = table.entries
@@ -113,6 +114,7 @@ package enum ProducerSnapshotFile {
     private static func parse(_ bytes: ByteSlice) throws(LogError) -> ProducerSnapshot {
         do {
             var reader = ByteReader(bytes)
+            reader.allowsLongArrays = true
             let version = try reader.readInt16()
             let snapshot = try ProducerSnapshot(from: &reader, version: version)
             try reader.expectEnd()

@@ -2,6 +2,7 @@ import ApusCore
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
+import TestSupport
 import Testing
 
 @Suite("Producer snapshots")
@@ -92,6 +93,23 @@ struct ProducerSnapshotFileTests {
             let offsets: [Offset] = entries.flatMap { $0.entry.batches.map(\.lastOffset) }
             #expect(offsets == expected)
         }
+    }
+
+    @Test("are read back with more producers than the limit of rows", .enabled(if: isThorough))
+    func manyProducers() throws {
+        let ids: [ProducerID] = (0...ByteReader.arrayCountMax).map { ProducerID(Int64($0)) }
+        let entry = ProducerEntry(epoch: 0, lastTimestamp: 0)
+        let table = ProducerStateTable(ids.map { (id: $0, entry: entry) }, endOffset: 0, now: 0, expirationMs: .max)
+        let count = try ProducerSnapshotFile.decode(ProducerSnapshotFile.encode(table)).count
+        #expect(count == ByteReader.arrayCountMax + 1)
+    }
+
+    @Test("limit the count of rows only by the size of the file")
+    func countBeyondFile() {
+        let error = #expect(throws: LogError.self) {
+            _ = try ProducerSnapshotFile.decode(ByteSlice([0, 1, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff]))
+        }
+        #expect(error?.message.contains("truncated") == true)
     }
 
     @Test("can be empty")
