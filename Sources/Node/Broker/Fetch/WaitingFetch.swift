@@ -315,15 +315,12 @@ final class WaitingFetch: DelayedFetch {
         self.signals = []
     }
 
-    /// The pause of a consumer that has no room for any of its records. After an empty response, it would ask again at once.
-    private static let roomPatience = Interval.milliseconds(20)
-
     private func answer() {
         self.cancelWaits()
         if !self.reads.countHeldRecords(), !self.hasAwaitedRoom {
             self.hasAwaitedRoom = true
             _ = self.registered()
-            return self.schedule(after: Self.roomPatience)
+            return self.schedule(after: FetchReply.roomPatience)
         }
         if let timer = self.timer { self.loop.loop.cancel(timer) }
         self.timer = nil

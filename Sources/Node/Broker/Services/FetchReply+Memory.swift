@@ -1,3 +1,4 @@
+import ApusCore
 import FileSystem
 import KafkaPrimitives
 import Networking
@@ -7,6 +8,8 @@ import Replicas
 extension FetchReply {
     /// The memory of a log's batches that a response may hold without a reservation. The written batches that a log keeps fit.
     static let uncountedBytesMax = 64 << 10
+    /// The pause of a consumer that has no room for any of its records. After an empty response, it would ask again at once.
+    static let roomPatience = Interval.milliseconds(20)
 
     /// Copies the records of a file, unless `share` has no room. Blocks on the disk.
     mutating func copyRecords(within share: SendMemory.Share?) {

@@ -17,7 +17,7 @@ struct ShareFetch {
     let settings: ShareSettings
     /// When the wait for records ends.
     private(set) var deadline: Instant
-    /// Whether the pass waits for the member's gate, which then wakes the fetch.
+    /// Whether the pass waits for the member's gate, which then wakes the fetch, or for send memory until the deadline.
     private(set) var isHeldBack = false
     private var access = MemberGate.Access.all
     private var hasSteppedAside = false
@@ -34,6 +34,8 @@ struct ShareFetch {
     /// What the current pass has yet to read, and its budget.
     private var unread: ArraySlice<Int> = []
     private var left: (records: Int64, bytes: Int) = (0, 0)
+    /// The memory of logs that the pass may still hold without a reservation.
+    private var allowance = 0
     private var throttleTime = Interval.zero
 
     /// The acknowledgements that a gate waits for may be behind this fetch in its connection.
@@ -137,6 +139,7 @@ struct ShareFetch {
     mutating func beginPass() {
         self.unread = self.order[...]
         self.left = (self.limits?.demand.recordCount ?? 0, self.limits?.maxBytes ?? 0)
+        self.allowance = self.request.connection.hasUnsentOutput ? 0 : FetchReply.uncountedBytesMax
         self.cold = ColdPass(account: self.cold.account)
         for index in self.order { (self.parts[index].read, self.parts[index].watched) = (nil, nil) }
         self.isHeldBack = false
@@ -229,6 +232,13 @@ struct ShareFetch {
         guard let index = self.unread.popFirst() else { return }
         switch read.reply.error {
         case .noError:
+            var read = read
+            let share = self.memoryShare
+            guard read.countHeldRecords(allowance: &self.allowance, share: share) else {
+                self.isHeldBack = true
+                self.deadline = min(self.deadline, self.request.loop.now + FetchReply.roomPatience)
+                return
+            }
             self.parts[index].read = read.offer.batches.isEmpty ? nil : read
             // A read that waits for the object store says nothing about the size of the batches.
             if read.byteCount > 0 || self.cold.signals.isEmpty { self.parts[index].queue?.learn(from: read) }

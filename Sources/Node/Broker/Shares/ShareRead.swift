@@ -73,6 +73,13 @@ struct ShareRead: Sendable {
         return index == own.count || own[index].firstOffset > header.baseOffset
     }
 
+    /// Counts the batches from a log's memory. Returns false if they have no room; the offer must then not be acquired.
+    mutating func countHeldRecords(allowance: inout Int, share: SendMemory.Share) -> Bool {
+        guard !self.offer.batches.isEmpty else { return true }
+        self.reply.countHeldRecords(allowance: &allowance, share: share)
+        return self.reply.byteCount > 0
+    }
+
     /// Drops the batches before the first acquired offset and after the last one.
     mutating func keep(_ acquired: [AcquiredRange]) {
         guard let first = acquired.first, let last = acquired.last else { return self.reply.keepRecords(at: 0..<0) }

@@ -2,10 +2,13 @@ import ApusCore
 import ClusterMetadata
 import KafkaPrimitives
 import KafkaProtocol
-import NodeAssembly
+import Networking
 import Serving
 import Shares
 import Testing
+
+@testable import Broker
+@testable import NodeAssembly
 
 @Suite struct ShareFetchTests {
     @Test("A response has only the batches from the first acquired offset to the last, and both APIs count one epoch")
@@ -169,6 +172,27 @@ import Testing
         #expect(throttledCount > 0)
         #expect(acquired.flatMap { $0.firstOffset.rawValue...$0.lastOffset.rawValue } == Array(0..<40))
         #expect(acquired.allSatisfy { $0.deliveryCount == 1 })
+    }
+
+    @Test("Held batches without room in the send memory stay unlocked for the next fetch", arguments: [false, true])
+    func heldBatches(isFull: Bool) throws {
+        let test = try TestNode.sharing(seed: 13)
+        let topics = ["one", "two", "three"]
+        let ids = try topics.map { try test.queue($0, records: 0) }
+        let member = ShareTestMember("a", test, reading: ids[0], ids[1], ids[2])
+        #expect(try member.fetch() == "; ; ")
+        let memory = try #require(test.node?.parts.broker?.shares.source.disks.unsentMemory)
+        var taken: [SendMemory.Reservation] = []
+        defer { withExtendedLifetime(taken) {} }
+        if isFull { taken = (0..<30).reversed().compactMap { memory.reserve(1 << $0, for: Account(of: "\($0)")) } }
+        // Two of these batches need no reservation.
+        for topic in topics { try test.put([("k", String(repeating: "v", count: 30_000))], to: topic) }
+        let counts: [Int] = isFull ? [2, 1] : [3, 0]
+        for count in counts {
+            let response = try #require(try member.fetch())
+            let words: [Substring] = response.split(whereSeparator: { $0 == ";" || $0 == " " })
+            #expect(words.joined() == String(repeating: "0-0x1[0]", count: count))
+        }
     }
 
     @Test("Invalid requests and a full broker are refused as a whole")
