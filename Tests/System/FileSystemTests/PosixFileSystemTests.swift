@@ -42,6 +42,22 @@ struct PosixFileSystemTests {
         }
     }
 
+    @Test("no descriptor stays open after a directory was listed and flushed")
+    func directoryDescriptors() throws {
+        try self.withFolder { folder in
+            _ = try self.fileSystem.list(folder)
+            try self.fileSystem.synchronizeDirectory(folder)
+            var own = stat()
+            try #require(stat(folder, &own) == 0)
+            let leaked = try self.fileSystem.list("/proc/self/fd").filter { entry in
+                var other = stat()
+                guard stat("/proc/self/fd/\(entry.name)", &other) == 0 else { return false }
+                return other.st_dev == own.st_dev && other.st_ino == own.st_ino
+            }
+            #expect(leaked.isEmpty)
+        }
+    }
+
     @Test("an open file can be read after it was renamed or deleted")
     func removed() throws {
         try self.withFolder { folder in
