@@ -33,7 +33,10 @@ public struct FileSystemError: Error, Sendable, CustomStringConvertible {
         case ENOSPC: return "the disk is full (\(text))"
         case EDQUOT: return "the disk is full for this user (\(text))"
         case EIO: return "the disk reports a failure (\(text))"
-        case EMFILE: return "the process has reached its limit of open files (\(text))"
+        case EMFILE:
+            return "the process has reached its limit of open files (\(text)); "
+                + "raise the limit (ulimit -n, or LimitNOFILE with systemd) and restart the process"
+        case ENFILE: return "the system has reached its limit of open files (\(text)); raise the sysctl fs.file-max"
         default: return text
         }
     }
