@@ -111,7 +111,7 @@ def leaders(cluster, topic):
 
 
 class Connection:
-    """A connection with one request in flight."""
+    """A connection that may have several requests in flight."""
 
     __slots__ = ("descriptor", "index", "received", "socket", "state")
 
@@ -125,18 +125,16 @@ class Connection:
         self.socket.sendall(request)
 
     def receive(self):
-        """The next response without its length; None if it is not complete yet."""
+        """The responses that are complete, without their lengths."""
         data = self.socket.recv(65536)
         if not data:
             raise RuntimeError("the broker closed a connection")
         self.received += data
-        if len(self.received) < 4:
-            return None
-        end = 4 + struct.unpack_from(">i", self.received)[0]
-        if len(self.received) < end:
-            return None
-        response, self.received = self.received[4:end], self.received[end:]
-        return response
+        responses = []
+        while len(self.received) >= (end := 4 + int.from_bytes(self.received[:4], "big")):
+            responses.append(self.received[4:end])
+            self.received = self.received[end:]
+        return responses
 
 
 class Connections:
@@ -159,8 +157,7 @@ class Connections:
         """The responses that have arrived, with their connections. Waits up to `timeout` seconds for the first."""
         for descriptor, _ in self.poll.poll(max(0, timeout)):
             connection = self.by_descriptor[descriptor]
-            response = connection.receive()
-            if response is not None:
+            for response in connection.receive():
                 yield connection, response
 
     def __enter__(self):

@@ -1,6 +1,7 @@
 """The benchmark compares only what is comparable, and a run replaces only the sections that it has measured."""
 
 import contextlib
+import socket
 import sys
 from xml.etree import ElementTree
 
@@ -9,7 +10,7 @@ from small_repository import ROOT
 
 sys.path.insert(0, str(ROOT / "Benchmarks"))
 import bench
-from harness import chart, loops, page
+from harness import chart, loops, page, wire
 from harness.figures import Backlog, Figure, p99, slowdown
 from harness.plan import Plan
 from harness.sections import SECTIONS
@@ -106,3 +107,11 @@ def test_a_loop_is_blocked_by_a_disk_or_a_lock(tmp_path, state, function, number
     (tmp_path / "wchan").write_text(function)
     (tmp_path / "status").write_text("Name:\tdata-0\nvoluntary_ctxt_switches:\t7\nnonvoluntary_ctxt_switches:\t9\n")
     assert loops.sleep_number(tmp_path) == number
+
+
+def test_responses_that_arrive_together_are_all_counted():
+    with (socket.create_server(("127.0.0.1", 0)) as server, wire.Connections([server.getsockname()]) as connections,
+          server.accept()[0] as broker):
+        for sent, responses in [(b"\0\0\0\1a\0\0\0\1b\0\0\0\2c", [b"a", b"b"]), (b"d", [b"cd"])]:
+            broker.sendall(sent)
+            assert [response for _, response in connections.responses(30)] == responses
