@@ -18,6 +18,29 @@ class Section:
     figures: list[Figure]
 
 
+def partition_figures(key: str, *, create: float, memory: float, idle_cpu: float, latency: float, pause: float,
+                      restart: float) -> list[Figure]:
+    """The rows of one size of cluster, with the given targets."""
+    load = f"{{p.replicas[{key}]:,}} replicas"
+    return [
+        Figure(f"{key}-create", f"{load}: time to create them", "s", 1, create),
+        Figure(f"{key}-memory", f"{load}: resident memory of a node", "MB", 0, memory),
+        Figure(f"{key}-idle-cpu", f"{load}: CPU of the idle cluster", "% of a core", 2, idle_cpu),
+        Figure(f"{key}-latency", f"{load}: produce p99 at 2 MB/s", "ms", 1, latency),
+        Figure(f"{key}-pause", f"{load}: pause after kill -9, median of the kills", "ms", 0, pause),
+        Figure(f"{key}-restart", f"{load}: restart of a node until all are in sync", "s", 1, restart),
+    ]
+
+
+def login_figures(key: str, clients: str) -> list[Figure]:
+    load = f"SCRAM login, {clients} at a time"
+    return [
+        Figure(key, f"{load}: CPU of the broker", "us", 0, None),
+        Figure(f"{key}-floor", f"{load}: CPU of the C program", "us", 0, None),
+        Figure(f"{key}-ratio", f"{load}: CPU compared with the C program", "x", 2, 3),
+    ]
+
+
 SECTIONS = [
     Section("Start and idle cluster", {"start", "idle-cpu", "idle-memory"},
             "These clusters are new, and have no warm-up.", [
@@ -137,26 +160,8 @@ SECTIONS = [
     ]),
     Section("Many partitions", {"partitions", "more-partitions"},
             "The producer writes to 6 partitions, and all others are idle.", [
-        Figure("partitions-create", "{p.replicas[partitions]:,} replicas: time to create them", "s", 1, 12),
-        Figure("partitions-memory", "{p.replicas[partitions]:,} replicas: resident memory of a node", "MB", 0, 80),
-        Figure("partitions-idle-cpu", "{p.replicas[partitions]:,} replicas: CPU of the idle cluster",
-               "% of a core", 2, 2),
-        Figure("partitions-latency", "{p.replicas[partitions]:,} replicas: produce p99 at 2 MB/s", "ms", 1, 8),
-        Figure("partitions-pause", "{p.replicas[partitions]:,} replicas: pause after kill -9, median of the kills",
-               "ms", 0, 400),
-        Figure("partitions-restart", "{p.replicas[partitions]:,} replicas: restart of a node until all are in sync",
-               "s", 1, 4),
-        Figure("more-partitions-create", "{p.replicas[more-partitions]:,} replicas: time to create them", "s", 1, 120),
-        Figure("more-partitions-memory", "{p.replicas[more-partitions]:,} replicas: resident memory of a node",
-               "MB", 0, 400),
-        Figure("more-partitions-idle-cpu", "{p.replicas[more-partitions]:,} replicas: CPU of the idle cluster",
-               "% of a core", 2, 5),
-        Figure("more-partitions-latency", "{p.replicas[more-partitions]:,} replicas: produce p99 at 2 MB/s",
-               "ms", 1, 15),
-        Figure("more-partitions-pause", "{p.replicas[more-partitions]:,} replicas: pause after kill -9, median of the kills",
-               "ms", 0, 2000),
-        Figure("more-partitions-restart", "{p.replicas[more-partitions]:,} replicas: restart of a node until all are in sync",
-               "s", 1, 30),
+        *partition_figures("partitions", create=12, memory=80, idle_cpu=2, latency=8, pause=400, restart=4),
+        *partition_figures("more-partitions", create=120, memory=400, idle_cpu=5, latency=15, pause=2000, restart=30),
     ]),
     Section("Consumer groups", {"commits", "groups-idle", "join", "offsets-load", "coordinator"},
             "The C program sends constant responses, and so shows the share of the kernel.", [
@@ -207,12 +212,8 @@ SECTIONS = [
         Figure("tls-fetch", "fetch of 1 MiB over TLS: CPU of the broker", "s/GB", 3, None, 1 / 3),
         Figure("tls-fetch-ratio", "fetch of 1 MiB over TLS: CPU compared with the C program", "x", 2, 1.2),
         Figure("tls-handshake-ratio", "TLS handshake: CPU compared with the C program", "x", 2, 1.5),
-        Figure("scram-login", "SCRAM login, 100 clients at a time: CPU of the broker", "us", 0, None),
-        Figure("scram-login-floor", "SCRAM login, 100 clients at a time: CPU of the C program", "us", 0, None),
-        Figure("scram-login-ratio", "SCRAM login, 100 clients at a time: CPU compared with the C program", "x", 2, 3),
-        Figure("single-login", "SCRAM login, one client at a time: CPU of the broker", "us", 0, None),
-        Figure("single-login-floor", "SCRAM login, one client at a time: CPU of the C program", "us", 0, None),
-        Figure("single-login-ratio", "SCRAM login, one client at a time: CPU compared with the C program", "x", 2, 3),
+        *login_figures("scram-login", "100 clients"),
+        *login_figures("single-login", "one client"),
     ]),
     Section("Tiered and cloud topics",
             {"store-local-cpu", "store-rates", "cloud-puts", "cloud-idempotent", "cloud-move", "cloud-pause", "remote-read"},
