@@ -63,8 +63,8 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, shared.NAMES, {"security"}, {"c
                                  *mirror.MEASUREMENTS, "builds", *SLOW])]
 #: A step that takes longer has hung.
 STEP_SECONDS_MAX = {"quick": 600, "short": 1800, "full": 3600}
-#: The same for the step that builds and tests two commits.
-BUILDS_SECONDS_MAX = 4 * 3600
+#: The same for the steps that build and test two commits, and that start twelve clusters.
+LONG_STEP_SECONDS_MAX = {"builds": 4 * 3600, "silent": 3600}
 
 
 def say(text):
@@ -90,8 +90,9 @@ def measure_all(clusters, plan, pending, publish):
             continue
         # The disk may still be busy with the files of the step before.
         os.sync()
+        seconds = max(LONG_STEP_SECONDS_MAX.get(name, STEP_SECONDS_MAX[plan.size]) for name in step)
         # It repeats, because the step may catch the error or hang again while it cleans up.
-        signal.setitimer(signal.ITIMER_REAL, BUILDS_SECONDS_MAX if "builds" in step else STEP_SECONDS_MAX[plan.size], 60)
+        signal.setitimer(signal.ITIMER_REAL, seconds, 60)
         try:
             if step == shared.NAMES:
                 measure_shared(kind, make, plan, wanted, found, finish)

@@ -44,7 +44,7 @@ class Run:
     def text(self, section: Section) -> str:
         is_compared = any(figure.key in self.kafka for figure in section.figures)
         origin = f"{self.origin}, {self.kafka_release}." if is_compared else f"{self.origin}."
-        setup = section.setup.format(store=self.store)
+        setup = section.setup.format(store=self.store, p=self.plan)
         return "\n\n".join([f"## {section.title}", paragraph(setup), figures.table(self.rows(section)), paragraph(origin)])
 
 

@@ -38,6 +38,8 @@ class Plan:
         self.neighbour_seconds = pick(2, 20, 60)
         self.kills = {"apus": pick(3, 6, 20), "kafka": pick(1, 3, 6)}
         self.observe = {"apus": 1.5, "kafka": 15}
+        # How often each fault of a node that hangs is measured, on a new cluster each time.
+        self.hangs = pick(1, 3, 3)
         self.grey_seconds, self.overload_seconds = pick((15, 20), (60, 300), (60, 1800))
         # GB in responses of 1 MiB, and the number of handshakes and of logins.
         self.encrypted, self.handshakes = pick((1, 500), (4, 5000), (8, 5000))

@@ -13,7 +13,7 @@ class Section:
     title: str
     #: The names that `--only` accepts.
     measurements: set[str]
-    #: What the rows have in common. May name the object store, as `{store}`.
+    #: What the rows have in common. May name the object store, as `{store}`, and the loads, as `{p.cold}`.
     setup: str
     figures: list[Figure]
 
@@ -114,7 +114,8 @@ SECTIONS = [
         Figure("violations", "acknowledged records that were lost, duplicated or reordered", "", 0, 0),
     ]),
     Section("Nodes that hang", {"silent", "grey", "stock-clients"},
-            "Timeouts determine these times. Each is from one fault, after a warm-up of only 8 s on both sides.", [
+            "Each time is the median of {p.hangs} faults on each side. Both sides have a warm-up of only 8 s, because a"
+            " pause lasts until a timeout expires or the fault ends.", [
         Figure("silent-leader", "frozen leader: until acks=all succeeds", "s", 2, None, 0.2),
         Figure("silent-follower", "frozen follower: until acks=all succeeds", "s", 2, None, 0.2),
         Figure("silent-controller", "frozen active controller that also leads: until acks=all succeeds",

@@ -3,6 +3,7 @@
 import json
 import os
 import shlex
+import statistics
 import subprocess
 import sys
 import time
@@ -72,27 +73,31 @@ def actual(result: dict[str, Any], expectation: str) -> int:
     return int(next(each["actual"] for each in result["expectations"] if each["name"] == expectation))
 
 
-def silent(make: Make, kind: str, _: Plan, say: Say) -> dict[str, float]:
+def median_pause(label: str, pauses: Sequence[float], say: Say) -> float:
+    say(f"{label}: {' '.join(f'{pause:.2f}' for pause in pauses)} s")
+    return statistics.median(pauses)
+
+
+def silent(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     found = {"silent-lost": 0.0}
     for name, (nodes, target, partitions) in SILENT.items():
-        result = run(make(), nodes, [f"at: 1 s, pause: {target}, for: 18 s"], 20, partitions)
-        found[f"silent-{name}"] = recovery(result)
-        found["silent-lost"] += actual(result, "lost")
-        say(f"{kind}: a silent {name}: {recovery(result):.2f} s")
+        results = [run(make(), nodes, [f"at: 1 s, pause: {target}, for: 18 s"], 20, partitions) for _ in range(plan.hangs)]
+        found[f"silent-{name}"] = median_pause(f"{kind}: a silent {name}", [recovery(result) for result in results], say)
+        found["silent-lost"] += sum(actual(result, "lost") for result in results)
     return found
 
 
 def grey(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     found = {"grey-lost": 0.0}
     for name, fault in GREY.items():
-        result = run(make(), SEPARATE, [f"at: 1 s, {fault}, for: {plan.grey_seconds} s"], plan.grey_seconds + 15)
-        found[f"grey-{name}"] = recovery(result)
-        found["grey-lost"] += actual(result, "lost")
-        say(f"{kind}: grey {name}: {recovery(result):.2f} s")
+        results = [run(make(), SEPARATE, [f"at: 1 s, {fault}, for: {plan.grey_seconds} s"], plan.grey_seconds + 15)
+                   for _ in range(plan.hangs)]
+        found[f"grey-{name}"] = median_pause(f"{kind}: grey {name}", [recovery(result) for result in results], say)
+        found["grey-lost"] += sum(actual(result, "lost") for result in results)
     return found
 
 
-def stock_clients(make: Make, kind: str, _: Plan, say: Say) -> dict[str, float]:
+def stock_clients(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     script = shlex.join([sys.executable, "-u", str(Path(__file__).with_name("stock_client.py"))])
     clients = {"stock-producer": f"{script} produce $BOOTSTRAP", "stock-consumer": f"{script} consume $BOOTSTRAP"}
     if "KAFKA_HOME" in os.environ:
@@ -101,10 +106,10 @@ def stock_clients(make: Make, kind: str, _: Plan, say: Say) -> dict[str, float]:
             f"{shlex.quote(str(KAFKA))} console-consumer --bootstrap-server $BOOTSTRAP --topic orders "
             "--formatter-property print.partition=true --formatter-property print.value=false "
             "--command-property enable.auto.commit=false")
-    result = run(make(), SEPARATE, ["at: 1 s, pause: leader-of-most, for: 70 s"], 72, clients=list(clients.values()))
-    found = {name: float(client["longestPause"]) for name, client in zip(clients, result["clients"], strict=True)}
-    say(f"{kind}: " + ", ".join(f"{name} {pause:.2f} s" for name, pause in found.items()))
-    return found
+    results = [run(make(), SEPARATE, ["at: 1 s, pause: leader-of-most, for: 70 s"], 72, clients=list(clients.values()))
+               for _ in range(plan.hangs)]
+    return {name: median_pause(f"{kind}: {name}", [result["clients"][index]["longestPause"] for result in results], say)
+            for index, name in enumerate(clients)}
 
 
 def overload(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:

@@ -1,6 +1,7 @@
 """The benchmark compares only what is comparable, and a run replaces only the sections that it has measured."""
 
 import contextlib
+import itertools
 import socket
 import sys
 from xml.etree import ElementTree
@@ -10,7 +11,7 @@ from small_repository import ROOT
 
 sys.path.insert(0, str(ROOT / "Benchmarks"))
 import bench
-from harness import chart, loops, page, wire
+from harness import chart, loops, page, silence, wire
 from harness.figures import Backlog, Figure, p99, slowdown
 from harness.plan import Plan
 from harness.sections import SECTIONS
@@ -115,3 +116,14 @@ def test_responses_that_arrive_together_are_all_counted():
         for sent, responses in [(b"\0\0\0\1a\0\0\0\1b\0\0\0\2c", [b"a", b"b"]), (b"d", [b"cd"])]:
             broker.sendall(sent)
             assert [response for _, response in connections.responses(30)] == responses
+
+
+@pytest.mark.parametrize(("name", "figures"), [
+    ("silent", {"silent-zone": 2, "silent-lost": 12}), ("grey", {"grey-peers": 2, "grey-lost": 6}),
+    ("stock-clients", {"stock-producer": 2, "stock-consumer": 3})])
+def test_a_hang_has_the_median_pause_and_all_lost_records(monkeypatch, name, figures):
+    results = itertools.cycle(
+        {"recoveries": [{"seconds": [0, pause]}], "expectations": [{"name": "lost", "actual": 1}],
+         "clients": [{"longestPause": pause + index} for index in range(3)]} for pause in (9, 2, 1))
+    monkeypatch.setattr(silence, "run", lambda *_, **__: next(results))
+    assert figures.items() <= silence.MEASUREMENTS[name](lambda: None, "kafka", Plan("short"), print).items()
