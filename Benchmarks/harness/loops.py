@@ -1,5 +1,6 @@
 """Finds the longest sleep of the event loops from outside, by sampling the state of their threads in /proc."""
 
+import contextlib
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -32,7 +33,12 @@ class Sleeps:
 
 def threads(pid: int) -> list[Path]:
     """The directories of the loops that serve clients."""
-    found = [path.parent for path in Path(f"/proc/{pid}/task").glob("*/comm") if path.read_text().startswith("data-")]
+    found = []
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        # A worker thread may end at any time.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if (thread / "comm").read_text().startswith("data-"):
+                found.append(thread)
     if not found:
         raise RuntimeError(f"process {pid} has no thread named data-*")
     return found
