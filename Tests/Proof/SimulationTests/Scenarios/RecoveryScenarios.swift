@@ -31,10 +31,15 @@ struct RecoveryScenarios {
         try Scenario.run(.combined(1).with("log.flush.interval.messages", "1"), times: scaled(2, thorough: 8)) { s in
             let events = try s.topic("events", on: [1])
             try s.write(to: events)
-            try s.append(to: events)
-            #expect(s.replica(of: events, on: 1)?.recoveryPoint == 1)
+            var end: Offset = 1
+            // A flush that overtakes the writer writes the record itself, and leaves no moment for the kill.
+            repeat {
+                try s.append(to: events)
+                end += 1
+            } while s.replica(of: events, on: 1)?.recoveryPoint == end && end < 20
+            #expect(s.replica(of: events, on: 1)?.recoveryPoint == end - 1)
             try s.strike(.kill(1))
-            try s.wait(until: "the record is committed") { s.replica(of: events, on: 1)?.highWatermark == 2 }
+            try s.wait(until: "the record is committed") { s.replica(of: events, on: 1)?.highWatermark == end }
             try s.strike(.losePower(1))
         }
     }
