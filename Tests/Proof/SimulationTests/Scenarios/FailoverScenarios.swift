@@ -190,6 +190,7 @@ struct FailoverScenarios {
             try s.inflict(.kill(3))
             try s.write(to: complete)
             try s.inflict(.hangWrites(1))
+            try s.append(to: behind)
             _ = try self.failover(s, of: behind, from: 1)
             try s.wait(until: "1 is fenced") { s.committedMetadata.fencedSuspects == [1] }
             try s.inflict(.kill(2))

@@ -56,8 +56,7 @@ struct UncleanRecoveryScenarios {
             // The leader writes the checkpoint of its high watermark.
             try s.pass(.milliseconds(300))
             try s.inflict(.cut(1, 2))
-            _ = s.beginWrite(to: events, at: 1)
-            try s.wait(until: "broker 1 has the record") { s.replica(of: events, on: 1)?.logEndOffset == 3 }
+            try s.append(to: events)
             try s.inflict(.kill(1))
             try s.wait(forISR: [2], of: events)
             try s.write(to: events)
