@@ -225,6 +225,7 @@ def test_the_token_endpoint_is_reached_by_proxy_and_redirect(apus, tmp_path, moc
             f"{prefix}.sasl.jaas.config={jaas(MODULE, clientId='node', clientSecret='secret', **trust)}",
             f"sasl.oauthbearer.jwks.endpoint.url=file://{issuer.keys}",
             f"sasl.oauthbearer.token.endpoint.url={home.url}/token"])):
-        assert home.requests + other.requests == [
-            ("POST", "/token", True), (method, "/moved", True), (method, "/token", False)]
-        assert len(proxy.requests) == 3
+        # A node that starts slowly asks for a second token, with which it probes the controllers.
+        assert set(home.requests) == {("POST", "/token", True), (method, "/moved", True)}
+        assert set(other.requests) == {(method, "/token", False)}
+        assert len(home.requests + other.requests) <= len(proxy.requests)
