@@ -32,8 +32,9 @@ final class RecordedExchange: APIExchange {
 
     func readPiece() -> [UInt8]? {
         let piece = self.body.withLock { body in
-            defer { body = Array(body.dropFirst(5)) }
-            return Array(body.prefix(5))
+            let count = body.count > 1000 ? 64 << 10 : 5
+            defer { body = Array(body.dropFirst(count)) }
+            return Array(body.prefix(count))
         }
         self.release(-piece.count)
         return piece.isEmpty ? nil : piece

@@ -55,6 +55,18 @@ struct RouterTests {
         }
     }
 
+    private static let guarded = Route(.post, "/apus/doors/{name}", id: "guarded", tag: "", "") { r in
+        let name = r.path("name", .string)
+        r.authorize { call in
+            guard call[name] == "open" else { throw APIError.denied("locked") }
+        }
+        let body = r.body(Input<[UInt8]>.rawJSON.limited(toValues: 4))
+        return r.returns(.int) { $0[body].count }
+    }
+
+    /// Makes a body large.
+    private static let padding = String(repeating: " ", count: 256 << 10)
+
     private func serve(_ request: String) async throws -> RecordedExchange {
         let text = """
             process.roles=broker,controller
@@ -71,7 +83,7 @@ struct RouterTests {
         let identity = CallerIdentity(principal: .anonymous, address: address, listener: "PLAINTEXT", access: access)
         let router = Router(
             node: APINode(id: 1, clusterID: "c", authorizer: nil, metadata: metadata),
-            routes: [Self.named, Self.all, Self.search, Self.create, Self.stream])
+            routes: [Self.named, Self.all, Self.search, Self.create, Self.stream, Self.guarded])
         // No handler sends a request.
         let runtime = try ClientRuntime()
         defer { runtime.stop() }
@@ -91,6 +103,7 @@ struct RouterTests {
             #"200 {"data":["a 订"],"total":2,"offset":1,"limit":100}"#
         ),
         (#"POST /apus/things {"items":[{"n":1}],"extra":null}"#, "201 [1,7]"),
+        (#"POST /apus/doors/open {"a":[1,2]}"#, "200 11"),
         (#"POST /apus/stream {"n":1} {"n":x}{"m":1}{"n":2}{"n""#, "200 1!!2!<end>"),
         (#"POST /apus/stream {"n":1}]{"n":2}"#, "200 1!<end>"),
         (#"POST /apus/stream {"n":1}{"n":9}"#, "200 1<abort>"),
@@ -114,6 +127,8 @@ struct RouterTests {
         ("GET /apus/things?name=&limit=1&limit=2", 400, "limit: occurs twice"),
         ("GET /apus/things?name=&limit=99999999999999999999", 400, "limit: must be an integer from 1 to 1000"),
         ("GET /apus/things?limits=1", 400, "limits: is not a known parameter; did you mean limit?"),
+        ("POST /apus/doors/shut not JSON", 403, "locked"),
+        (#"POST /apus/doors/open {"a":[1,[2]]}"#, 413, "body: has more than 4 JSON values"),
         ("POST /apus/things", 400, "items: is required"),
         ("POST /apus/things []", 400, "body: must be an object"),
         (#"POST /apus/things {"items":[]}"#, 400, "items: must have 1 to 2 elements"),
@@ -142,6 +157,21 @@ struct RouterTests {
     @Test("a streamed body releases what it has read")
     func releases() async throws {
         #expect(try await self.serve(#"POST /apus/stream {"n":1}       {"n":2} "#).heldCount == 0)
+    }
+
+    @Test("a large body has the same values and errors as a small body", arguments: ["1", "10"])
+    func parsesLargeBodies(number: String) async throws {
+        let request = #"POST /apus/things {"items":[{"n":\#(number)}]}"#
+        let expected = try await self.serve(request).text
+        #expect(try await self.serve(request + Self.padding).text == expected)
+    }
+
+    @Test("large objects of a stream keep their place, fail alone, and are released")
+    func streamsLargeObjects() async throws {
+        let exchange = try await self.serve(
+            #"POST /apus/stream {"n":1} {"n":2\#(Self.padding)}{"m":0\#(Self.padding)}{"n":3}"#)
+        #expect(exchange.text == "200 12!3<end>")
+        #expect(exchange.heldCount == 0)
     }
 
     @Test("the description has the schemas that validate and write")

@@ -1,6 +1,17 @@
 import Testing
 
 struct AccessTests {
+    @Test("a large body is parsed only for a user who has an ACL")
+    func largeBodies() throws {
+        try APICluster.run { api in
+            let request = #"POST topics {"unknown":"\#(String(repeating: "a", count: 256 << 10))"}"#
+            try api.expect(try api.send(request, APICluster.login("bob")), "403 message~needs an ACL")
+            try api.allow("bob", "CREATE TOPIC new")
+            try api.play(#"until bob: POST topics {"name":"new"} -> 204"#)
+            try api.expect(try api.send(request, APICluster.login("bob")), "400 message~is not a known field")
+        }
+    }
+
     @Test("each right allows only its own operation, and a refusal says what is missing")
     func rights() throws {
         try APICluster.run { api in
@@ -16,6 +27,7 @@ struct AccessTests {
                 bob: GET records?topic=out&until_offset=0 -> 403 message~needs READ
                 bob: POST v3/topics/out/records {} -> 200 error_code=200
                 bob: POST v3/topics/in/records {} -> 403 message~needs Write
+                bob: POST v3/topics/in/records:batch {"unknown":1} -> 403 message~needs Write
                 bob: DELETE topics/in -> 403 message~no ACL allows this to User:bob
                 bob: POST topics {"name":"new"} -> 204
                 # Nothing of a commit is stored if a part is refused.

@@ -23,6 +23,13 @@ package struct JSONSplitter: Sendable {
         self.bytes += piece
     }
 
+    /// Frees the memory of the objects that `next` has returned. An idle stream would otherwise keep its largest buffer.
+    mutating func shrink() {
+        self.bytes = Array(self.bytes[self.start...])
+        self.position -= self.start
+        self.start = 0
+    }
+
     /// The next complete object; nil if more bytes are needed.
     ///
     /// - Throws: if something else than an object begins. Its end cannot be found, so the stream is over.

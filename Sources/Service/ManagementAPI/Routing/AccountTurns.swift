@@ -72,15 +72,22 @@ package final class AccountTurns: Sendable {
     }
 }
 
+extension RemoteCallThreads {
+    /// Waits for `work` without blocking the thread of the task.
+    func result<Value: Sendable>(of work: @escaping @Sendable () throws -> Value) async throws -> Value {
+        try await withCheckedThrowingContinuation { continuation in
+            guard !self.submit({ continuation.resume(with: Result(catching: work)) }) else { return }
+            continuation.resume(throwing: APIError.unavailable("the node has too much to compute; try again later"))
+        }
+    }
+}
+
 extension Call {
     /// Runs work that may take seconds in a turn, and not on the few threads that the tasks of all requests share.
+    ///
+    /// The turns also limit the memory that `work` uses. They do not limit its result, so do not return a parsed schema.
     package func compute<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-        try await self.inTurn {
-            try await withCheckedThrowingContinuation { continuation in
-                guard !self.node.threads.submit({ continuation.resume(with: Result(catching: work)) }) else { return }
-                continuation.resume(throwing: APIError.unavailable("the node has too much to compute; try again later"))
-            }
-        }
+        try await self.inTurn { try await self.node.threads.result(of: work) }
     }
 
     /// Runs work that asks the inspector, reads the history or computes. Operators need no turn.

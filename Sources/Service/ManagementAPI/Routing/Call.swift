@@ -47,6 +47,7 @@ package struct APINode: Sendable {
     package let metadata: PublishedMetadata
     let turns = AccountTurns()
     let threads: RemoteCallThreads
+    let largeBodies: LargeBodies
 
     /// - Parameter virtual: computes in virtual time; nil in a real process.
     package init(
@@ -54,6 +55,7 @@ package struct APINode: Sendable {
         virtual: BlockingPool? = nil
     ) {
         self.threads = RemoteCallThreads(name: "schemas", virtual: virtual)
+        self.largeBodies = LargeBodies(virtual: virtual)
         self.id = id
         self.clusterID = clusterID
         self.authorizer = authorizer
@@ -221,50 +223,7 @@ package final class Call: Sendable {
     // MARK: Streamed bodies
 
     package func values<Value>(_ body: StreamedBody<Value>) -> StreamedValues<Value> {
-        StreamedValues(exchange: self.exchange, input: body.input)
-    }
-}
-
-/// The concatenated objects of a body. An invalid one fails alone, unless its end cannot be found.
-package struct StreamedValues<Value: Sendable>: Sendable {
-    fileprivate let exchange: any APIExchange
-    fileprivate let input: Input<Value>
-    private var splitter = JSONSplitter()
-    private var isOver = false
-
-    fileprivate init(exchange: any APIExchange, input: Input<Value>) {
-        self.exchange = exchange
-        self.input = input
-    }
-
-    /// Waits for the next value; nil at the end of the body.
-    ///
-    /// - Throws: if the client has left or a value exceeds the server's limit.
-    package mutating func next() async throws(APIError) -> Result<Value, APIError>? {
-        while !self.isOver {
-            if let result = self.nextReceived() { return result }
-            guard let piece = try await self.exchange.readPiece() else {
-                self.isOver = true
-                guard self.splitter.pendingCount > 0 else { return nil }
-                return .failure(.invalid("the body ends inside an object; nothing from its start on was stored"))
-            }
-            self.splitter.append(piece)
-        }
-        return nil
-    }
-
-    /// The next value if it has arrived.
-    package mutating func nextReceived() -> Result<Value, APIError>? {
-        guard !self.isOver else { return nil }
-        let before = self.splitter.pendingCount
-        defer { self.exchange.release(before - self.splitter.pendingCount) }
-        do {
-            guard let bytes = try self.splitter.next() else { return nil }
-            return Result { [input] () throws(APIError) in try input.value(of: bytes) }
-        } catch {
-            self.isOver = true
-            return .failure(error)
-        }
+        StreamedValues(call: self, input: body.input)
     }
 }
 

@@ -64,6 +64,7 @@ package struct RouteDeclaration: Sendable {
     private(set) var members = Members()
     private(set) var body: Body?
     private(set) var responses: [Response] = []
+    private(set) var authorization: (@Sendable (Call) throws -> Void)?
     private var blamed: [ErrorCode: String] = [:]
     private var blamedForArguments: String?
     /// Whether the route is served without a login.
@@ -149,7 +150,36 @@ package struct RouteDeclaration: Sendable {
         return parameter
     }
 
+    // MARK: Rights
+
+    /// Checks the caller's rights before the body is parsed. `check` may use only parameters of the path and the query.
+    package mutating func authorize(_ check: @escaping @Sendable (Call) throws -> Void) {
+        precondition(self.authorization == nil, "a second check would replace the first")
+        self.authorization = check
+    }
+
     // MARK: The body
+
+    /// Whether the handler reads the body itself, with `Call.values`.
+    var streamsBody: Bool { self.body != nil && self.body?.read == nil }
+
+    /// Adds the values of a whole body to the arguments of the URL.
+    func arguments(_ ofURL: Arguments, withBody bytes: [UInt8]) throws(APIError) -> Arguments {
+        var arguments = ofURL
+        var reader = BodyReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
+        do throws(APIError) {
+            if let readWhole = self.body?.read {
+                try readWhole(&reader, &arguments)
+            } else {
+                // A change without members refuses a body that has some, because they may be meant to narrow it.
+                try self.members.read(&reader, into: &arguments)
+            }
+            try reader.finish()
+        } catch {
+            throw error.field == nil ? error.inside("body") : error
+        }
+        return arguments
+    }
 
     /// A member of the body.
     package mutating func field<Value>(_ name: String, _ input: Input<Value>, _ summary: String? = nil) -> Parameter<

@@ -4,7 +4,7 @@ package import KafkaAdmin
 import KafkaClient
 package import Serving
 
-/// Finds the route of a request, checks its input, and runs its handler.
+/// Finds the route of a request, checks its rights and its input, and runs its handler.
 ///
 /// Of several paths that match, the one that has a literal segment first wins. Literals are compared before decoding,
 /// so `%2D` names a topic "-" where `-` means all topics. Paths under `/v3` are also served under `/kafka/v3`,
@@ -64,12 +64,10 @@ package struct Router: Sendable {
         }
         let call: Call
         do {
-            var arguments = try self.arguments(of: route, segments: segments, query: query)
-            let body = try await Self.readBody(of: exchange, route, into: &arguments)
-            call = Call(
-                exchange, caller: caller, admin: admin, node: self.node, operation: route.id, arguments: arguments,
-                body: body)
-        } catch {
+            let arguments = try self.arguments(of: route, segments: segments, query: query)
+            call = try await self.admit(exchange, to: route, with: arguments, as: caller, admin: admin)
+        } catch let thrown {
+            let error = APIError(thrown)
             return exchange.respond(route.declaration.isConfluents ? error.plain : error)
         }
         do {
@@ -133,26 +131,24 @@ package struct Router: Sendable {
         return arguments
     }
 
-    private static func readBody(
-        of exchange: any APIExchange, _ route: Route, into arguments: inout Arguments
-    ) async throws(APIError) -> [UInt8] {
-        let (declaration, readWhole) = (route.declaration, route.declaration.body?.read)
-        // A change without members refuses a body that has some, because they may be meant to narrow it.
-        let isStreamed = declaration.body != nil && readWhole == nil
-        guard !isStreamed, route.method != .get else { return [] }
-        let bytes = try await exchange.readBody()
-        var reader = BodyReader(bytes.isEmpty ? Array("{}".utf8) : bytes)
-        do {
-            if let readWhole {
-                try readWhole(&reader, &arguments)
-            } else {
-                try declaration.members.read(&reader, into: &arguments)
-            }
-            try reader.finish()
-        } catch {
-            throw error.field == nil ? error.inside("body") : error
+    /// Checks the rights that the route declares, and only then parses the body.
+    private func admit(
+        _ exchange: any APIExchange, to route: Route, with ofURL: Arguments, as caller: Caller, admin: Admin
+    ) async throws -> Call {
+        let declaration = route.declaration
+        let hasWholeBody = route.method != .get && !declaration.streamsBody
+        // The body is received first, because a response before its end closes the connection.
+        let body: [UInt8] = hasWholeBody ? try await exchange.readBody() : []
+        func call(with arguments: Arguments) -> Call {
+            Call(
+                exchange, caller: caller, admin: admin, node: self.node, operation: route.id, arguments: arguments,
+                body: body)
         }
-        return bytes
+        let unparsed = call(with: ofURL)
+        try declaration.authorization?(unparsed)
+        guard hasWholeBody else { return unparsed }
+        let arguments = try await unparsed.parse(body) { try declaration.arguments(ofURL, withBody: $0) }
+        return call(with: arguments)
     }
 }
 

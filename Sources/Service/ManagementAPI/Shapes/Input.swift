@@ -44,6 +44,18 @@ package struct Input<Value: Sendable>: Sendable {
         return input
     }
 
+    /// Refuses JSON with more than `count` values at all levels, before it is read. A tree of small values takes up to
+    /// sixty times the memory of its text.
+    package func limited(toValues count: Int) -> Input {
+        Input(schema: self.schema) { reader throws(APIError) in
+            var ahead = reader
+            var left = count
+            try ahead.skip(spending: &left)
+            guard left >= 0 else { throw APIError(status: 413, "has more than \(count) JSON values") }
+            return try self.read(&reader)
+        }
+    }
+
     package var orNull: Input<Value?> {
         var input = Input<Value?>(schema: .nullable(self.schema)) { reader throws(APIError) in
             try reader.takeNull() ? nil : try self.read(&reader)
@@ -105,6 +117,16 @@ package struct Input<Value: Sendable>: Sendable {
 }
 
 extension BodyReader {
+    /// Skips a value, and subtracts it and each value inside it from `left`.
+    fileprivate mutating func skip(spending left: inout Int) throws(APIError) {
+        left -= 1
+        switch try self.peek() {
+        case .array: try self.elements { reader throws(APIError) in try reader.skip(spending: &left) }
+        case .object: try self.members { _, reader throws(APIError) in try reader.skip(spending: &left) }
+        case .null, .boolean, .number, .string: try self.skip()
+        }
+    }
+
     fileprivate static func string(_ reader: inout BodyReader) throws(APIError) -> String { try reader.string() }
 
     fileprivate static func number(_ reader: inout BodyReader) throws(APIError) -> String { try reader.number() }

@@ -1,6 +1,8 @@
 import ApusCore
+import Authorization
 import ManagementAPI
 import SchemaAPI
+import Serving
 
 /// Produce of REST v3: a stream of records, and a batch.
 struct ProduceRoutes: Sendable {
@@ -13,6 +15,17 @@ struct ProduceRoutes: Sendable {
     /// The most records of a batch, and of a stream's records that are in flight.
     static let recordsMax = 10_000
 
+    /// Declares `{topic_name}`, and refuses a caller who may not write to the topic before any record is parsed.
+    private static func writableTopic(_ r: inout RouteDeclaration) -> Parameter<String> {
+        let name = r.path("topic_name", .topic)
+        r.authorize { call in
+            guard !call.caller.allows(.write, on: .topic, call[name]) else { return }
+            _ = try call.topic(named: call[name])
+            throw APIError(.topicAuthorizationFailed, "the user needs Write on the topic")
+        }
+        return name
+    }
+
     private var stream: Route {
         Route(.post, Self.path, id: "produceRecord", tag: "Records", "Produce one record or a stream of them.") { r in
             r.cluster()
@@ -20,7 +33,7 @@ struct ProduceRoutes: Sendable {
                 The body has one or more objects, one after another. The response has a line for each, in the same \
                 order. Its status is 200 also if records fail, so check each error_code: 200 means stored, 504 unknown.
                 """
-            let name = r.path("topic_name", .topic)
+            let name = Self.writableTopic(&r)
             let body = r.streamedBody(NewRecord.input)
             let reply = r.response(Receipt.output)
             return r.handles { call in
@@ -35,7 +48,7 @@ struct ProduceRoutes: Sendable {
     private var batch: Route {
         Route(.post, Self.path + ":batch", id: "produceRecords", tag: "Records", "Produce a batch of records.") { r in
             r.cluster()
-            let name = r.path("topic_name", .topic)
+            let name = Self.writableTopic(&r)
             let entries = r.field("entries", NewRecord.entry.list(1...Self.recordsMax))
             return r.returns(Receipt.batchOutput, status: 207) { call in
                 let leaders = TopicLeaders(try call.topic(named: call[name]), call, pauses: self.pauses)

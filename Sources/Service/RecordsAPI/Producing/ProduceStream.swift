@@ -23,7 +23,7 @@ final class ProduceStream: Sendable {
         self.reply = reply
     }
 
-    /// Reads the next records while the ones before them are written.
+    /// Reads the next records while the records before them are written, except after a large record.
     func run(_ values: StreamedValues<NewRecord>) async throws {
         var values = values
         var isHolding = self.call.exchange.header("content-length") != nil
@@ -54,6 +54,7 @@ final class ProduceStream: Sendable {
                 writing.addTask { [items, isHolding] in
                     try await self.write(items, isContinued: isContinued, isHolding: isHolding)
                 }
+                if values.holdsLargeValue { try await writing.waitForAll() }
                 do throws(APIError) {
                     items = isOver ? [] : try await values.next().map { [$0] } ?? []
                 } catch {
