@@ -18,6 +18,9 @@ package final class SchemaCatalog: Sendable {
         var referenced: [SchemaKey: Int] = [:]
         /// Of its text and theirs.
         var size: Int
+
+        /// The bytes of text that the entry keeps in parsed form, with a copy of each import for each importer.
+        var weight: Int { self.referenced.values.reduce(self.size + 256, +) }
     }
 
     /// When the young generation is full, it replaces the old one.
@@ -28,6 +31,8 @@ package final class SchemaCatalog: Sendable {
     }
 
     private let cache = Mutex(Generations())
+    /// The weights of the schemas that requests keep under a `SchemaClaim`.
+    let claims: Mutex<SharedBudget>
 
     /// Of a schema with all that it refers to.
     private static let sizeMax = 4 << 20
@@ -36,17 +41,21 @@ package final class SchemaCatalog: Sendable {
     /// A parsed schema takes ten to thirty times the memory of its text.
     private static let generationSizeMax = 4 << 20
 
-    package init() {}
+    /// - Parameter claimedBytesMax: the text of the schemas that all requests together may keep in parsed form.
+    package init(claimedBytesMax: Int = 8 << 20) { self.claims = Mutex(SharedBudget(limit: claimedBytesMax)) }
 
-    /// The schema with an id of the registry.
+    /// The schema with an id of the registry. A request keeps it for later use only under a `SchemaClaim`.
     package func schema(_ key: SchemaKey, in registry: Registry) throws(SchemaError) -> AnySchema {
         var parsed: [SchemaKey: Entry] = [:]
         return try self.entry(key, registry, depth: 0, &parsed).schema.get()
     }
 
-    /// Whether that takes no work now.
-    package func hasParsed(_ key: SchemaKey, in registry: Registry) -> Bool {
-        registry[key].flatMap { self.cached(Key(schema: key, guid: $0.guid)) } != nil
+    /// Whether `schema` takes no work now.
+    package func hasParsed(_ key: SchemaKey, in registry: Registry) -> Bool { self.weight(of: key, in: registry) != nil }
+
+    /// Nil unless the cache has the schema.
+    func weight(of key: SchemaKey, in registry: Registry) -> Int? {
+        registry[key].flatMap { self.cached(Key(schema: key, guid: $0.guid)) }?.weight
     }
 
     /// Parses a schema that need not be in the registry. Its references must be.
@@ -127,7 +136,7 @@ package final class SchemaCatalog: Sendable {
     private static func add(_ entry: Entry, as name: Key, to cache: inout Generations) {
         if cache.youngSize > Self.generationSizeMax { cache = Generations(old: cache.young) }
         cache.young[name] = entry
-        cache.youngSize += entry.referenced.values.reduce(entry.size + 256, +)
+        cache.youngSize += entry.weight
     }
 }
 

@@ -9,6 +9,8 @@ import SchemaCatalog
 import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
+import Serving
+import Synchronization
 
 /// How a request names the schema of a key or a value.
 struct SchemaChoice: Hashable, Sendable {
@@ -30,8 +32,12 @@ struct SchemaChoice: Hashable, Sendable {
 }
 
 /// Encodes the JSON of one request's records with their schemas.
-struct PayloadEncoder: Sendable {
-    private struct Resolved: Sendable {
+///
+/// A request waits for its turn with only the ids of its schemas. It parses them in the turn, and keeps none afterwards.
+final class PayloadEncoder: Sendable {
+    private typealias Found = (key: SchemaKey, registry: Registry)
+
+    private struct Parsed {
         let id: Int32
         let schema: AnySchema
         let message: MessagePath
@@ -45,11 +51,16 @@ struct PayloadEncoder: Sendable {
     private let access: RegistryAccess
     private let topic: String
     private let call: Call
+    /// The memory that the request has claimed for records that are larger than their JSON.
+    private let reservedBytes = Mutex(0)
 
     /// Of the records of one call. Defaults can make a record far larger than its JSON, and a validation can be slow.
     private static let bytesMax = 32 << 20
     private static let timeMax = Interval.seconds(10)
     private static let schemasMax = 64
+    /// Records that grow by this much need no claim.
+    private static let unreservedBytesMax = 256 << 10
+    private static let limitedJSON = Input<[UInt8]>.rawJSON.limited(toValues: SchemaLimits.valuesMax)
 
     init(_ access: RegistryAccess, topic: String, _ call: Call) {
         self.access = access
@@ -60,7 +71,7 @@ struct PayloadEncoder: Sendable {
     /// Encodes the payloads that need it. A record that does not fit its schema fails alone.
     func encode(_ items: [Result<NewRecord, APIError>]) async throws -> [Result<NewRecord, APIError>] {
         // A stream asks again for its next records, because the answers change.
-        var schemas: [Key: Result<Resolved, APIError>] = [:]
+        var schemas: [Key: Result<Found, APIError>] = [:]
         for case .success(let record) in items {
             guard record.key?.choice != nil || record.value?.choice != nil else { continue }
             for case (let choice?, let isKey) in [(record.key?.choice, true), (record.value?.choice, false)] {
@@ -71,34 +82,57 @@ struct PayloadEncoder: Sendable {
             }
         }
         guard !schemas.isEmpty else { return items }
-        return try await self.call.compute { [schemas] in self.encode(items, with: schemas) }
+        let encoded = try await self.call.compute { [schemas] in self.encode(items, with: schemas) }
+        do throws(APIError) {
+            try await self.reserve(encoded.growth)
+            return encoded.items
+        } catch {
+            return items.map { _ in .failure(error) }
+        }
     }
 
-    private func encode(_ items: [Result<NewRecord, APIError>], with schemas: [Key: Result<Resolved, APIError>])
-        -> [Result<NewRecord, APIError>]
+    /// Claims the memory that records have gained by encoding. A stream uses its claim again for its next records.
+    private func reserve(_ growth: Int) async throws(APIError) {
+        let missing = growth - self.reservedBytes.withLock { $0 }
+        guard missing > Self.unreservedBytesMax else { return }
+        try await self.call.exchange.reserveResponse(missing)
+        self.reservedBytes.withLock { $0 += missing }
+    }
+
+    private func encode(_ items: [Result<NewRecord, APIError>], with schemas: [Key: Result<Found, APIError>])
+        -> (items: [Result<NewRecord, APIError>], growth: Int)
     {
         let deadline = self.call.admin.cluster.now + Self.timeMax
+        let claim = SchemaClaim(on: self.access.catalog, for: self.call.caller.account)
+        var kept: [Key: Result<Parsed, any Error>] = [:]
         var byteCount = 0
+        var growth = 0
+        func parse(_ outcome: Result<Found, APIError>, for key: Key) -> Result<Parsed, any Error> {
+            let parsed = Result<Parsed, any Error> { try self.parse(try outcome.get(), as: key.choice) }
+            if case .success(let found) = outcome, claim.covers(found.key, in: found.registry) { kept[key] = parsed }
+            return parsed
+        }
         func encode(_ payload: inout NewRecord.Payload?, isKey: Bool) throws(APIError) {
             guard let choice = payload?.choice, let json = payload?.bytes else { return }
+            let key = Key(choice: choice, isKey: isKey)
             guard byteCount <= Self.bytesMax, self.call.admin.cluster.now < deadline,
-                let known = schemas[Key(choice: choice, isKey: isKey)]
+                let known = kept[key] ?? schemas[key].map({ parse($0, for: key) })
             else {
                 throw APIError(
                     status: 413,
                     "the records before this one take over 32 MiB, 10 s or 64 schemas to encode; send fewer at a time")
             }
             do {
-                let resolved = try known.get()
-                let bytes = try resolved.schema.encode(
-                    try ExactJSON(json, else: .invalidData), as: resolved.message, id: resolved.id)
+                let parsed = try known.get()
+                let bytes = try parsed.schema.encode(try Self.tree(of: json), as: parsed.message, id: parsed.id)
                 byteCount += bytes.count
-                payload = NewRecord.Payload(format: .init(resolved.schema.format), bytes: bytes, schemaID: resolved.id)
+                growth += bytes.count - json.count
+                payload = NewRecord.Payload(format: .init(parsed.schema.format), bytes: bytes, schemaID: parsed.id)
             } catch {
                 throw APIError(error).inside(isKey ? "key" : "value")
             }
         }
-        return items.map { item in
+        let encoded: [Result<NewRecord, APIError>] = items.map { item in
             Result { () throws(APIError) in
                 var record = try item.get()
                 try encode(&record.key, isKey: true)
@@ -106,9 +140,25 @@ struct PayloadEncoder: Sendable {
                 return record
             }
         }
+        return (encoded, growth)
     }
 
-    private func outcome(of key: Key) async -> Result<Resolved, APIError> {
+    private func parse(_ found: Found, as choice: SchemaChoice) throws -> Parsed {
+        let schema = try self.access.catalog.schema(found.key, in: found.registry)
+        guard choice.format ?? schema.format == schema.format else {
+            throw APIError.invalid(
+                "differs from that of schema \(found.key.id), which is \(schema.format.rawValue)", field: "type")
+        }
+        return Parsed(id: found.key.id, schema: schema, message: try Self.message(choice, in: schema))
+    }
+
+    private static func tree(of json: [UInt8]) throws -> ExactJSON {
+        // A value takes two bytes with its comma, so shorter JSON needs no count.
+        let isShort = json.count <= 2 * SchemaLimits.valuesMax
+        return try ExactJSON(isShort ? json : try Self.limitedJSON.value(of: json), else: .invalidData)
+    }
+
+    private func outcome(of key: Key) async -> Result<Found, APIError> {
         do {
             try self.call.require(.write, on: .topic, self.topic)
             return .success(try await self.resolve(key.choice, isKey: key.isKey))
@@ -117,7 +167,7 @@ struct PayloadEncoder: Sendable {
         }
     }
 
-    private func resolve(_ choice: SchemaChoice, isKey: Bool) async throws -> Resolved {
+    private func resolve(_ choice: SchemaChoice, isKey: Bool) async throws -> Found {
         let usual = Subject(choice.subject?.text ?? self.topic + (isKey ? "-key" : "-value"))
         let id: Int32
         if let given = choice.id {
@@ -134,13 +184,7 @@ struct PayloadEncoder: Sendable {
             try self.call.require(.describe, on: usual)
             id = try await self.access.current(self.call).version(choice.version, of: usual).id
         }
-        let (key, registry) = try await self.access.find(.id(id), near: usual, self.call)
-        let schema = try self.access.catalog.schema(key, in: registry)
-        guard choice.format ?? schema.format == schema.format else {
-            throw APIError.invalid(
-                "differs from that of schema \(id), which is \(schema.format.rawValue)", field: "type")
-        }
-        return Resolved(id: id, schema: schema, message: try Self.message(choice, in: schema))
+        return try await self.access.find(.id(id), near: usual, self.call)
     }
 
     private func register(_ text: String, _ choice: SchemaChoice, usually usual: Subject) async throws -> Int32 {
@@ -149,8 +193,11 @@ struct PayloadEncoder: Sendable {
         guard choice.subject == nil, let strategy = choice.strategy, strategy != .topicName else {
             return try await self.access.register(stored, under: usual, self.call)
         }
-        let schema = try await self.call.compute { try AnySchema(format, text, imports: [], isNew: false) }
-        guard let name = schema.parsed.recordName(of: try Self.message(choice, in: schema)) else {
+        let recordName: String? = try await self.call.compute {
+            let schema = try AnySchema(format, text, imports: [], isNew: false)
+            return schema.parsed.recordName(of: try Self.message(choice, in: schema))
+        }
+        guard let name = recordName else {
             throw APIError.invalid("needs a schema whose record has a name", field: "subject_name_strategy")
         }
         return try await self.access.register(
