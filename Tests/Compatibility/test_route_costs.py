@@ -7,11 +7,12 @@ import os
 from pathlib import Path
 
 import pytest
-from cluster import wait_until
+from cluster import PATIENCE, wait_until
+from confluent_kafka import Producer
 from dearest_requests import Description
 from managed import Client
 from proc_files import memory_bytes
-from registries import Registry, avro, new_topic, registry_cluster
+from registries import Registry, avro, framed, new_topic, registry_cluster
 from secured import SECRETS
 
 # The threads that exist for long work. All other threads count as shared.
@@ -111,13 +112,32 @@ def test_the_dearest_requests_of_every_route_have_bounded_costs(cluster):
     assert not excesses, "\n".join(excesses)
 
 
+def register_large_schemas(registry):
+    """The ids of more schemas than a node's cache holds. Each subject has the name of its record."""
+    fields = {f"f{number}": ("int", 0) for number in range(18_000)}
+    return [registry.register(f"alice.R{number}", avro(f"alice.R{number}", **fields)) for number in range(24)]
+
+
+def test_validation_does_not_parse_a_large_schema_for_each_record(cluster):
+    ids = register_large_schemas(Registry(cluster, "alice"))
+    topic = new_topic(cluster, name="alice.validated", config={
+        "confluent.value.schema.validation": "true",
+        "confluent.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy"})
+    producer = Producer(cluster.settings("alice") | {"linger.ms": 60_000})
+    producer.list_topics(topic, 15 * PATIENCE)
+    errors = []
+    for schema_id in ids * 100:
+        producer.produce(topic, framed(schema_id), on_delivery=lambda error, _: errors.append(error and error.name()))
+    producer.flush(30 * PATIENCE)
+    assert "INVALID_RECORD" in errors
+
+
 def test_small_requests_that_name_large_schemas_stay_within_the_share(cluster):
     alice = Registry(cluster, "alice")
-    fields = {f"f{number}": ("int", 0) for number in range(18_000)}
-    ids = [alice.register(f"alice.large{number}", avro(f"R{number}", **fields)) for number in range(24)]
+    ids = register_large_schemas(alice)
     entries = [{"id": str(one), "value": {"schema_id": one, "data": {}}} for one in ids]
-    references = [{"name": f"R{number}", "subject": f"alice.large{number}", "version": 1} for number in range(4)]
-    referrer = avro("All", **{one["name"]: one["name"] for one in references}) | {"references": references}
+    references = [{"name": f"alice.R{number}", "subject": f"alice.R{number}", "version": 1} for number in range(4)]
+    referrer = avro("All", **{f"f{number}": f"alice.R{number}" for number in range(4)}) | {"references": references}
     requests = [(8, "POST", f"{alice.v3}/topics/alice.t/records:batch", {"entries": entries}),
                 (8, "GET", "records?topic=alice.t&where=f0+%3D%3D+1", None),
                 (32, "POST", "/compatibility/subjects/alice.all/versions", referrer)]

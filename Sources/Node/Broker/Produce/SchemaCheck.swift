@@ -37,6 +37,8 @@ struct SchemaCheck {
 
     /// The bytes of a key or value that are searched for the indexes of its Protobuf message.
     private static let frameBytesMax = 1024
+    /// Records that alternate between more schemas than the catalog keeps would each cost a parse.
+    private static let repeatedParsesMax = 16
 
     /// Returns false if only a later stage can decide. Throws `invalidRecord` with the reason for each refused record.
     func passes(_ records: ByteSlice, _ rules: SchemaRules) throws(RecordError) -> Bool {
@@ -58,12 +60,24 @@ struct SchemaCheck {
         var isDecided = true
         // Most batches have one schema, which is then judged once.
         var lastValid: SchemaFrame.Name?
+        var seen: Set<SchemaKey> = []
+        var repeatedParses = 0
+        let mayParse = self.stage != .onLoop && strategy != .topicName
         RawRecord.forEach(in: records) { index, record in
             guard let bytes = field == .key ? record.key : record.value else { return true }
             let header = record.hasHeaders ? record.header(headerName) : nil
             let frame = header ?? bytes
             let name = SchemaFrame.Name(frame, isHeader: header != nil)
             if name != nil, name == lastValid { return true }
+            if mayParse, let name, let key = self.registry.key(of: name), !seen.insert(key).inserted,
+                !self.catalog.hasParsed(key, in: self.registry)
+            {
+                repeatedParses += 1
+            }
+            guard repeatedParses <= Self.repeatedParsesMax else {
+                reasons[index] = "The batch alternates between too many large schemas; send fewer in a batch"
+                return false
+            }
             switch self.judge(name, in: frame, of: field, strategy) {
             case .validSchema: lastValid = name
             case .validRecord: lastValid = nil
