@@ -1,4 +1,5 @@
 import ApusCore
+import SchemaLanguage
 
 /// One schema or subschema.
 struct Node: Sendable {

@@ -1,19 +1,18 @@
 import ApusCore
-import SchemaLanguage
 
 /// A decimal number: `digits` times ten to the power of `exponent`. No operation writes out the power.
-struct ExactNumber: Comparable, Sendable {
+package struct ExactNumber: Comparable, Sendable {
     /// -1, 0 or 1.
-    let sign: Int
+    package let sign: Int
     /// From 0 to 9, without zeros at either end, so that equal numbers have equal fields.
-    let digits: [UInt8]
-    let exponent: Int
+    package let digits: [UInt8]
+    package let exponent: Int
 
     /// So many digits fit into 64 bits, with room for one more step of arithmetic.
     private static let wordDigitsMax = 18
 
     /// - Parameter text: a JSON number.
-    init(_ text: String) throws(SchemaError) {
+    package init(_ text: String) throws(SchemaError) {
         var digits: [UInt8] = []
         var exponent = 0
         var isFraction = false
@@ -39,10 +38,10 @@ struct ExactNumber: Comparable, Sendable {
         self.exponent = digits.isEmpty ? 0 : exponent
     }
 
-    var isInteger: Bool { self.exponent >= 0 }
+    package var isInteger: Bool { self.exponent >= 0 }
 
     /// The value as a limit on a size, at most `Int.max`; nil unless it is an integer from 0.
-    var count: Int? {
+    package var count: Int? {
         guard self.isInteger, self.sign >= 0 else { return nil }
         guard self.digits.count + self.exponent <= Self.wordDigitsMax else { return Int.max }
         let digits: [UInt8] = self.digits + repeatElement(0, count: self.exponent)
@@ -50,19 +49,19 @@ struct ExactNumber: Comparable, Sendable {
     }
 
     /// The same text for all equal numbers.
-    var canonical: [UInt8] {
+    package var canonical: [UInt8] {
         let sign = self.sign < 0 ? [UInt8(ascii: "-")] : []
         let digits = self.digits.map { $0 + 0x30 }
         return sign + digits + "e\(self.exponent)".utf8
     }
 
-    static func < (lhs: ExactNumber, rhs: ExactNumber) -> Bool {
+    package static func < (lhs: ExactNumber, rhs: ExactNumber) -> Bool {
         guard lhs.sign == rhs.sign else { return lhs.sign < rhs.sign }
         return lhs.sign < 0 ? rhs.hasSmallerMagnitude(than: lhs) : lhs.hasSmallerMagnitude(than: rhs)
     }
 
     /// - Parameter divisor: positive.
-    func isMultiple(of divisor: ExactNumber, _ budget: inout Budget) throws(SchemaError) -> Bool {
+    package func isMultiple(of divisor: ExactNumber, _ budget: inout Budget) throws(SchemaError) -> Bool {
         precondition(divisor.sign > 0)
         guard self.sign != 0, self != divisor else { return true }
         guard self.exponent >= divisor.exponent else { return false }
