@@ -57,10 +57,27 @@ package enum AnySchema: Sendable {
         }
     }
 
+    package func warnings(after older: AnySchema) -> [String] {
+        switch (self, older) {
+        case (.avro(let newer), .avro(let older)): newer.warnings(after: older)
+        case (.protobuf(let newer), .protobuf(let older)): newer.warnings(after: older)
+        case (.json(let newer), .json(let older)): newer.warnings(after: older)
+        default: []
+        }
+    }
+
+    package func fields(of message: MessagePath) -> [SchemaField] { self.parsed.fields(of: message) }
+
+    package func hasField(at path: [String]) -> Bool { self.parsed.hasField(at: path) }
+
+    package func example(of message: MessagePath) -> ExactJSON { self.parsed.example(of: message) }
+
     /// Writes the record of a frame as JSON. After an error, `writer` has an incomplete value.
-    package func decode(_ frame: SchemaFrame, into writer: inout JSONWriter) throws(SchemaError) {
+    package func decode(_ frame: SchemaFrame, style: RecordStyle = .standard, into writer: inout JSONWriter)
+        throws(SchemaError)
+    {
         let (message, payload) = try frame.content(self.format)
-        try self.parsed.decode(payload, as: message, into: &writer)
+        try self.parsed.decode(payload, as: message, style: style, into: &writer)
     }
 
     /// A key or a value with the id before it.

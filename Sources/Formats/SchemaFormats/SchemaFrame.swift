@@ -37,6 +37,8 @@ package struct SchemaFrame: Sendable {
     }
 
     package let name: Name
+    /// Keys and values have their own subjects, so one id can mean a schema of another context for each.
+    package let isKey: Bool
     private var afterName: ByteSlice
     /// Nil if the payload follows the name.
     private var bare: ByteSlice?
@@ -48,10 +50,11 @@ package struct SchemaFrame: Sendable {
     /// Nil if neither names a schema.
     ///
     /// - Parameter header: the value of the record's last header with the `headerName`.
-    package init?(_ bytes: ByteSlice, header: ByteSlice?) {
+    package init?(_ bytes: ByteSlice, header: ByteSlice?, isKey: Bool = false) {
         let carrier = header ?? bytes
         guard let name = carrier.withUnsafeBytes({ Name($0, isHeader: header != nil) }) else { return nil }
         self.name = name
+        self.isKey = isKey
         self.afterName = carrier[name.size..<carrier.count]
         self.bare = header == nil ? nil : bytes
     }

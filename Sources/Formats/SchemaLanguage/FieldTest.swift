@@ -5,6 +5,7 @@ import RegularExpressions
 ///
 /// It holds if any value at the path fulfils it: an array stands for each of its elements. A record without the field
 /// fulfils none. Numbers are compared by value, also with text that is a number, because JSON often has 64-bit integers so.
+/// Dates, times and UUIDs are compared by value too, whether a record has them as text or as a `LogicalValue`.
 package struct FieldTest: Sendable {
     package enum Comparison: String, CaseIterable, Sendable {
         case equal = "=="
@@ -25,88 +26,57 @@ package struct FieldTest: Sendable {
         case double(Double)
         /// UTF-8.
         case text(UnsafeRawBufferPointer)
+        case logical(LogicalValue)
     }
 
-    private enum Literal: Sendable {
+    enum Literal: Sendable {
         case null
         case boolean(Bool)
-        /// `exact` is nil unless it is an integer.
-        case number(exact: Int128?, Double)
-        case text([UInt8])
+        /// `integer` is nil for a fraction, and `exact` for an exponent beyond all limits.
+        case number(integer: Int128?, Double, exact: ExactNumber?)
+        /// UTF-8, and what else the text can be read as.
+        case text([UInt8], TimePoint?, isUUID: Bool)
+
+        /// Nil for a value with parts.
+        init?(_ value: ExactJSON) {
+            switch value {
+            case .null: self = .null
+            case .boolean(let value): self = .boolean(value)
+            case .number(let digits):
+                self = .number(integer: Int128(digits), Double(digits) ?? .nan, exact: .parsing(digits.utf8))
+            case .string(let text):
+                let bytes = Array(text.text.utf8)
+                self = .text(bytes, TimePoint(bytes), isUUID: bytes.isUUIDText)
+            case .array, .object: return nil
+            }
+        }
     }
 
     /// The names of members, from the outermost one. Empty for the whole value, which is written as a dot.
-    package let path: [String]
+    package var path: [String]
     private let comparison: Comparison
     private let literal: Literal
 
-    /// Reads a path, a comparison and a JSON value without parts. A name with other characters than letters, digits, `_`
-    /// and `-` is written in double quotes.
+    /// Longer text in a record is not read as a number.
+    private static let numberBytesMax = 100
+
+    /// Reads a path, a comparison and a literal, in the grammar of `ConditionParser`.
     package init(_ expression: String) throws(SchemaError) {
-        var rest = Array(expression.utf8)[...].drop(while: \.isJSONSpace)
-        self.path = try Self.path(&rest)
-        rest = rest.drop(while: \.isJSONSpace)
-        guard let comparison = Comparison.allCases.first(where: { rest.starts(with: $0.rawValue.utf8) }) else {
-            throw Self.invalid("expected ==, !=, <, <=, >, >= or contains after the field")
-        }
-        self.comparison = comparison
-        self.literal = try Self.literal(Array(rest.dropFirst(comparison.rawValue.utf8.count)))
-        switch (comparison, self.literal) {
+        var parser = ConditionParser(expression)
+        self = try parser.test()
+        try parser.finish()
+    }
+
+    init(path: [String], _ comparison: Comparison, _ literal: Literal) throws(SchemaError) {
+        switch (comparison, literal) {
         case (_, .text), (.equal, _), (.notEqual, _): break
-        case (.contains, _): throw Self.invalid("contains needs text in double quotes")
+        case (.contains, _): throw ConditionParser.invalid("contains needs text in double quotes")
         case (_, .number): break
-        case (_, .null), (_, .boolean): throw Self.invalid("\(comparison.rawValue) needs a number or text")
+        case (_, .null), (_, .boolean): throw ConditionParser.invalid("\(comparison.rawValue) needs a number or text")
         }
-    }
-
-    private static func invalid(_ cause: String) -> SchemaError {
-        SchemaError(.invalidData, "\(cause), as in customer.id == 42 or name == \"Ann\"")
-    }
-
-    private static func path(_ rest: inout ArraySlice<UInt8>) throws(SchemaError) -> [String] {
-        let dot = UInt8(ascii: ".")
-        if rest.first == dot {
-            rest.removeFirst()
-            return []
-        }
-        var names = [try Self.name(&rest)]
-        while rest.first == dot {
-            rest.removeFirst()
-            names.append(try Self.name(&rest))
-        }
-        return names
-    }
-
-    private static func name(_ rest: inout ArraySlice<UInt8>) throws(SchemaError) -> String {
-        guard rest.first == UInt8(ascii: "\"") else {
-            let name = rest.prefix {
-                ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 >= 0x80 || "_-".utf8.contains($0)
-            }
-            guard !name.isEmpty else { throw Self.invalid("expected the name of a field") }
-            rest = rest.dropFirst(name.count)
-            return String(decoding: name, as: UTF8.self)
-        }
-        var reader = JSONReader<SyntaxError>(Array(rest))
-        var again = reader
-        do {
-            rest = rest.dropFirst(try again.raw().count)
-            return try reader.string()
-        } catch {
-            throw Self.invalid("the name of a field is not closed")
-        }
-    }
-
-    private static func literal(_ bytes: [UInt8]) throws(SchemaError) -> Literal {
-        let expected = Self.invalid("expected a number, text in double quotes, true, false or null")
-        let value: ExactJSON
-        do { value = try ExactJSON(bytes, else: .invalidData) } catch { throw expected }
-        switch value {
-        case .null: return .null
-        case .boolean(let value): return .boolean(value)
-        case .number(let digits): return .number(exact: Int128(digits), Double(digits) ?? .nan)
-        case .string(let text): return .text(Array(text.text.utf8))
-        case .array, .object: throw expected
-        }
+        self.path = path
+        self.comparison = comparison
+        self.literal = literal
     }
 
     // MARK: - Testing
@@ -114,7 +84,10 @@ package struct FieldTest: Sendable {
     /// Whether a value at the path fulfils the condition.
     package func accepts(_ value: Scalar) -> Bool {
         if self.comparison == .contains {
-            guard case .text(let text) = value, case .text(let part) = self.literal else { return false }
+            if case .logical(let logical) = value, let text = logical.text {
+                return Array(text.utf8).withUnsafeBytes { self.accepts(.text($0)) }
+            }
+            guard case .text(let text) = value, case .text(let part, _, _) = self.literal else { return false }
             return part.isEmpty || RegularExpression.literal(part, occursIn: text)
         }
         guard let order = self.order(of: value) else { return self.comparison == .notEqual }
@@ -130,64 +103,97 @@ package struct FieldTest: Sendable {
 
     /// Negative if the value is less than the literal; nil if the two have no order.
     private func order(of value: Scalar) -> Int? {
-        func order<Number: Comparable>(_ left: Number, _ right: Number) -> Int? {
-            left < right ? -1 : left > right ? 1 : left == right ? 0 : nil
+        switch (value, self.literal) {
+        case (.null, .null): 0
+        case (.boolean(let value), .boolean(let literal)): value == literal ? 0 : nil
+        case (.integer(let value), .number(let integer?, _, _)): Self.compare(value, integer)
+        case (.integer(let value), .number(nil, let literal, _)): Self.compare(Double(value), literal)
+        case (.float(let value), .number(_, let literal, _)): Self.compare(value, Float(literal))
+        case (.double(let value), .number(_, let literal, _)): Self.compare(value, literal)
+        case (.text(let value), _): self.order(ofText: value)
+        case (.logical(let value), _): self.order(ofLogical: value)
+        default: nil
+        }
+    }
+
+    private func order(ofText text: UnsafeRawBufferPointer) -> Int? {
+        switch self.literal {
+        case .null, .boolean: return nil
+        case .number(_, _, let exact):
+            guard text.count <= Self.numberBytesMax else { return nil }
+            if let integer = Int128(String(decoding: text, as: UTF8.self)) { return self.order(of: .integer(integer)) }
+            return Self.compare(ExactNumber.parsing(text), exact)
+        case .text(let literal, let point, let isUUID):
+            if let point, let own = TimePoint(text), own.hasDate == point.hasDate {
+                return Self.compare(own.nanoseconds, point.nanoseconds)
+            }
+            if isUUID, text.elementsEqual(literal, by: { $0.lowercased == $1.lowercased }) { return 0 }
+            return text.elementsEqual(literal) ? 0 : text.lexicographicallyPrecedes(literal) ? -1 : 1
+        }
+    }
+
+    private func order(ofLogical value: LogicalValue) -> Int? {
+        if case .text(_, let point?, _) = self.literal, let own = value.point {
+            return own.hasDate == point.hasDate ? Self.compare(own.nanoseconds, point.nanoseconds) : nil
         }
         switch (value, self.literal) {
-        case (.null, .null): return 0
-        case (.boolean(let value), .boolean(let literal)): return value == literal ? 0 : nil
-        case (.integer(let value), .number(let exact?, _)): return order(value, exact)
-        case (.integer(let value), .number(nil, let literal)): return order(Double(value), literal)
-        case (.float(let value), .number(_, let literal)): return order(value, Float(literal))
-        case (.double(let value), .number(_, let literal)): return order(value, literal)
-        case (.text(let value), .text(let literal)):
-            return value.elementsEqual(literal) ? 0 : value.lexicographicallyPrecedes(literal) ? -1 : 1
-        case (.text(let value), .number):
-            guard value.count <= 40, let number = Int128(String(decoding: value, as: UTF8.self)) else { return nil }
-            return self.order(of: .integer(number))
-        default: return nil
+        case (.date(let count), .number), (.time(let count, _), .number), (.instant(let count, _), .number),
+            (.localInstant(let count, _), .number):
+            return self.order(of: .integer(Int128(count)))
+        case (.decimal, .number(_, _, let exact)):
+            return value.text.flatMap { Self.compare(ExactNumber.parsing($0.utf8), exact) }
+        case (.decimal, .text(let literal, _, _)):
+            return value.text.flatMap { Self.compare(ExactNumber.parsing($0.utf8), ExactNumber.parsing(literal)) }
+        default: return value.text.flatMap { text in Array(text.utf8).withUnsafeBytes { self.order(ofText: $0) } }
         }
+    }
+
+    private static func compare<Number: Comparable>(_ left: Number?, _ right: Number?) -> Int? {
+        guard let left, let right else { return nil }
+        return left < right ? -1 : left > right ? 1 : left == right ? 0 : nil
     }
 
     /// Whether the bytes are JSON and fulfil the condition.
     package func holds(inJSON bytes: [UInt8]) -> Bool {
-        var reader = JSONReader<SyntaxError>(bytes, dialect: .deep)
         var isFulfilled = false
-        do {
-            try self.search(&reader, self.path[...], &isFulfilled)
-            try reader.finish()
-        } catch {
-            return false
+        let isJSON = FieldPath(names: self.path).forEachValue(inJSON: bytes) { reader throws(SyntaxError) in
+            if try self.acceptsNext(&reader) { isFulfilled = true }
         }
-        return isFulfilled
+        return isJSON && isFulfilled
     }
 
-    private func search(
-        _ reader: inout JSONReader<SyntaxError>, _ path: ArraySlice<String>, _ isFulfilled: inout Bool
-    ) throws(SyntaxError) {
-        switch (try reader.peek(), path.first) {
-        case (.array, _):
-            try reader.elements { reader throws(SyntaxError) in try self.search(&reader, path, &isFulfilled) }
-        case (.object, let wanted?):
-            try reader.members { name, reader throws(SyntaxError) in
-                guard ExactText(name) == ExactText(wanted) else { return try reader.skip() }
-                try self.search(&reader, path.dropFirst(), &isFulfilled)
-            }
-        case (.object, nil):
+    private func acceptsNext(_ reader: inout JSONReader<SyntaxError>) throws(SyntaxError) -> Bool {
+        switch try reader.peek() {
+        case .object, .array:
             try reader.skip()
-            isFulfilled = isFulfilled || self.acceptsObject
-        case (_, _?): try reader.skip()
-        case (.null, nil): isFulfilled = try reader.takeNull() && self.accepts(.null) || isFulfilled
-        case (.boolean, nil): isFulfilled = self.accepts(.boolean(try reader.boolean())) || isFulfilled
-        case (.string, nil):
-            isFulfilled = try reader.stringBytes().withUnsafeBytes { self.accepts(.text($0)) } || isFulfilled
-        case (.number, nil):
+            return self.acceptsObject
+        case .null: return try reader.takeNull() && self.accepts(.null)
+        case .boolean: return self.accepts(.boolean(try reader.boolean()))
+        case .string: return try reader.stringBytes().withUnsafeBytes { self.accepts(.text($0)) }
+        case .number:
             let digits = try reader.number()
-            let value = Int128(digits).map(Scalar.integer) ?? .double(Double(digits) ?? .nan)
-            isFulfilled = self.accepts(value) || isFulfilled
+            return self.accepts(Int128(digits).map(Scalar.integer) ?? .double(Double(digits) ?? .nan))
         }
     }
 
     /// Whether a record, a map or another value with named parts at the path fulfils the condition. It differs from any literal.
     package var acceptsObject: Bool { self.comparison == .notEqual }
+}
+
+extension ExactNumber {
+    /// Nil unless the text is a JSON number.
+    fileprivate static func parsing(_ text: some Sequence<UInt8>) -> ExactNumber? {
+        var reader = JSONReader<SyntaxError>(Array(text))
+        do {
+            let digits = try reader.number()
+            try reader.finish()
+            return try ExactNumber(digits)
+        } catch {
+            return nil
+        }
+    }
+}
+
+extension UInt8 {
+    fileprivate var lowercased: UInt8 { self &- UInt8(ascii: "A") < 26 ? self | 0x20 : self }
 }

@@ -19,13 +19,68 @@ package protocol ParsedSchema: Sendable {
     /// The full name of the type of a record, for the subject name strategies; nil if it has none.
     func recordName(of message: MessagePath) -> String?
 
-    /// Writes a payload as one value of the format's standard JSON. After an error, `writer` has an incomplete one.
+    /// Writes a payload as one JSON value. After an error, `writer` has an incomplete one.
     ///
     /// - Throws: `invalidData` unless the payload decodes to its last byte.
-    func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter) throws(SchemaError)
+    func decode(_ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter)
+        throws(SchemaError)
 
     /// The payload for a value of the format's standard JSON.
     func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8]
+
+    /// The fields of a record, each before its own fields, up to `SchemaLimits.fieldsMax`.
+    func fields(of message: MessagePath) -> [SchemaField]
+
+    /// Whether a record can have a field at the path, in any spelling that conditions accept.
+    func hasField(at path: [String]) -> Bool
+
+    /// The path as the readable style spells it.
+    func readablePath(_ path: [String], in message: MessagePath) -> [String]
+
+    /// A value that `encode` accepts, for a person to edit.
+    func example(of message: MessagePath) -> ExactJSON
+
+    /// The changes since `older` that are compatible, but alter the meaning of stored records.
+    func warnings(after older: Self) -> [String]
+}
+
+extension ParsedSchema {
+    /// Writes a payload in the standard style.
+    package func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter)
+        throws(SchemaError)
+    {
+        try self.decode(payload, as: message, style: .standard, into: &writer)
+    }
+
+    package func readablePath(_ path: [String], in message: MessagePath) -> [String] { path }
+
+    package func warnings(after older: Self) -> [String] { [] }
+}
+
+/// Which JSON a payload is decoded to.
+package enum RecordStyle: Sendable {
+    /// The JSON that the format specifies.
+    case standard
+    /// The standard JSON, but Protobuf includes the fields that have their default values.
+    case complete
+    /// The complete JSON, with each `LogicalValue` as people write it, and without the wrappers of Avro's unions.
+    case readable
+}
+
+/// A row in the table of a schema's fields.
+package struct SchemaField: Hashable, Sendable {
+    package var path: [String]
+    /// For people to read.
+    package var type: String
+    package var defaultValue: ExactJSON?
+    package var doc: String?
+
+    package init(path: [String], type: String, defaultValue: ExactJSON? = nil, doc: String? = nil) {
+        self.path = path
+        self.type = type
+        self.defaultValue = defaultValue
+        self.doc = doc
+    }
 }
 
 /// A schema that another one refers to.

@@ -37,6 +37,8 @@ package enum SchemaLimits {
     package static let valuesMax = 1_000_000
     /// Of one record, as JSON or encoded.
     package static let outputBytesMax = 8 << 20
+    /// The most fields that a schema lists. A few types that refer to each other can have millions of paths.
+    package static let fieldsMax = 1000
     /// The most reasons that one check returns.
     package static let conflictsMax = 20
 }

@@ -49,9 +49,15 @@ enum SchemaReader {
             var other = JSONWriter()
             _ = Result { try schema.decode(frame, into: &other) }
         }
-        guard case .success(let test) = Result(catching: { try FieldTest(condition) }) else { return }
-        if case .avro(let avro) = schema { _ = payload.withUnsafeBytes { avro.search(for: test).holds(in: $0) } }
-        if case .success = decoded { _ = test.holds(inJSON: writer.bytes) }
+        var readable = JSONWriter()
+        _ = Result { try schema.parsed.decode(ByteSlice(payload), as: .first, style: .readable, into: &readable) }
+        guard case .success(let parsed) = Result(catching: { try FieldCondition(condition) }) else { return }
+        for test in parsed.tests {
+            _ = schema.hasField(at: test.path)
+            _ = FieldPath(names: schema.parsed.readablePath(test.path, in: .first)).text(inJSON: readable.bytes)
+            if case .avro(let avro) = schema { _ = payload.withUnsafeBytes { avro.search(for: test).holds(in: $0) } }
+        }
+        if case .success = decoded { _ = parsed.holds(inJSON: writer.bytes) }
     }
 
     /// Shape: keys and values in turn, each ended by the byte 255. They are read as records of `__apus_schemas` and of `_schemas`.

@@ -1,0 +1,47 @@
+/// Tests of fields that are joined by `and`, `or`, `not` and parentheses, such as `total < 100 and not paid == true`.
+package struct FieldCondition: Sendable {
+    package let tests: [FieldTest]
+    private let root: Node
+
+    indirect enum Node: Sendable {
+        /// An index of `tests`.
+        case test(Int)
+        case not(Node)
+        case and([Node])
+        case or([Node])
+
+        fileprivate func holds(_ isFulfilled: (Int) -> Bool) -> Bool {
+            switch self {
+            case .test(let index): isFulfilled(index)
+            case .not(let operand): !operand.holds(isFulfilled)
+            case .and(let operands): operands.allSatisfy { $0.holds(isFulfilled) }
+            case .or(let operands): operands.contains { $0.holds(isFulfilled) }
+            }
+        }
+    }
+
+    package init(_ expression: String) throws(SchemaError) { try self.init(allOf: [expression]) }
+
+    /// The condition that all expressions hold. They share the limit on the number of tests.
+    package init(allOf expressions: [String]) throws(SchemaError) {
+        var tests: [FieldTest] = []
+        var operands: [Node] = []
+        for expression in expressions {
+            var parser = ConditionParser(expression)
+            operands.append(try parser.condition(addingTo: &tests))
+            try parser.finish()
+        }
+        self.tests = tests
+        self.root = .and(operands)
+    }
+
+    package var paths: [FieldPath] { self.tests.map { FieldPath(names: $0.path) } }
+
+    /// - Parameter isFulfilled: tells whether the test at an index holds. It is called until the result is certain.
+    package func holds(_ isFulfilled: (_ index: Int) -> Bool) -> Bool { self.root.holds(isFulfilled) }
+
+    /// Whether the bytes are JSON and fulfil the condition. Other bytes do not even fulfil a negation.
+    package func holds(inJSON bytes: [UInt8]) -> Bool {
+        self.holds { self.tests[$0].holds(inJSON: bytes) } && bytes.isJSON
+    }
+}

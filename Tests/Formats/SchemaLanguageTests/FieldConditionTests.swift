@@ -1,0 +1,39 @@
+import SchemaLanguage
+import Testing
+
+@Suite struct FieldConditionTests {
+    private let record = Array(
+        #"{"a":1,"not":2,"s":"x or y)","at":"2027-01-04T10:00:00.5Z","price":"9.50","l":[{"b":"c"},{"b":1.0}]}"#.utf8)
+
+    @Test(
+        "not binds before and, and before or; text is compared as what it spells",
+        arguments: [
+            ("a == 1 or a == 2 and a == 3", true), ("(a == 1 or a == 2) and a == 3", false),
+            ("not a == 1 or a == 1", true), ("NOT(a==1 OR a==2)", false), ("not missing == 1", true),
+            ("not == 2", true), ("not not == 2", false), (#"( s == "x or y)" )"#, true), ("price < 10", true),
+            (#"at > "2027-01-04T10:00:00Z""#, true), (#"at == "2027-01-04 11:00:00.500+01:00""#, true),
+        ])
+    func holds(expression: String, expected: Bool) throws {
+        #expect(try FieldCondition(expression).holds(inJSON: self.record) == expected)
+    }
+
+    @Test("Text that is not JSON does not fulfil a negation")
+    func notJSON() throws { #expect(try !FieldCondition("not a == 1").holds(inJSON: Array("a".utf8))) }
+
+    @Test(
+        "What is not a condition is refused",
+        arguments: ["()", "(a == 1", "a == 1)", "a == 1 and", "a == 1 b == 2", "not", "a > 2027-01-04", "a == [1]"])
+    func invalid(expression: String) { #expect(throws: SchemaError(.invalidData, "")) { try FieldCondition(expression) } }
+
+    @Test("Depth and the number of comparisons are limited", arguments: ["(", "not ", "a == 1 or "])
+    func limits(part: String) {
+        #expect(throws: SchemaError(.tooLarge, "")) { try FieldCondition(String(repeating: part, count: 32) + "a == 1") }
+    }
+
+    @Test("A column has all values at its path")
+    func columns() throws {
+        let cells = try ["s", "l.b", "a.b"].map { try FieldPath($0).text(inJSON: self.record) }
+        #expect(cells == ["x or y)", "c, 1.0", nil])
+        #expect(try FieldPath(#""a.b"."c""#).description == #""a.b".c"#)
+    }
+}
