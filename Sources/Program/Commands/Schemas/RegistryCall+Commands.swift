@@ -39,28 +39,36 @@ extension RegistryCall {
     var schemas: RecordContent.Schemas {
         let catalog = SchemaCatalog()
         let failures = Failures()
-        let decoder = RecordDecoder(catalog) { name throws(SchemaError) in
-            if let error = failures.byName.withLock({ $0[name] }) { throw error }
+        @Sendable func find(_ name: SchemaFrame.Name, near subject: Subject) throws(SchemaError) -> RecordDecoder.Source {
+            let lookup = Failures.Lookup(name: name, subject: subject)
+            if let error = failures.byLookup.withLock({ $0[lookup] }) { throw error }
             do {
-                return try OneShot.run { try await self.bundle(name, catalog) }
+                let bundle = try OneShot.run { try await self.bundle(name, near: subject.description, catalog) }
+                return RecordDecoder.Source(bundle.key, in: bundle.registry)
             } catch {
                 let failure = SchemaError(.invalidData, "\(error)")
                 let isFinal = (error as? Refusal).map { [403, 404].contains($0.status) } ?? false
                 if !isFinal { failures.outage.withLock { $0 = "cannot get the schema with \(name): \(error)" } }
-                failures.byName.withLock { known in
+                failures.byLookup.withLock { known in
                     if known.count >= Failures.countMax { known = [:] }
-                    known[name] = failure
+                    known[lookup] = failure
                 }
                 throw failure
             }
         }
-        return RecordContent.Schemas(decoder: decoder) { failures.outage.withLock { $0 } }
+        return RecordContent.Schemas(
+            decoder: { RecordDecoder(catalog, topic: $0, find: find) }, outage: { failures.outage.withLock { $0 } })
     }
 
     private final class Failures: Sendable {
+        struct Lookup: Hashable {
+            let name: SchemaFrame.Name
+            let subject: Subject
+        }
+
         static let countMax = 10_000
         /// Keys of 64 bits begin like a schema id, and would each cost a request.
-        let byName = Mutex<[SchemaFrame.Name: SchemaError]>([:])
+        let byLookup = Mutex<[Lookup: SchemaError]>([:])
         let outage = Mutex<String?>(nil)
     }
 }
