@@ -4,6 +4,8 @@ import base64
 import json
 import struct
 import uuid
+from datetime import date
+from decimal import Decimal
 
 import pytest
 from cluster import wait_until
@@ -65,6 +67,7 @@ def test_keys_and_values_of_serializers_are_decoded_with_all_their_digits(cluste
     name, values = orders_topic(cluster, kind)
     expected = [standard_json(kind, order) for order in ORDERS]
     schema = {"schema_id": schema_id(values[0]), "type": kind.upper()} | ({"message": "shop.Order"} if kind == "protobuf" else {})
+    schema |= {"subject": f"{name}-value", "version": 1}
     assert decoded(cluster, name) == [schema | {"data": order} for order in expected]
     assert [each["data"] for each in decoded(cluster, name, "key")] == expected[::-1]
     assert [json.loads(each["data"]) for each in decoded(cluster, name, decode="text")] == expected
@@ -78,7 +81,8 @@ def test_records_are_found_by_their_fields_their_key_and_their_text(cluster, kin
     cases = [
         ({"where": f"id == {LARGE}"}, [0]), ({"where": f"id < {LARGE}"}, [1, 2]), ({"where": "id<=-7"}, [2]),
         ({"where": ["id > 0", 'name != "Ann"']}, [0]), ({"where": 'name == "Zoë"'}, [0]), ({"where": 'name contains "\\"hi"'}, [2]),
-        ({"where": "missing != 1"}, []), ({"key_where": "id == -7"}, [0]), ({"key_where": "id > 0", "where": "id > 0"}, [1]),
+        ({"where": 'not (id < 0 or name == "Ann")'}, [0]), ({"where": 'id < 0 or id > 0 and name == "Ann"'}, [1, 2]),
+        ({"key_where": "id == -7"}, [0]), ({"key_where": "id > 0", "where": "id > 0"}, [1]),
         ({"key": middle_key(kind)}, [1]), ({"key": "Ann"}, []), ({"text": str(LARGE), "in_": "value"}, [0]),
         ({"text": "Zoë"}, [0, 2]), ({"text": "ZOË", "ignore_case": "true", "in_": "key"}, [2]),
         ({"regex": '"name": ?"A.n"'}, [1]), ({"where": "id > 0", "order": "newest", "limit": 1}, [1, 0])]
@@ -93,6 +97,55 @@ def test_the_command_decodes_and_finds_records(cluster, kind):
         assert list(map(json.loads, consumed(cluster, name, *options))) == [expected[order]]
     lines = consumed(cluster, name, "--decode", "--property", "print.key=true")
     assert [tuple(map(json.loads, line.split("\t"))) for line in lines] == list(zip(expected[::-1], expected))
+
+
+def test_decimals_and_dates_are_shown_and_compared_as_what_they_are(cluster):
+    name = topic(cluster)
+    schema = avro_record({"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+                         {"name": "due", "type": ["null", {"type": "int", "logicalType": "date"}]})
+    rows = [["5.00", "2027-01-04"], ["125.94", "2027-01-05"], ["250.00", "2027-02-01"]]
+    invoices = [{"total": Decimal(total), "due": date.fromisoformat(due)} for total, due in rows]
+    produce(cluster.client, name, serializers(cluster, "avro", name, schema=schema).encode(*invoices))
+    cases = [("total < 100", [0]), ("total == 125.94", [1]), ('due > "2027-01-04"', [1, 2]), ("due == 20822", [0])]
+    assert [(where, found(cluster, name, where=where)) for where, _ in cases] == cases
+    assert found(cluster, name, text="125.94", style="readable") == [1]
+    assert decoded(cluster, name)[0]["data"] == {"total": "\x01\xf4", "due": {"int": 20822}}
+    readable = '{"total":5.00,"due":"2027-01-04"}'
+    assert decoded(cluster, name, style="readable", decode="text")[0]["data"] == readable
+    assert consumed(cluster, name, "--readable", "--where", "total < 100") == [readable]
+    assert [each["columns"] for each in get(cluster, "records", topic=name, column=["total", "due"], truncate=1)["records"]] == rows
+    assert consumed(cluster, name, "--column", "total", "--column", "due.int") == ["\t".join(row) for row in rows]
+
+
+def test_a_path_that_no_version_has_is_refused_with_the_nearest_path(cluster):
+    name, _ = orders_topic(cluster, "avro")
+    serializers(cluster, "avro", name, schema=avro_record(FIELDS[0])).encode({"id": 1})
+    assert found(cluster, name, where='name == "Ann"') == [1]
+    problem = "no schema of the topic has the field nam; the nearest is name"
+    for field, text in [("where", "id == 1 or nam == 1"), ("key_where", "nam == 1"), ("column", "nam")]:
+        answer = call(cluster, "GET", "/apus/v1/records", topic=name, **{field: text})
+        assert (refusal(answer), problem in answer[1]["message"]) == ((400, field), True)
+        assert problem in apus_tool(cluster, "consume", "--topic", name, "-e", "--" + field.replace("_", "-"), text, code=2)
+
+
+def test_data_without_a_schema_is_read_as_the_given_type(cluster):
+    name, identifier = topic(cluster), uuid.uuid4()
+    produce(cluster.client, name, [{"key": struct.pack(">q", 42), "value": identifier.bytes},
+                                   {"key": struct.pack(">i", -7), "value": str(identifier)}, {"key": "odd", "value": b"\xff"}])
+    assert [each.get("data") for each in decoded(cluster, name, "key", key_as="integer")] == [42, -7, None]
+    assert [each.get("data") for each in decoded(cluster, name, value_as="uuid")] == [str(identifier)] * 2 + [None]
+    assert [decoded(cluster, name, value_as=kind)[2] for kind in ("hex", "text")] == [{"data": "ff"}, {"data": "\ufffd"}]
+    for query in ({"key": "-7"}, {"key_where": ". < 0"}, {"text": "-7", "in_": "key"}):
+        assert found(cluster, name, key_as="integer", **query) == [1]
+    options = ["--key-as", "integer", "--value-as", "uuid", "--key", "42", "--property", "print.key=true"]
+    assert consumed(cluster, name, *options) == [f"42\t{identifier}"]
+
+
+def test_the_command_escapes_what_a_terminal_would_obey(cluster):
+    name, order = topic(cluster), {"id": 1, "name": "é\u009b\u202e"}
+    produce(cluster.client, name, [*serializers(cluster, "avro", name).encode(order), json.dumps(order, ensure_ascii=False)])
+    for options in (["--decode"], ["--column", "name"], ["--value-as", "text"]):
+        assert [r"é\u009b\u202e" in line for line in consumed(cluster, name, *options)] == [True, True]
 
 
 def test_a_malformed_condition_is_an_invalid_argument_of_the_command(cluster):
@@ -121,8 +174,9 @@ def test_a_path_passes_through_unions_arrays_and_quoted_names(cluster):
     produce(cluster.client, name, [{"key": key, "value": carts[0]}, {"key": "47110", "value": carts[1]},
                                    {"key": "4711", "value": '{"a.b": {"c": [1, 2.50]}}'}, "42", "not JSON", None])
     assert decoded(cluster, name)[0]["data"] == {"items": {"array": [{"sku": None}, {"sku": {"string": "A-7"}}]}}
-    cases = [('items.sku == "A-7"', [0]), ("items == null", [1]), ('"a.b".c == 2.5', [2]), ("a.b.c == 1", []), (". >= 42", [3])]
+    cases = [('items.sku == "A-7"', [0]), ('items.array.sku.string == "A-7"', [0]), ("items == null", [1]), (". >= 42", [3])]
     assert [(where, found(cluster, name, where=where)) for where, _ in cases] == cases
+    assert [found(cluster, name, where=where, value_as="json") for where in ('"a.b".c == 2.5', "a.b.c == 1")] == [[2], []]
     assert found(cluster, name, key="4711") == [0, 2]
     for field in ("where", "key_where"):
         for condition in ("id", "id ==", "id = 1", "== 1", 'id == "open'):

@@ -6,7 +6,6 @@ import KafkaAdmin
 import KafkaClient
 import RecordTools
 import RegistryClient
-import SchemaLanguage
 
 /// `apus consume`: like Kafka's `kafka-console-consumer`.
 enum ConsumeCommand {
@@ -43,17 +42,13 @@ enum ConsumeCommand {
                 "--property", value: "NAME=VALUE", repeated: true,
                 "The output format: print.key, print.value, print.partition, print.offset, print.timestamp and "
                     + "print.headers (true or false), key.separator, line.separator, headers.separator, null.literal."),
-            .flag("--decode", "Print keys and values that have a schema as JSON."),
-            OptionDeclaration(
-                "--where", value: "CONDITION", repeated: true,
-                "Only records whose value fulfils this, such as 'customer.id == 42'. It implies --decode."),
-            OptionDeclaration("--key", value: "TEXT", "Only records with exactly this key."),
             OptionDeclaration("--client-rack", value: "ZONE", "Read from the replica in this zone if there is one."),
             OptionDeclaration(
                 "--isolation-level", value: "LEVEL", completion: .choices(["read_uncommitted", "read_committed"]),
                 "Whether to print records of uncommitted transactions; default: read_uncommitted."),
             OptionDeclaration("--formatter-property", value: "NAME=VALUE", repeated: true, "The same as --property."),
         ]
+            + ConsumeCommand.contentDeclarations
             + ClientSession.options(
                 of: "consumer", configs: "group.id, auto.offset.reset, isolation.level and client.rack")
             + ClientSession.options,
@@ -63,7 +58,7 @@ enum ConsumeCommand {
         ]
             + [
                 "--group", "--partition", "--offset", "--from-beginning", "--exit-at-end", "--isolation-level",
-                "--client-rack", "--where", "--key",
+                "--client-rack", "--where", "--key-where", "--key",
             ]
             .map { ["--share-group", $0] },
         examples: [
@@ -71,6 +66,7 @@ enum ConsumeCommand {
             "apus consume -t users -p 0 -o 42 --property print.key=true",
             "apus consume --topic orders --group billing --from-beginning",
             "apus consume --topic orders --from-beginning --where 'customer.id == 42'",
+            "apus consume --topic orders --from-beginning --column customer.id --column total",
             "apus consume --topic jobs --share-group workers",
         ])
 
@@ -79,6 +75,7 @@ enum ConsumeCommand {
             throw parsed.misuse("--topic NAME is required, or --include")
         }
         let format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
+        let options = try self.contentOptions(parsed)
         let limit = try parsed.integer("--max-messages", least: 1)
         let quiet = try parsed.integer("--timeout-ms", least: 1)
         let connection = try ClusterConnection(parsed, role: "consumer")
@@ -100,14 +97,14 @@ enum ConsumeCommand {
         // As in Kafka's console consumer, an offset that does not exist means the end.
         configuration.reset = start == .earliest ? .earliest : .latest
         // The loop of the consumer waits for schemas, so they are fetched in a session of their own.
-        let registry = parsed.has("--decode") || parsed.isGiven("--where") ? try ClientSession(parsed, connection) : nil
+        let registry = self.needsSchemas(parsed) ? try ClientSession(parsed, connection) : nil
         let registryClient = registry?.makeCluster()
         defer {
             registryClient?.close()
             registry?.close()
         }
         let printer = RecordPrinter(
-            format: format, content: try self.content(parsed, registryClient), limit: limit,
+            format: format, content: try self.content(options, parsed, session, registryClient), limit: limit,
             quiet: quiet.map { .milliseconds(Int64($0)) },
             endsAtEnd: parsed.has("--exit-at-end"), terminal: terminal, loop: session.runtime.loop)
         let cluster = session.makeCluster()
@@ -130,12 +127,13 @@ enum ConsumeCommand {
         return 0
     }
 
-    private static func content(_ parsed: ParsedCommand, _ registry: ClusterClient?) throws -> RecordContent {
-        let tests = try parsed.values("--where").map { text in
-            do { return try FieldTest(text) } catch { throw parsed.misuse("--where: \(error)") }
-        }
-        return RecordContent(
-            schemas: registry.map { RegistryCall(admin: Admin($0)).schemas }, tests: tests, key: parsed.value("--key"))
+    private static func content(
+        _ options: RecordContent.Options, _ parsed: ParsedCommand, _ session: ClientSession, _ client: ClusterClient?
+    ) throws -> RecordContent {
+        guard let client else { return RecordContent(options) }
+        let registry = RegistryCall(admin: Admin(client))
+        try self.checkPaths(of: options, topics: try self.topics(parsed, session).map(\.name), parsed, registry)
+        return RecordContent(options, schemas: registry.schemas)
     }
 
     private static func print(

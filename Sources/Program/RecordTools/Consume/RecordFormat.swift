@@ -78,6 +78,12 @@ package struct RecordFormat: Hashable, Sendable {
         output += self.lineSeparator.utf8
     }
 
+    /// The cells of one line. Their tabs and line breaks are escaped.
+    func row(_ cells: [String?]) -> ByteSlice {
+        let texts = cells.map { $0?.printable ?? self.nullLiteral }
+        return ByteSlice(Array(texts.joined(separator: self.fieldSeparator).utf8))
+    }
+
     private func append(_ headers: RecordHeaders, to output: inout [UInt8]) {
         guard headers.count > 0 else {
             output += "NO_HEADERS".utf8

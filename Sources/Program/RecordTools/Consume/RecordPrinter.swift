@@ -170,7 +170,8 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             var records = try RecordIterator(batch, scratch: self.scratch)
             while outcome == nil, let record = try records.next() {
                 guard isWanted(record.offset),
-                    let record = try self.content.shown(record, report: self.terminal.complain)
+                    let record = try self.content.shown(
+                        record, of: partition.topic, self.format, report: self.terminal.complain)
                 else { continue }
                 self.format.append(
                     record, partition: partition.partition, type: batch.header.timestampType, to: &self.output.bytes)

@@ -18,6 +18,8 @@ package struct FoundRecord: Sendable {
     var headers: [(name: Bytes, value: Bytes?)]
     /// The number of headers beyond `headersMax`.
     var omittedHeaders: Int
+    /// The fields of the value that the read asks for.
+    var columns: [String?]?
     /// The approximate size in a response, which is at least that in memory.
     let size: Int
 
@@ -28,6 +30,9 @@ package struct FoundRecord: Sendable {
         var isBase64 = false
         /// Whether keys and values that name a schema are kept whole, to be decoded.
         var decodes = false
+        /// Whether all keys, and all values, are kept whole, to be read as a type or for columns.
+        var keepsKeys = false
+        var keepsValues = false
 
         package init() {}
     }
@@ -37,6 +42,7 @@ package struct FoundRecord: Sendable {
         var shown: ByteSlice
         var size: Int
         var isBase64: Bool
+        var whole: ByteSlice?
         var frame: SchemaFrame?
         var decoded: DecodedPart?
     }
@@ -48,14 +54,14 @@ package struct FoundRecord: Sendable {
 
     /// - Parameter copies: whether the bytes are copied, so that a rare match does not keep its whole response alive.
     init(_ record: Record, partition: PartitionIndex, epoch: LeaderEpoch, form: Form, copies: Bool) {
+        func kept(_ slice: ByteSlice) -> ByteSlice { copies ? slice.withUnsafeBytes { ByteSlice(copying: $0) } : slice }
         func bytes(_ slice: ByteSlice) -> Bytes {
-            let shown = slice[0..<min(slice.count, form.bytesMax)]
-            return Bytes(
-                shown: copies ? shown.withUnsafeBytes { ByteSlice(copying: $0) } : shown, size: slice.count,
-                isBase64: form.isBase64)
+            Bytes(shown: kept(slice[0..<min(slice.count, form.bytesMax)]), size: slice.count, isBase64: form.isBase64)
         }
         (self.partition, self.offset, self.timestamp, self.epoch) = (partition, record.offset, record.timestamp, epoch)
         (self.key, self.value) = (record.key.map(bytes), record.value.map(bytes))
+        if form.keepsKeys { self.key?.whole = record.key.map(kept) }
+        if form.keepsValues { self.value?.whole = record.value.map(kept) }
         if form.decodes {
             self.key?.frame = record.frame(isKey: true).map { copies ? $0.copied : $0 }
             self.value?.frame = record.frame(isKey: false).map { copies ? $0.copied : $0 }
@@ -85,6 +91,9 @@ package struct FoundRecord: Sendable {
         o.field("key", Bytes.output.orNull) { $0.key }
         o.field("value", Bytes.output.orNull) { $0.value }
         o.field("headers", header.list) { $0.headers }
+        o.optional("columns", Output<String>.string.orNull.list, "The text of each column; null if it is missing.") {
+            $0.columns
+        }
         o.optional("omitted_headers", .int, "Headers beyond the first 10,000.") {
             $0.omittedHeaders > 0 ? $0.omittedHeaders : nil
         }
@@ -100,7 +109,7 @@ extension FoundRecord.Bytes {
                 .init("data", Output<String>.string.schema),
                 .init("size", Output<Int>.int.schema, summary: "In bytes, before truncation."),
                 .init("truncated", Output<Bool>.bool.schema, isRequired: false),
-                .init("decoded", DecodedPart.output.schema, isRequired: false, summary: "If it names a schema."),
+                .init("decoded", DecodedPart.output.schema, isRequired: false, summary: "If it has a schema or a type."),
             ], isClosed: false)
     ) { bytes, writer in
         let text = bytes.text
@@ -131,7 +140,7 @@ extension FoundRecord.Bytes {
         let (count, isASCII) = self.shown.withUnsafeBytes { JSONWriter.measure(utf8: $0) }
         // What waits to be decoded is in memory as a whole.
         return max(
-            self.frame == nil ? 0 : self.size,
+            self.frame == nil && self.whole == nil ? 0 : self.size,
             !self.isBase64 && (isASCII || self.text != nil) ? count : (self.shown.count + 2) / 3 * 4)
     }
 

@@ -6,6 +6,7 @@ import KafkaClient
 import ManagementAPI
 import SchemaAPI
 import SchemaCatalog
+import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
 
@@ -20,7 +21,10 @@ struct ReadRoute: Sendable {
     private let time, until: Parameter<Timestamp?>
     private let group, text, regex: Parameter<String?>
     private let key: Parameter<String?>
-    private let valueTests, keyTests: Parameter<[FieldTest]>
+    private let valueTests, keyTests: Parameter<[String]>
+    private let keyType, valueType: Parameter<PartType>
+    private let columns: Parameter<[FieldPath]>
+    private let isReadable: Parameter<Bool>
     private let decoding: Parameter<DecodedPart.Form>
     private let parts: Parameter<[RecordFilter.Part]>
     private let isOrdered, ignoresCase, readsCommitted, isBase64: Parameter<Bool>
@@ -74,13 +78,20 @@ struct ReadRoute: Sendable {
         self.text = r.query("text", optional: .text(1...1000), "Only records that contain this text.")
         self.regex = r.query("regex", optional: .text(1...1000), "Only records in which this RE2 expression matches.")
         self.key = r.query("key", optional: .text(0...4000), "Only records whose key is this text, or decodes to it.")
-        let tests = Input<String>.text(1...1000).map { text throws(APIError) in
-            do throws(SchemaError) { return try FieldTest(text) } catch { throw .invalid(error.message) }
-        }
+        let tests = Input<String>.text(1...1000)
         self.valueTests = r.query(
             "where", tests.list(1...10), default: [],
-            "Only records whose value fulfils this, such as customer.id == 42.")
+            "Only records whose value fulfils this, such as customer.id == 42 and not total < 9.50.")
         self.keyTests = r.query("key_where", tests.list(1...10), default: [], "The same for the key.")
+        let path = Input<String>.text(1...1000).map { text throws(APIError) in
+            do throws(SchemaError) { return try FieldPath(text) } catch { throw .invalid(error.message) }
+        }
+        self.columns = r.query("column", path.list(1...20), default: [], "A field of the value to return as text.")
+        self.keyType = r.query("key_as", .cases(), default: .auto, "How to read keys; default: auto.")
+        self.valueType = r.query("value_as", .cases(), default: .auto, "How to read values; default: auto.")
+        self.isReadable = r.query(
+            "style", .oneOf(["standard": false, "readable": true]), default: false,
+            "readable has decimals, dates, times and UUIDs as people write them; default: standard.")
         self.decoding = r.query(
             "decode", .cases(), default: .json, "How data with a schema is returned; default: json.")
         self.parts = r.query(
@@ -105,20 +116,13 @@ struct ReadRoute: Sendable {
             throw APIError.invalid("cannot be latest together with offset or time", field: "from")
         }
         var cursor = try await self.cursor(topic, call)
-        var filter = try RecordFilter(
-            text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
-        )
-        (filter.since, filter.until, filter.firstOffset) = (call[self.time], call[self.until], call[self.offset] ?? 0)
-
-        let needsFields = call[self.key] != nil || !call[self.keyTests].isEmpty || !call[self.valueTests].isEmpty
-        if needsFields { await schemas.catchUp() }
-        filter.decoder = call[self.decoding] != .none || needsFields ? schemas.decoder(for: topic.name, call) : nil
-        filter.key = call[self.key].map { Array($0.utf8) }
-        filter.keyConditions = call[self.keyTests].isEmpty ? nil : .init(call[self.keyTests])
-        filter.valueConditions = call[self.valueTests].isEmpty ? nil : .init(call[self.valueTests])
+        let filter = try await self.filter(topic.name, call, schemas)
         var form = FoundRecord.Form()
-        form.decodes = filter.decoder != nil && call[self.decoding] != .none
-        (form.bytesMax, form.isBase64) = (call[self.truncation], call[self.isBase64])
+        form.decodes = schemas.isEnabled && (call[self.decoding] != .none || !call[self.columns].isEmpty)
+        form.keepsKeys = filter.keys.type != .auto
+        form.keepsValues = filter.values.type != .auto || !call[self.columns].isEmpty
+        form.bytesMax = call[self.truncation]
+        form.isBase64 = call[self.isBase64]
         let scan = BatchScan(
             filter: filter, form: form, isBackward: cursor.isBackward, readsCommitted: call[self.readsCommitted],
             limit: call[self.limit])
@@ -127,6 +131,7 @@ struct ReadRoute: Sendable {
         var read = TopicRead(
             leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
             readers: cursor.positions.map { PartitionReader($0, isBackward: scan.isBackward, fetchBytes: fetchBytes) })
+        if call[self.cursor] == nil { try await self.checkPaths(of: read, topic: topic.name, call, schemas) }
         try await read.seek(
             ReadBounds(
                 start: call[self.start], offset: call[self.offset], time: call[self.time],
@@ -136,18 +141,61 @@ struct ReadRoute: Sendable {
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
-        if let decoder = filter.decoder,
-            read.records.contains(where: { $0.key?.frame != nil || $0.value?.frame != nil })
-        {
+        let page = PageDecoder(
+            filter: filter, form: call[self.decoding], columns: call[self.columns], partBytesMax: form.bytesMax)
+        if read.records.contains(where: page.hasWork) {
             await schemas.catchUp(with: read.records)
-            let decoded = try await read.compute { [records = read.records, bytesMax = form.bytesMax] in
-                DecodedPart.decoded(records, with: decoder, call[self.decoding], bytesMax: bytesMax) {
-                    call.admin.cluster.now
-                }
+            let decoded = try await read.compute { [records = read.records] in
+                page.decoded(records) { call.admin.cluster.now }
             }
             outcome.keep(only: decoded)
         }
         return outcome
+    }
+
+    private func filter(_ topic: String, _ call: Call, _ schemas: RegistryAccess) async throws -> RecordFilter {
+        var filter = try RecordFilter(
+            text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
+        )
+        filter.since = call[self.time]
+        filter.until = call[self.until]
+        filter.firstOffset = call[self.offset] ?? 0
+        filter.key = call[self.key].map { Array($0.utf8) }
+        filter.style = call[self.isReadable] ? .readable : .standard
+        let onKeys = try Self.condition(call[self.keyTests], field: "key_where")
+        let onValues = try Self.condition(call[self.valueTests], field: "where")
+        let needsFields = filter.key != nil || onKeys != nil || onValues != nil || !call[self.columns].isEmpty
+        if needsFields { await schemas.catchUp() }
+        let decoder = call[self.decoding] != .none || needsFields ? schemas.decoder(for: topic, call) : nil
+        filter.keys = PartSearch(isKey: true, type: call[self.keyType], condition: onKeys, decoder: decoder)
+        filter.values = PartSearch(isKey: false, type: call[self.valueType], condition: onValues, decoder: decoder)
+        return filter
+    }
+
+    private static func condition(_ expressions: [String], field: String) throws(APIError) -> FieldCondition? {
+        guard !expressions.isEmpty else { return nil }
+        do throws(SchemaError) {
+            return try FieldCondition(allOf: expressions)
+        } catch {
+            throw .invalid(error.message, field: field)
+        }
+    }
+
+    /// Throws for a path that no schema of the topic has.
+    private func checkPaths(of read: TopicRead, topic: String, _ call: Call, _ schemas: RegistryAccess) async throws {
+        let filter = read.scan.filter
+        let checks: [(String, [FieldPath]?, PartSearch)] = [
+            ("key_where", filter.keys.condition?.paths, filter.keys),
+            ("where", filter.values.condition?.paths, filter.values),
+            ("column", call[self.columns], filter.values),
+        ]
+        for (field, paths, search) in checks {
+            guard let paths, !paths.isEmpty, search.decoder != nil else { continue }
+            let problem = try await read.compute {
+                schemas.problem(with: paths, topic: topic, isKey: search.isKey, call)
+            }
+            if let problem { throw APIError.invalid(problem, field: field) }
+        }
     }
 
     /// The given cursor with the partitions that were added since, or a new one.

@@ -5,6 +5,7 @@ package import ManagementAPI
 import RegularExpressions
 import SchemaCatalog
 import SchemaFormats
+import SchemaLanguage
 
 /// Which records a read returns. A pattern is sought in the stored bytes, in the JSON to which they decode, and in JSON
 /// without its escapes.
@@ -23,11 +24,10 @@ package struct RecordFilter: Sendable {
     var until: Timestamp?
     /// A read that is to begin beyond the end of a log stands at that end, so it scans lower offsets as they arrive.
     var firstOffset: Offset = 0
-    /// Nil if no record is decoded.
-    var decoder: RecordDecoder?
     var key: [UInt8]?
-    var keyConditions: RecordDecoder.Conditions?
-    var valueConditions: RecordDecoder.Conditions?
+    var keys = PartSearch(isKey: true)
+    var values = PartSearch(isKey: false)
+    var style = RecordStyle.standard
     private var pattern: Pattern?
     private var (inKey, inValue, inHeaders) = (true, true, true)
 
@@ -63,21 +63,26 @@ package struct RecordFilter: Sendable {
     }
 
     /// Whether few records may match.
-    var isSelective: Bool {
-        self.pattern != nil || self.key != nil || self.keyConditions != nil || self.valueConditions != nil
-    }
+    var isSelective: Bool { self.pattern != nil || self.key != nil || self.hasCondition }
+
+    private var hasCondition: Bool { self.keys.condition != nil || self.values.condition != nil }
+
+    private var hasType: Bool { self.keys.type != .auto || self.values.type != .auto }
+
+    private var usesSchemas: Bool { self.keys.decoder != nil || self.values.decoder != nil }
 
     /// Whether one record can take seconds.
     var mayBeSlow: Bool {
         if case .expression = self.pattern { return true }
-        return self.keyConditions != nil || self.valueConditions != nil || self.decoder != nil && self.isSelective
+        return self.hasCondition || (self.usesSchemas || self.hasType) && self.isSelective
     }
 
     /// False if none of the decompressed records of a batch can match.
     func mayMatch(records: ByteSlice) -> Bool {
+        guard !self.hasType else { return true }
         guard case .literal = self.pattern, !records.withUnsafeBytes({ self.occurs(in: $0) }) else { return true }
         let hasEscapes = records.withUnsafeBytes { RegularExpression.literal([JSONEscapes.backslash], occursIn: $0) }
-        let decodes = self.decoder != nil
+        let decodes = self.usesSchemas
         guard hasEscapes || decodes else { return false }
         func hasOtherForm(_ bytes: UnsafeRawBufferPointer?) -> Bool {
             bytes.map { decodes && $0.first == 0 || hasEscapes && JSONEscapes.mayBeJSON($0) } ?? false
@@ -94,12 +99,11 @@ package struct RecordFilter: Sendable {
         if record.offset < self.firstOffset { return false }
         if let since = self.since, record.timestamp < since { return false }
         if let until = self.until, record.timestamp >= until { return false }
-        if let key = self.key, !record.hasKey(key, self.decoder) { return false }
-        if self.keyConditions?.hold(in: record, isKey: true, self.decoder) == false { return false }
-        if self.valueConditions?.hold(in: record, isKey: false, self.decoder) == false { return false }
+        if let key = self.key, !self.keys.equals(key, in: record, style: self.style) { return false }
+        guard self.keys.accepts(record), self.values.accepts(record) else { return false }
         guard self.pattern != nil else { return true }
-        return (self.inKey && self.occurs(in: record, isKey: true))
-            || (self.inValue && self.occurs(in: record, isKey: false))
+        return (self.inKey && self.occurs(in: record, self.keys))
+            || (self.inValue && self.occurs(in: record, self.values))
             || (self.inHeaders
                 && record.headers.contains {
                     $0.key.withUnsafeBytes({ self.occurs(in: $0) })
@@ -107,10 +111,9 @@ package struct RecordFilter: Sendable {
                 })
     }
 
-    private func occurs(in record: Record, isKey: Bool) -> Bool {
-        if (isKey ? record.key : record.value)?.withUnsafeBytes(self.occursInText) == true { return true }
-        guard let decoder = self.decoder, case .success(let json) = record.frame(isKey: isKey).map(decoder.decode)?.json
-        else { return false }
+    private func occurs(in record: Record, _ search: PartSearch) -> Bool {
+        if search.bytes(of: record)?.withUnsafeBytes(self.occursInText) == true { return true }
+        guard case .success(let json) = search.json(of: record, style: self.style) else { return false }
         return json.withUnsafeBytes(self.occursInText)
     }
 

@@ -1,0 +1,102 @@
+import AvroFormat
+package import KafkaPrimitives
+package import KafkaRecords
+import ProtobufFormat
+package import SchemaFormats
+package import SchemaLanguage
+import Synchronization
+
+/// Reads and selects the keys, or the values, of one topic as a search asks for. Thread-safe.
+package final class PartSearch: Sendable {
+    package let isKey: Bool
+    package let type: PartType
+    package let condition: FieldCondition?
+    /// Nil if schemas are not used.
+    package let decoder: RecordDecoder?
+    /// The tests of the condition for each Avro schema, whose records are searched without making JSON.
+    private let searches = Mutex<[SchemaFrame.Name: [AvroSearch]]>([:])
+
+    package init(isKey: Bool, type: PartType = .auto, condition: FieldCondition? = nil, decoder: RecordDecoder? = nil) {
+        self.isKey = isKey
+        self.type = type
+        self.condition = condition
+        self.decoder = type == .auto ? decoder : nil
+    }
+
+    package func bytes(of record: Record) -> ByteSlice? { self.isKey ? record.key : record.value }
+
+    /// Nil if the part is null, or has neither a schema nor a type.
+    package func json(of record: Record, style: RecordStyle) -> Result<[UInt8], SchemaError>? {
+        guard let decoder = self.decoder else { return self.bytes(of: record).flatMap { self.type.decode($0) } }
+        return record.frame(isKey: self.isKey).map { decoder.decode($0, style: style).json }
+    }
+
+    /// Whether the part is these bytes, or decodes to this JSON, or to this string.
+    package func equals(_ wanted: [UInt8], in record: Record, style: RecordStyle) -> Bool {
+        if self.bytes(of: record)?.withUnsafeBytes({ $0.elementsEqual(wanted) }) == true { return true }
+        guard case .success(let json) = self.json(of: record, style: style) else { return false }
+        return json == wanted || json == Array(ExactJSON.text(String(decoding: wanted, as: UTF8.self)).compact.utf8)
+    }
+
+    /// Whether the part fulfils the condition, if there is a condition. A part that cannot be decoded fulfils none.
+    package func accepts(_ record: Record) -> Bool {
+        guard let condition = self.condition else { return true }
+        guard let bytes = self.bytes(of: record) else { return false }
+        do {
+            guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
+                return condition.holds(inJSON: try self.type.decode(bytes)?.get() ?? bytes.array)
+            }
+            return try self.holds(condition, in: frame, decoder)
+        } catch {
+            return false
+        }
+    }
+
+    /// The readable text of each field; nil for a field that the part lacks.
+    ///
+    /// - Parameter bytesMax: longer text is cut.
+    package func columns(_ paths: [FieldPath], of bytes: ByteSlice?, frame: SchemaFrame?, bytesMax: Int = .max)
+        throws(SchemaError) -> [String?]
+    {
+        var paths = paths
+        var json: [UInt8] = []
+        if let decoder = self.decoder, let frame {
+            let schema = try decoder.schema(of: frame)
+            let message = try frame.content(schema.format).message
+            paths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
+            json = try decoder.decode(frame, style: .readable).json.get()
+        } else if let bytes, bytes.count <= SchemaLimits.outputBytesMax {
+            json = try self.type.decode(bytes)?.get() ?? bytes.array
+        }
+        return paths.map { path in
+            path.text(inJSON: json).map { String(decoding: $0.utf8.prefix(bytesMax), as: UTF8.self) }
+        }
+    }
+
+    private func holds(_ condition: FieldCondition, in frame: SchemaFrame, _ decoder: RecordDecoder) throws(SchemaError)
+        -> Bool
+    {
+        func holdsInAvro(_ searches: [AvroSearch]) throws(SchemaError) -> Bool {
+            let payload = try frame.content(.avro).payload
+            let isMatch = payload.withUnsafeBytes { bytes in condition.holds { searches[$0].holds(in: bytes) } }
+            // A search reads only up to its field, so a match is decoded too.
+            if isMatch { _ = try decoder.decode(frame).json.get() }
+            return isMatch
+        }
+        if let searches = self.searches.withLock({ $0[frame.name] }) { return try holdsInAvro(searches) }
+        switch try decoder.schema(of: frame) {
+        case .avro(let schema):
+            let searches = condition.tests.map { schema.search(for: $0) }
+            guard decoder.keepsSchema(of: frame) else { return try holdsInAvro(searches) }
+            self.searches.withLock { known in
+                if known.count >= RecordDecoder.knownMax { known = [:] }
+                known[frame.name] = searches
+            }
+            return try holdsInAvro(searches)
+        case .protobuf(let file):
+            let (message, payload) = try frame.content(.protobuf)
+            return try file.holds(condition, in: payload, as: message)
+        case .json: return condition.holds(inJSON: try decoder.decode(frame).json.get())
+        }
+    }
+}

@@ -1,0 +1,63 @@
+import ApusCore
+import Authorization
+import ManagementAPI
+import SchemaAPI
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
+import SchemaRegistry
+import Serving
+
+extension RegistryAccess {
+    /// How many uses of a schema are tried for a link. A popular schema has very many.
+    private static var usesMax: Int { 100 }
+
+    /// A schema that was just registered must not count as missing.
+    /// Returns false if that cannot be ruled out.
+    @discardableResult
+    func catchUp(with records: [FoundRecord]) async -> Bool {
+        let copy = self.copy
+        let names = Set(records.flatMap { [$0.key?.frame?.name, $0.value?.frame?.name] }.compactMap(\.self))
+        return names.contains { copy.key(of: $0) == nil } ? await self.catchUp() : true
+    }
+
+    /// Decodes with the schemas that the caller may read; nil if the registry is off.
+    func decoder(for topic: String, _ call: Call) -> RecordDecoder? {
+        guard self.isEnabled else { return nil }
+        let claim = SchemaClaim(on: self.catalog, for: call.caller.account)
+        return RecordDecoder(self.catalog, topic: topic, claim: claim) { name, subject throws(SchemaError) in
+            let registry = self.copy
+            func mayRead(_ key: SchemaKey) -> Bool { call.mayRead(key, near: subject.in(key.context), in: registry) }
+            guard let key = registry.key(of: name, near: subject, preferring: mayRead) else {
+                throw SchemaError(.invalidData, "the registry has no schema with \(name)")
+            }
+            guard mayRead(key) else {
+                throw SchemaError(.invalidData, "you may describe no topic of the schema with \(name)")
+            }
+            return RecordDecoder.Source(
+                key, in: registry, version: Self.version(of: key, near: subject.in(key.context), in: registry, call))
+        }
+    }
+
+    /// Checks paths against the schemas of a topic that the caller may read. It may parse them, so it takes time.
+    func problem(with paths: [FieldPath], topic: String, isKey: Bool, _ call: Call) -> String? {
+        let registry = self.copy
+        let candidates = registry.subjects { $0.name.text.hasPrefix(topic) && call.allows(.describe, on: $0) }
+        var check = PathCheck(paths)
+        for subject in PathCheck.subjects(of: topic, isKey: isKey, among: candidates.map(\.subject)) {
+            for version in registry.versions(of: subject).reversed() where !check.isSettled {
+                check.add(SchemaKey(version.id, in: subject.context), in: registry, self.catalog)
+            }
+        }
+        return check.problem
+    }
+
+    /// A version with the schema that the caller can open, preferably of `subject`.
+    private static func version(of key: SchemaKey, near subject: Subject, in registry: Registry, _ call: Call)
+        -> VersionKey?
+    {
+        let own = registry.versions(of: subject).filter { $0.id == key.id }.map { VersionKey(subject, $0.number) }
+        let others = registry.uses(of: key).prefix(Self.usesMax).sorted()
+        return (own + others).first { registry[$0]?.isDeleted == false && call.allows(.describe, on: $0.subject) }
+    }
+}
