@@ -474,6 +474,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "ClusterMetadata", "Coordinators", "KafkaAdmin", "KafkaClient",
                     "KafkaPrimitives", "KafkaRecords", "ManagementAPI", "ProtobufFormat", "SchemaCatalog",
                     "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Serving", "KafkaProtocol",
+                    "AvroFormat",
                 ]),
             target(
                 "RecordsAPI",

@@ -223,13 +223,14 @@ extension Registry {
     // MARK: - Settings
 
     /// Sets the given values, and keeps the others.
-    package func configure(_ scope: Subject, level: RegistrySettings.Level?, normalizes: Bool?, owner: String)
-        throws(RegistryError) -> [RegistryRecord]
-    {
+    package func configure(
+        _ scope: Subject, level: RegistrySettings.Level?, normalizes: Bool?, validates: Bool? = nil, owner: String
+    ) throws(RegistryError) -> [RegistryRecord] {
         try self.checkIsWritable(scope)
         return try self.change(scope, owner) {
             $0.level = level ?? $0.level
             $0.normalizes = normalizes ?? $0.normalizes
+            $0.validates = validates ?? $0.validates
         }
     }
 
@@ -239,6 +240,7 @@ extension Registry {
         return try self.change(scope, "") {
             $0.level = nil
             $0.normalizes = nil
+            $0.validates = nil
         }
     }
 
@@ -311,6 +313,7 @@ extension Registry {
             let change = try draft.change(scope, "") {
                 $0.level = config.level
                 $0.normalizes = config.normalizes
+                $0.validates = config.validates
             }
             counts.configs += try add(change)
         }

@@ -31,6 +31,8 @@ package struct Registry: Sendable {
     /// The subjects of `uses`, each with the number of its versions that have the id.
     private var memberships = PersistentDictionary<Membership, Int>()
     private var referrers = Index<VersionKey, SchemaKey>()
+    /// By the name of a subject, the contexts in which the name has versions. The default context is left out.
+    private var contexts = Index<ExactText, ExactText>()
 
     private struct Membership: Hashable {
         let subject: Subject
@@ -42,6 +44,19 @@ package struct Registry: Sendable {
     // MARK: - Schemas
 
     package subscript(key: SchemaKey) -> StoredSchema? { self.schemas[key] }
+
+    /// The schema that an id means to the readers of a subject. Each context counts its own ids, so the context in which the
+    /// subject has the id wins. If the subject has the id nowhere, the context of `hint` counts.
+    ///
+    /// - Parameter isUsable: limits the search of other contexts, so that a context cannot disturb readers who have no access.
+    package func key(ofID id: Int32, near hint: Subject, preferring isUsable: (SchemaKey) -> Bool = { _ in true })
+        -> SchemaKey?
+    {
+        let others = self.has(id: id, under: hint) ? [] : self.namesakes(of: hint)
+        let owner = others.first { self.has(id: id, under: $0) && isUsable(SchemaKey(id, in: $0.context)) }
+        let key = SchemaKey(id, in: (owner ?? hint).context)
+        return self[key] == nil ? nil : key
+    }
 
     /// The schemas with a GUID, in ascending order. They have the same content.
     package func keys(withGUID guid: KafkaUUID) -> [SchemaKey] { self.byGUID[guid].sorted() }
@@ -85,6 +100,19 @@ package struct Registry: Sendable {
 
     /// In ascending order, including deleted ones.
     package func versions(of subject: Subject) -> [SubjectVersion] { self.states[subject]?.versions ?? [] }
+
+    /// The subject that a read means: `subject` if it has versions and is readable, or else the first such subject of the same
+    /// name in another context. Without either, it is `subject`.
+    package func resolve(_ subject: Subject, isReadable: (Subject) -> Bool) -> Subject {
+        if self.states[subject] != nil, isReadable(subject) { return subject }
+        return self.namesakes(of: subject).first(where: isReadable) ?? subject
+    }
+
+    /// The subjects of other contexts for which a name without a context can stand, in ascending order.
+    private func namesakes(of subject: Subject) -> [Subject] {
+        guard subject.context == Subject.defaultContext else { return [] }
+        return self.contexts[subject.name].sorted().map { subject.in($0) }
+    }
 
     package subscript(key: VersionKey) -> SubjectVersion? {
         let versions = self.versions(of: key.subject)
@@ -133,6 +161,9 @@ package struct Registry: Sendable {
     }
 
     package func normalizes(_ subject: Subject) -> Bool { self.setting(\.normalizes, of: subject) ?? false }
+
+    /// The config `validateNewSchemas`; nil if neither the subject nor its context sets the config.
+    package func validates(_ subject: Subject) -> Bool? { self.setting(\.validates, of: subject) }
 
     package func mode(of subject: Subject) -> RegistrySettings.Mode { self.setting(\.mode, of: subject) ?? .readWrite }
 
@@ -183,6 +214,9 @@ package struct Registry: Sendable {
         state.versions.replaceSubrange(index..<index + (old == nil ? 0 : 1), with: version.map { [$0] } ?? [])
         state.revision = offset
         if !state.versions.isEmpty { self.states[key.subject] = state }
+        if key.subject.context != Subject.defaultContext {
+            self.contexts.set(key.subject.context, for: key.subject.name, !state.versions.isEmpty)
+        }
     }
 
     /// Records that make the same registry. Their floor makes the next leader leap, because this one may go on after them.

@@ -1,6 +1,6 @@
 import ApusCore
 
-/// A refusal of the registry.
+/// A refusal of the registry. Clients match the first words of some messages, so these words are Confluent's.
 package struct RegistryError: Error, Equatable, Sendable {
     /// The raw values are those of Confluent's API. Their first three digits are the HTTP status.
     package enum Code: Int, Sendable {
@@ -38,6 +38,11 @@ package struct RegistryError: Error, Equatable, Sendable {
 
     package static func missing(_ subject: Subject) -> RegistryError {
         RegistryError(.subjectNotFound, "Subject '\(subject.description.excerpt)' not found.")
+    }
+
+    /// - Parameter part: a parameter or a member of Confluent's API.
+    package static func unsupported(_ part: String) -> RegistryError {
+        RegistryError(.notPermitted, "This registry does not support \(part).")
     }
 
     package static func == (lhs: RegistryError, rhs: RegistryError) -> Bool { lhs.code == rhs.code }

@@ -146,6 +146,7 @@ extension RegistrySettings {
         self.normalizes = Bool(try reader.readLongString())
         self.mode = Mode(rawValue: try reader.readLongString())
         self.isForced = try reader.readBoolean()
+        if reader.remaining > 0 { self.validates = Bool(try reader.readLongString()) }
     }
 
     fileprivate func encode(into writer: inout ByteWriter) {
@@ -153,5 +154,6 @@ extension RegistrySettings {
             writer.writeLongString(text ?? "")
         }
         writer.writeBoolean(self.isForced)
+        if let validates = self.validates { writer.writeLongString(validates.description) }
     }
 }

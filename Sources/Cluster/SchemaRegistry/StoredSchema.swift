@@ -88,11 +88,13 @@ package struct RegistrySettings: Equatable, Sendable {
 
     package var level: Level?
     package var normalizes: Bool?
+    /// Whether the names and defaults of a new Avro schema are checked.
+    package var validates: Bool?
     package var mode: Mode?
     /// An operator has allowed new ids although another registry may hand out the same ones.
     package var isForced = false
 
     package init() {}
 
-    package var hasConfig: Bool { self.level != nil || self.normalizes != nil }
+    package var hasConfig: Bool { self.level != nil || self.normalizes != nil || self.validates != nil }
 }

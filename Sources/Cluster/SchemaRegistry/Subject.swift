@@ -33,6 +33,9 @@ package struct Subject: Hashable, Comparable, Sendable, CustomStringConvertible 
 
     package var isWholeContext: Bool { self.name.text.isEmpty }
 
+    /// The subject of the same name in a context.
+    package func `in`(_ context: ExactText) -> Subject { Subject(context: context, name: self.name.text) }
+
     package var description: String {
         self.context == Self.defaultContext ? self.name.text : ":\(self.context.text):\(self.name.text)"
     }

@@ -92,10 +92,41 @@ package struct Candidate: Sendable {
         guard self.stored.size <= 3 * SchemaLimits.textBytesMax else {
             throw RegistryError(.tooLarge, "A schema may have \(SchemaLimits.textBytesMax) bytes at most.")
         }
+        guard let fault = self.fault(of: self.stored, isNew: true) else { return }
+        let context = self.subject.context
+        let refersToDeleted = self.stored.references.contains { self.registry[$0.target(in: context)]?.isDeleted == true }
+        guard !refersToDeleted, self.takesInvalidAvro, self.fault(of: self.stored, isNew: false) == nil else {
+            throw RegistryError(fault)
+        }
+    }
+
+    /// Unless the config decides, invalid names and defaults pass if the latest version has such faults too. Otherwise an
+    /// imported schema could not evolve.
+    private var takesInvalidAvro: Bool {
+        guard self.stored.format == .avro else { return false }
+        if let validates = self.registry.validates(self.subject) { return !validates }
+        guard let version = self.latest, let old = self.registry[SchemaKey(version.id, in: self.subject.context)] else {
+            return false
+        }
+        return old.format == .avro && self.fault(of: old, isNew: true) != nil && self.fault(of: old, isNew: false) == nil
+    }
+
+    private var latest: SubjectVersion? { self.registry.versions(of: self.subject).last { !$0.isDeleted } }
+
+    private func fault(of schema: StoredSchema, isNew: Bool) -> SchemaError? {
+        self.catalog.fault(of: schema, in: self.subject.context, self.registry, isNew: isNew)
+    }
+
+    /// The changes that no level refuses, but that give old records another meaning.
+    ///
+    /// - Parameter only: the version to compare with; nil for the latest version.
+    package func warnings(after only: SubjectVersion? = nil) -> [String] {
+        guard let version = only ?? self.latest else { return [] }
         do {
-            _ = try self.catalog.parse(self.stored, in: self.subject.context, self.registry, isNew: true)
+            let old = try self.catalog.schema(SchemaKey(version.id, in: self.subject.context), in: self.registry)
+            return self.parsed.warnings(after: old).map { "Compared with version \(version.number): \($0)" }
         } catch {
-            throw RegistryError(error)
+            return ["The schema cannot be compared with version \(version.number): \(error)"]
         }
     }
 
@@ -107,8 +138,7 @@ package struct Candidate: Sendable {
         let versions = self.registry.versions(of: self.subject)
         let others =
             only.map { [$0] }
-            ?? (level.isTransitive
-                ? versions.filter { !$0.isDeleted } : versions.last { !$0.isDeleted }.map { [$0] } ?? [])
+            ?? (level.isTransitive ? versions.filter { !$0.isDeleted } : self.latest.map { [$0] } ?? [])
         var budget = Budget.steps
         for version in others.reversed() where level != .none {
             let key = SchemaKey(version.id, in: self.subject.context)

@@ -96,8 +96,9 @@ package struct ForeignLog: Sendable {
         var settings = RegistrySettings()
         settings.level = json?["compatibilityLevel"]?.string.flatMap { RegistrySettings.Level(rawValue: $0) }
         if case .boolean(let normalizes) = json?["normalize"] { settings.normalizes = normalizes }
+        if case .boolean(let validates) = json?["validateNewSchemas"] { settings.validates = validates }
         self.configs[scope] = settings.hasConfig ? settings : nil
-        for name in RegistrySettings.unsupportedConfigs where json?[name] ?? .null != .null {
+        for name in RegistrySettings.unsupportedConfigs where json?.asks(for: name) == true {
             self.omissions.insert("The config \(name) of '\(scope)' is left out, because it has no effect here.")
         }
     }
@@ -176,7 +177,7 @@ extension RegistrySettings {
     /// Configs of Confluent's registry that would have no effect.
     package static let unsupportedConfigs = [
         "alias", "compatibilityGroup", "compatibilityPolicy", "defaultMetadata", "overrideMetadata", "defaultRuleSet",
-        "overrideRuleSet",
+        "overrideRuleSet", "aliasForDeks", "validateFields", "validateRules",
     ]
 
     /// The config with the name of its subject or context.
@@ -185,9 +186,14 @@ extension RegistrySettings {
     }
 
     /// The config, as reads return it.
-    package var json: ExactJSON {
-        .object(
-            (self.level.map { [.init("compatibilityLevel", .text($0.rawValue))] } ?? [])
-                + (self.normalizes.map { [.init("normalize", .boolean($0))] } ?? []))
+    package var json: ExactJSON { self.json(levelAs: "compatibilityLevel") }
+
+    /// The config. Reads and changes have different names for the level.
+    package func json(levelAs levelName: String) -> ExactJSON {
+        var members: [ExactJSON.Member] = []
+        if let level = self.level { members.append(.init(levelName, .text(level.rawValue))) }
+        if let normalizes = self.normalizes { members.append(.init("normalize", .boolean(normalizes))) }
+        if let validates = self.validates { members.append(.init("validateNewSchemas", .boolean(validates))) }
+        return .object(members)
     }
 }

@@ -81,6 +81,12 @@ extension ExactJSON {
     /// Nil unless it is an integer of 32 bits.
     package var int32: Int32? { self.integer.flatMap { Int32(exactly: $0) } }
 
+    /// Whether an object asks for a feature. Clients send null, false or an empty list for features that they do not use.
+    package func asks(for name: String) -> Bool {
+        let unused: [ExactJSON] = [.null, .boolean(false), .array([])]
+        return !unused.contains(self[name] ?? .null)
+    }
+
     /// Clients differ in whether they send what is not set.
     fileprivate var withoutNulls: ExactJSON {
         if let elements = self.elements { return .array(elements.map(\.withoutNulls)) }

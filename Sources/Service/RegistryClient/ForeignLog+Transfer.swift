@@ -37,21 +37,31 @@ extension RegistryCall {
         let path =
             "/subjects/\(subject.percentEncoded(keeping: .unreservedPunctuation))/versions/\(number)?deleted=true"
         do {
-            return try await self.json("GET", path)["id"]?.int32
+            // The registry may answer with a subject of the same name in another context.
+            let version = try await self.json("GET", path)
+            return Subject(version["subject"]?.string ?? "") == Subject(subject) ? version["id"]?.int32 : nil
         } catch is Refusal {
             return nil
         }
     }
 
     /// A schema under one of its subjects, after all versions that it refers to.
-    package func versions(for name: SchemaFrame.Name) async throws -> [VersionDocument] {
+    ///
+    /// - Parameter subject: chooses the context of an id.
+    package func versions(for name: SchemaFrame.Name, near subject: String = "") async throws -> [VersionDocument] {
         let segment =
             switch name {
             case .id(let id): "\(id)"
             case .guid(let guid): guid.hyphenated
             }
-        return (try await self.json("GET", "/apus/v1/schemas/bundles/\(segment)")["data"]?.elements ?? [])
-            .compactMap(VersionDocument.init)
+        let query = subject.isEmpty ? "" : "?subject=\(subject.percentEncoded(keeping: .unreservedPunctuation))"
+        do {
+            let bundle = try await self.json("GET", "/apus/v1/schemas/bundles/\(segment)\(query)")
+            return (bundle["data"]?.elements ?? []).compactMap(VersionDocument.init)
+        } catch let refusal as Refusal where refusal.status == 400 && !subject.isEmpty {
+            // A broker of an earlier release does not know the parameter.
+            return try await self.versions(for: name)
+        }
     }
 
     /// Imports another registry. Returns how much of it is new or has changed, and the ids that may have had another schema.

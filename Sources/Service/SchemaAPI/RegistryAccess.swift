@@ -63,21 +63,19 @@ package struct RegistryAccess: Sendable {
 
     /// Finds a schema that the caller may read, without the leader if this broker knows it.
     ///
-    /// - Parameter hint: a subject that probably has it, and whose context counts.
+    /// - Parameter hint: a subject that probably has the schema. The subject chooses the context of an id.
     package func find(_ name: SchemaFrame.Name, near hint: Subject, _ call: Call) async throws -> (
         key: SchemaKey, registry: Registry
     ) {
         try self.requireEnabled()
         func key(in registry: Registry) -> SchemaKey? {
-            registry.key(of: name, in: hint.context) { call.mayRead($0, near: hint, in: registry) }
+            registry.key(of: name, near: hint) { call.mayRead($0, near: hint, in: registry) }
         }
         let copy = self.copy
         if let key = key(in: copy), call.mayRead(key, near: hint, in: copy) { return (key, copy) }
         var registry = try await self.current(call)
         if key(in: registry) == nil { registry = try await self.current(call, isConfirmed: true) }
-        guard let key = key(in: registry) else {
-            throw RegistryError(.schemaNotFound, "The schema with \(name) was not found.")
-        }
+        guard let key = key(in: registry) else { throw RegistryError.missingSchema(name) }
         guard call.mayRead(key, near: hint, in: registry) else {
             throw APIError.denied("\(call.caller.principal) needs DESCRIBE on a topic of the schema with \(name)")
         }
@@ -89,9 +87,17 @@ package struct RegistryAccess: Sendable {
         key: SchemaKey, registry: Registry
     ) {
         try self.requireEnabled()
+        // An old copy may have the id in the default context, and still lack the subject in another context.
+        if case .id(let id) = name, hint.context == Subject.defaultContext, !hint.isWholeContext,
+            let key = self.copy.key(ofID: id, near: hint), !self.copy.has(id: id, under: hint.in(key.context))
+        {
+            await self.catchUp()
+        }
         let copy = self.copy
         // The check of a popular schema may visit thousands of subjects, so it leaves the loop.
-        if let key = copy.key(of: name, in: hint.context), !copy.hasFewUses(key) { await Task.yield() }
+        if let key = copy.key(of: name, near: hint), key.context != hint.context || !copy.hasFewUses(key) {
+            await Task.yield()
+        }
         return try await self.find(name, near: hint, call)
     }
 
@@ -169,7 +175,7 @@ package struct RegistryAccess: Sendable {
         guard !conflicts.isEmpty else { return }
         throw RegistryError(
             .incompatible,
-            "The schema is incompatible with an earlier one of subject '\(subject)', whose level is "
+            "Schema being registered is incompatible with an earlier schema for subject '\(subject)', whose level is "
                 + "\(registry.level(of: subject).rawValue). \(conflicts.joined(separator: "; ")).")
     }
 
@@ -272,8 +278,26 @@ extension Call {
     }
 
     package func mayRead(_ key: SchemaKey, near hint: Subject, in registry: Registry) -> Bool {
-        registry.has(id: key.id, under: hint) && self.allows(.describe, on: hint)
+        let subject = hint.in(key.context)
+        return registry.has(id: key.id, under: subject) && self.allows(.describe, on: subject)
             || registry.mayRead(key) { self.allows(.describe, on: $0) }
+    }
+
+    /// The version of a subject, which may be in another context. A user who may read a schema may read what it refers to.
+    ///
+    /// - Parameter number: nil for the latest version.
+    func document(_ number: Int32?, of given: Subject, orDeleted: Bool, in registry: Registry) throws -> VersionDocument {
+        func isReferenced(_ subject: Subject) -> Bool {
+            guard let number else { return false }
+            return registry.referrers(of: VersionKey(subject, number)).contains {
+                self.mayRead($0, near: subject, in: registry)
+            }
+        }
+        let subject = registry.resolve(given) { self.allows(.describe, on: $0) || isReferenced($0) }
+        if self.allows(.describe, on: subject) || !isReferenced(subject) { try self.require(.describe, on: subject) }
+        let version = try registry.version(number, of: subject, orDeleted: orDeleted)
+        guard let document = registry.document(version, of: subject) else { throw RegistryError.missing(subject) }
+        return document
     }
 
     /// A reference lets all readers of the schema read its target.
@@ -293,6 +317,19 @@ extension Registry {
     fileprivate func hasFewUses(_ key: SchemaKey) -> Bool {
         let first = Array(self.uses(of: key).prefix(100))
         return first.count < 100 && !first.contains { self.referrers(of: $0).contains { _ in true } }
+    }
+}
+
+extension RegistryError {
+    fileprivate static func missingSchema(_ name: SchemaFrame.Name) -> RegistryError {
+        switch name {
+        case .id(let id): RegistryError(.schemaNotFound, "Schema \(id) not found.")
+        case .guid(let guid): RegistryError(.schemaNotFound, "Schema \(guid.hyphenated) not found.")
+        }
+    }
+
+    static func missingSchema(under subject: Subject) -> RegistryError {
+        RegistryError(.schemaNotFound, "Schema not found under subject '\(subject)'.")
     }
 }
 

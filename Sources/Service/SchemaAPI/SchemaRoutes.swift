@@ -15,9 +15,13 @@ package struct SchemaRoutes: Sendable {
     package init(_ access: RegistryAccess) { self.access = access }
 
     package var all: [Route] {
-        [self.byID, self.byGUID, self.text, self.subjects, self.versions, self.list.inTurns, self.types, self.contexts]
-            + SubjectRoutes(access: self.access).all + SettingsRoutes(access: self.access).all
-            + TransferRoutes(access: self.access).all
+        let groups: [[Route]] = [
+            [self.byID, self.byGUID, self.ids, self.text, self.subjects, self.versions, self.list.inTurns],
+            [self.types, self.contexts], SubjectRoutes(access: self.access).all, SettingsRoutes(access: self.access).all,
+            ServerRoutes(access: self.access).all, TransferRoutes(access: self.access).all,
+            [SchemaOutline.route(self.access)],
+        ]
+        return groups.flatMap { $0 }
     }
 
     private typealias Found = (key: SchemaKey, registry: Registry)
@@ -28,7 +32,7 @@ package struct SchemaRoutes: Sendable {
     private func finder(_ name: Parameter<SchemaFrame.Name>, _ r: inout RouteDeclaration)
         -> @Sendable (Call) async throws -> Found
     {
-        let subject = r.subject("subject", "Chooses the context.")
+        let subject = r.subject("subject", "Chooses the context. A name without a context is searched in all contexts.")
         return { try await self.access.findFromLoop($0[name], near: $0[subject], $0) }
     }
 
@@ -36,13 +40,11 @@ package struct SchemaRoutes: Sendable {
         -> @Sendable (Call) async throws -> (StoredSchema, Found)
     {
         let find = self.finder(name, &r)
-        let format = r.format()
+        let form = SchemaForm(&r, self.access.catalog)
         return { call in
             let found = try await find(call)
             guard let stored = found.registry[found.key] else { preconditionFailure("a schema that was found exists") }
-            return (
-                try self.access.catalog.shown(stored, found.key, serialized: call[format], in: found.registry), found
-            )
+            return (try await form.shown(stored, found.key, in: found.registry, call), found)
         }
     }
 
@@ -52,6 +54,7 @@ package struct SchemaRoutes: Sendable {
     private var byID: Route {
         Route(.get, "/schemas/ids/{id}", id: "getSchema", tag: Self.tag, "Get the schema with an id.") { r in
             let find = self.schema(named: r.path("id", Self.id), &r)
+            r.unsupported("findTags")
             let wantsHighest = r.flag("fetchMaxId", "Also return the id before the next one of the context.")
             return r.returns(Self.schema) { call in
                 let (schema, found) = try await find(call)
@@ -64,7 +67,7 @@ package struct SchemaRoutes: Sendable {
 
     static func name(ofGUID text: String) throws(APIError) -> SchemaFrame.Name {
         guard let guid = KafkaUUID(hyphenated: text) else {
-            throw RegistryError(.schemaNotFound, "That is not a GUID.").apiError
+            throw RegistryError(.schemaNotFound, "Schema not found: '\(text.excerpt)' is not a GUID.").apiError
         }
         return SchemaFrame.Name.guid(guid)
     }
@@ -73,6 +76,25 @@ package struct SchemaRoutes: Sendable {
         Route(.get, "/schemas/guids/{guid}", id: "getSchemaByGuid", tag: Self.tag, "Get the schema with a GUID.") { r in
             let find = self.schema(named: r.path("guid", Input<String>.string.map(Self.name(ofGUID:))), &r)
             return r.returns(Self.schema) { .object(try await find($0).0.members) }
+        }
+    }
+
+    private var ids: Route {
+        let output = Output<SchemaKey>.object("ContextAndId") { o in
+            o.field("context", .string) { $0.context.text }
+            o.field("id", .int32) { $0.id }
+        }
+        return Route(
+            .get, "/schemas/guids/{guid}/ids", id: "listIdsOfSchema", tag: Self.tag,
+            "List the ids of a GUID in all contexts."
+        ) { r in
+            let find = self.finder(r.path("guid", Input<String>.string.map(Self.name(ofGUID:))), &r)
+            return r.returns(output.list) { call in
+                let key = try await find(call).key
+                let registry = try await self.access.current(call)
+                let keys = registry[key].map { registry.keys(withGUID: $0.guid) } ?? []
+                return keys.filter { call.mayRead($0, near: Subject(name: ""), in: registry) }
+            }
         }
     }
 
@@ -128,6 +150,7 @@ package struct SchemaRoutes: Sendable {
     private var list: Route {
         Route(.get, "/schemas", id: "listSchemas", tag: Self.tag, "List versions with their schemas.") { r in
             let prefix = r.subjectPrefix()
+            r.unsupported("ruleType", "resourceType", "associationType", "lifecycle")
             let latestOnly = r.flag("latestOnly", "Only the latest version of each subject.")
             let deleted = r.deleted()
             let range = r.range()
@@ -170,12 +193,13 @@ package struct SchemaRoutes: Sendable {
             r.isConfluents = true
             r.takesContext = true
             let range = r.range()
+            let prefix = r.query("contextPrefix", .string, default: "", "The start of the names.")
             return r.returns(Output<String>.string.list) { call in
                 let subjects = try await self.access.current(call).subjects {
                     $0.context != Subject.defaultContext && call.allows(.describe, on: $0)
                 }
-                return call.part(of: Set(subjects.map(\.subject.context) + [Subject.defaultContext]).sorted(), range)
-                    .map(\.text)
+                let names = Set(subjects.map(\.subject.context) + [Subject.defaultContext]).sorted().map(\.text)
+                return call.part(of: names.filter { $0.utf8.starts(with: call[prefix].utf8) }, range)
             }
         }
     }

@@ -24,12 +24,13 @@ private struct Scope: Sendable {
 
     private static let level = Output<RegistrySettings.Level>.cases().schema
     private static let normalize = Schema.Property("normalize", .type("boolean"), isRequired: false)
+    private static let validate = Schema.Property("validateNewSchemas", .type("boolean"), isRequired: false)
     private static let config = Output<ExactJSON>.document(
-        "RegistryConfig", [.init("compatibilityLevel", Self.level, isRequired: false), Self.normalize]
+        "RegistryConfig", [.init("compatibilityLevel", Self.level, isRequired: false), Self.normalize, Self.validate]
     )
     .from { (settings: RegistrySettings) in settings.json }
     private static let change: [Schema.Property] = [
-        .init("compatibility", Self.level, isRequired: false), Self.normalize,
+        .init("compatibility", Self.level, isRequired: false), Self.normalize, Self.validate,
     ]
     private static let mode = Output<RegistrySettings.Mode>.object("RegistryMode") { $0.field("mode", .cases()) { $0 } }
 
@@ -65,6 +66,7 @@ private struct Scope: Sendable {
         var settings = registry.ownSettings(of: scope)
         settings.level = registry.level(of: scope)
         settings.normalizes = settings.normalizes ?? registry.ownSettings(of: scope.wholeContext).normalizes
+        settings.validates = registry.validates(scope)
         return settings
     }
 
@@ -89,31 +91,43 @@ private struct Scope: Sendable {
             return r.returns(Output<ExactJSON>.document("RegistryConfigChange", Self.change)) { call in
                 let name = call[scope]
                 try Self.requireToChange(name, call)
-                let (level, normalizes) = try Self.config(call[body])
+                let config = try Self.config(call[body])
                 let owner = call.owner
                 try await self.access.change(name, call) { registry throws(RegistryError) in
-                    (try registry.configure(name, level: level, normalizes: normalizes, owner: owner), ())
+                    let records = try registry.configure(
+                        name, level: config.level, normalizes: config.normalizes, validates: config.validates,
+                        owner: owner)
+                    return (records, ())
                 }
-                return .object(
-                    (level.map { [.init("compatibility", .text($0.rawValue))] } ?? [])
-                        + (normalizes.map { [.init("normalize", .boolean($0))] } ?? []))
+                return config.json(levelAs: "compatibility")
             }
         }
     }
 
-    private static func config(_ json: ExactJSON) throws(RegistryError) -> (RegistrySettings.Level?, Bool?) {
-        if let name = RegistrySettings.unsupportedConfigs.first(where: { json[$0] ?? .null != .null }) {
+    private static func config(_ json: ExactJSON) throws(RegistryError) -> RegistrySettings {
+        if let name = RegistrySettings.unsupportedConfigs.first(where: json.asks) {
             throw RegistryError(
-                .invalidLevel, "The config \(name) would have no effect. There are compatibility and normalize.")
+                .invalidLevel,
+                "The config \(name) would have no effect. There are compatibility, normalize and validateNewSchemas.")
         }
-        let given = json["compatibility"] ?? .null
-        let level = given.string.flatMap { RegistrySettings.Level(rawValue: $0.uppercased()) }
-        let normalizes: Bool? = if case .boolean(let value) = json["normalize"] { value } else { nil }
-        guard level != nil || given == .null && normalizes != nil else {
+        func flag(_ name: String) throws(RegistryError) -> Bool? {
+            guard let given = json[name], given != .null else { return nil }
+            guard let value = Bool(given.string?.lowercased() ?? given.compact) else {
+                throw RegistryError(.invalidLevel, "The config \(name) must be true or false.")
+            }
+            return value
+        }
+        let level = json["compatibility"] ?? .null
+        var config = RegistrySettings()
+        config.level = level.string.flatMap { RegistrySettings.Level(rawValue: $0.uppercased()) }
+        config.normalizes = try flag("normalize")
+        config.validates = try flag("validateNewSchemas")
+        let turnsOff = RegistrySettings.unsupportedConfigs.contains { json[$0] == .boolean(false) }
+        guard config.level != nil || level == .null && (config.hasConfig || turnsOff) else {
             let names = RegistrySettings.Level.allCases.map(\.rawValue).joined(separator: ", ")
             throw RegistryError(.invalidLevel, "Invalid compatibility level. The levels are \(names).")
         }
-        return (level, normalizes)
+        return config
     }
 
     var deleteConfig: Route {
@@ -152,10 +166,10 @@ private struct Scope: Sendable {
             return r.returns(Self.mode) { call in
                 let name = call[scope]
                 try Self.requireToChange(name, call)
-                guard
-                    let mode = call[body]["mode"]?.string.flatMap({ RegistrySettings.Mode(rawValue: $0.uppercased()) })
-                else {
-                    throw RegistryError(.invalidMode, "Invalid mode. The modes are READWRITE, READONLY and IMPORT.")
+                let given = call[body]["mode"]?.string ?? ""
+                guard let mode = RegistrySettings.Mode(rawValue: given.uppercased()) else {
+                    throw RegistryError(
+                        .invalidMode, "Invalid mode '\(given.excerpt)'. The modes are READWRITE, READONLY and IMPORT.")
                 }
                 if mode == .importing || call[force] { try call.require(.alterConfigs, on: .cluster) }
                 let owner = call.owner
@@ -168,7 +182,8 @@ private struct Scope: Sendable {
 
     var deleteMode: Route {
         self.route(.delete, "/mode", "Delete", "Mode") { scope, r in
-            r.returns(Self.mode) { call in
+            r.unsupported("recursive")
+            return r.returns(Self.mode) { call in
                 let name = call[scope]
                 try Self.requireToChange(name, call)
                 return try await self.access.change(name, call) { registry throws(RegistryError) in

@@ -1,8 +1,6 @@
 import ApusCore
 import ManagementAPI
-import ProtobufFormat
 import SchemaCatalog
-import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
 
@@ -25,6 +23,9 @@ struct SchemaRequest: Sendable {
                     "Invalid schema: the body needs `schema` as a string. `schemaType` is AVRO, PROTOBUF or JSON, and each "
                         + "reference has a name, a subject and a version."
                 ).apiError
+            }
+            if let name = ["schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags"].first(where: json.asks) {
+                throw RegistryError.unsupported("the member \(name)").apiError
             }
             // Java's client sends 0 and -1 for what it leaves to the registry.
             return SchemaRequest(
@@ -137,8 +138,11 @@ extension RouteDeclaration {
         let input = Input<String>.string.map { text throws(APIError) -> Int32? in
             guard text != "latest", text != "-1" else { return nil }
             guard let number = Int32(text), number > 0 else {
-                throw RegistryError(.invalidVersion, "A version is a number from 1 to \(Int32.max), or latest.")
-                    .apiError
+                throw RegistryError(
+                    .invalidVersion,
+                    "The specified version '\(text.excerpt)' is not a valid version id. "
+                        + "A version is a number from 1 to \(Int32.max), or latest."
+                ).apiError
             }
             return number
         }
@@ -159,11 +163,17 @@ extension RouteDeclaration {
         self.flag("normalize", "Normalize the schema of the request first.")
     }
 
-    /// Whether Protobuf is returned as a descriptor.
-    mutating func format() -> Parameter<Bool> {
-        self.query(
-            "format", Input<String>.string.map { $0 == "serialized" }, default: false,
-            "serialized returns Protobuf as a FileDescriptorProto in Base64.")
+    /// Refuses parameters of Confluent's API by name. Clients may send them empty or false.
+    mutating func unsupported(_ names: String...) {
+        for name in names {
+            let input = Input<String>.string.map { text throws(APIError) -> Bool in
+                guard text.isEmpty || text.lowercased() == "false" else {
+                    throw RegistryError.unsupported("the parameter \(name)").apiError
+                }
+                return false
+            }
+            _ = self.query(name, input.list(0...100), default: [], "Not supported.")
+        }
     }
 
     mutating func range() -> ListRange {
@@ -186,25 +196,5 @@ extension Call {
 
     func part<Item>(of items: some Sequence<Item>, _ range: ListRange) -> [Item] {
         Array(items.dropFirst(self[range.offset]).prefix(self[range.limit] < 0 ? .max : self[range.limit]))
-    }
-}
-
-extension SchemaCatalog {
-    /// A stored schema in the form that a request asks for.
-    func shown(_ stored: StoredSchema, _ key: SchemaKey, serialized: Bool, in registry: Registry) throws -> StoredSchema
-    {
-        guard serialized, stored.format == .protobuf,
-            case .protobuf(let parsed) = try self.schema(key, in: registry)
-        else { return stored }
-        var shown = stored
-        shown.text = parsed.serialized
-        return shown
-    }
-
-    func shown(_ document: VersionDocument, serialized: Bool, in registry: Registry) throws -> VersionDocument {
-        var shown = document
-        let key = SchemaKey(document.version.id, in: document.key.subject.context)
-        shown.schema = try self.shown(document.schema, key, serialized: serialized, in: registry)
-        return shown
     }
 }

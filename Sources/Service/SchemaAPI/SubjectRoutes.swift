@@ -10,7 +10,7 @@ struct SubjectRoutes: Sendable {
 
     var all: [Route] {
         [
-            self.list, self.versions, self.version, self.text, self.referrers, self.lookUp,
+            self.list, self.versions, self.version, self.text, self.referrers, self.lookUp, self.withMetadata,
             self.check(hasVersion: false), self.check(hasVersion: true),
         ]
             + [self.register, self.deleteSubject, self.deleteVersion].map(self.access.onLeader)
@@ -39,14 +39,15 @@ struct SubjectRoutes: Sendable {
         ) { r in
             let subject = r.subject()
             let deleted = r.deletedChoice()
+            let negates = r.flag("deletedAsNegative", "Include what is deleted softly, with negative numbers.")
             let range = r.range()
             return r.returns(Output<Int32>.int32.list) { call in
                 try call.require(.describe, on: call[subject])
                 let versions = try await self.access.current(call).versions(of: call[subject]).filter {
-                    call.includes(isDeleted: $0.isDeleted, deleted)
+                    call[negates] || call.includes(isDeleted: $0.isDeleted, deleted)
                 }
                 guard !versions.isEmpty else { throw RegistryError.missing(call[subject]) }
-                return call.part(of: versions, range).map(\.number)
+                return call.part(of: versions, range).map { call[negates] && $0.isDeleted ? 0 &- $0.number : $0.number }
             }
         }
     }
@@ -56,27 +57,50 @@ struct SubjectRoutes: Sendable {
         let subject = r.subject()
         let number = r.version()
         let deleted = r.deleted()
-        let format = r.format()
+        let form = SchemaForm(&r, self.access.catalog)
         return { call in
-            let name = call[subject]
             let registry = try await self.access.current(call)
-            // A user who may read a schema may read what it refers to.
-            let referrers = call[number].map { Array(registry.referrers(of: VersionKey(name, $0))) } ?? []
-            if call.allows(.describe, on: name)
-                || !referrers.contains(where: { call.mayRead($0, near: name, in: registry) })
-            {
-                try call.require(.describe, on: name)
-            }
-            let version = try registry.version(call[number], of: name, orDeleted: call[deleted])
-            guard let document = registry.document(version, of: name) else { throw RegistryError.missing(name) }
-            return (try self.access.catalog.shown(document, serialized: call[format], in: registry), registry)
+            let document = try call.document(call[number], of: call[subject], orDeleted: call[deleted], in: registry)
+            return (try await form.shown(document, in: registry, call), registry)
         }
     }
 
     private var version: Route {
         Route(.get, Self.versionPath, id: "getVersion", tag: Self.tag, "Get a version of a subject.") { r in
             let find = self.finder(&r)
+            r.unsupported("findTags")
             return r.returns(.version) { try await find($0).0 }
+        }
+    }
+
+    private var withMetadata: Route {
+        Route(
+            .get, "/subjects/{subject}/metadata", id: "getVersionWithMetadata", tag: Self.tag,
+            "Get the newest version whose metadata has some properties."
+        ) { r in
+            let subject = r.subject()
+            let texts = Input<String>.string.map { ExactText($0) }.list(0...100)
+            let keys = r.query("key", texts, default: [], "The name of a property.")
+            let values = r.query("value", texts, default: [], "The value for the key at the same position.")
+            let deleted = r.deleted()
+            let form = SchemaForm(&r, self.access.catalog)
+            return r.returns(.version) { call in
+                let name = call[subject]
+                try call.require(.describe, on: name)
+                guard call[keys].count == call[values].count else {
+                    throw APIError.invalid("must occur once for each key", field: "value")
+                }
+                let wanted = Dictionary(zip(call[keys], call[values])) { _, last in last }
+                let registry = try await self.access.current(call)
+                _ = try registry.version(nil, of: name, orDeleted: call[deleted])
+                let match = try await call.compute {
+                    try registry.version(withProperties: wanted, of: name, orDeleted: call[deleted])
+                }
+                guard let match, let document = registry.document(match, of: name) else {
+                    throw RegistryError.missingSchema(under: name)
+                }
+                return try await form.shown(document, in: registry, call)
+            }
         }
     }
 
@@ -115,30 +139,32 @@ struct SubjectRoutes: Sendable {
         ) { r in
             let subject = r.subject()
             let normalize = r.normalize()
-            let format = r.format()
+            r.unsupported("force")
+            let form = SchemaForm(&r, self.access.catalog)
             let body = r.body(SchemaRequest.input)
             return r.returns(.version) { call in
                 try call.requireToRegister(call[body].schema, under: call[subject])
                 let document = try await self.access.register(
                     call[body], under: call[subject], normalizes: call[normalize], call)
-                guard call[format] else { return document }
-                return try self.access.catalog.shown(
-                    document, serialized: true, in: try await self.access.current(call))
+                if form.isStored(call) { return document }
+                return try await form.shown(document, in: try await self.access.current(call), call)
             }
         }
     }
 
     /// Declares a subject and a schema, and returns the function that parses it.
-    private func parser(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> (Subject, Candidate, Registry)
+    private func parser(_ r: inout RouteDeclaration, searchesContexts: Bool)
+        -> @Sendable (Call) async throws -> (Subject, Candidate, Registry)
     {
         let subject = r.subject()
         let normalize = r.normalize()
         let body = r.body(SchemaRequest.input)
         return { call in
-            let name = call[subject]
-            try call.require(.describe, on: name)
-            try call.requireToRefer(call[body].schema, from: name)
+            let given = call[subject]
+            try call.require(.describe, on: given)
             let registry = try await self.access.current(call)
+            let name = searchesContexts ? registry.resolve(given, isReadable: { call.allows(.describe, on: $0) }) : given
+            try call.requireToRefer(call[body].schema, from: name)
             let candidate = try await call.compute {
                 try Candidate(call[body].schema, for: name, normalizes: call[normalize], registry, self.access.catalog)
             }
@@ -149,38 +175,37 @@ struct SubjectRoutes: Sendable {
     private var lookUp: Route {
         Route(.post, "/subjects/{subject}", id: "lookUpSchema", tag: Self.tag, "Find the version that has a schema.") {
             r in
-            let parse = self.parser(&r)
+            let parse = self.parser(&r, searchesContexts: true)
             let deleted = r.deleted()
-            let format = r.format()
+            let form = SchemaForm(&r, self.access.catalog)
             return r.returns(.version) { call in
                 let (subject, candidate, registry) = try await parse(call)
                 _ = try registry.version(nil, of: subject, orDeleted: call[deleted])
                 let match = try await call.compute { candidate.match(orDeleted: call[deleted]) }
-                guard
-                    let document = match.flatMap({
-                        registry.document($0, of: subject)
-                    })
-                else {
-                    throw RegistryError(.schemaNotFound, "Subject '\(subject)' has no such schema.")
+                guard let match, let document = registry.document(match, of: subject) else {
+                    throw RegistryError.missingSchema(under: subject)
                 }
-                return try self.access.catalog.shown(document, serialized: call[format], in: registry)
+                return try await form.shown(document, in: registry, call)
             }
         }
     }
 
     private func check(hasVersion: Bool) -> Route {
-        let output = Output<(conflicts: [String], isVerbose: Bool)>.object("Compatibility") { o in
+        let output = Output<(conflicts: [String], isVerbose: Bool, warnings: [String]?)>.object("Compatibility") { o in
             o.field("is_compatible", .bool) { $0.conflicts.isEmpty }
             o.optional("messages", Output<String>.string.list) { $0.isVerbose ? $0.conflicts : nil }
+            o.optional("warnings", Output<String>.string.list) { $0.warnings }
         }
         return Route(
             .post, "/compatibility/subjects/{subject}/versions" + (hasVersion ? "/{version}" : ""),
             id: hasVersion ? "checkAgainstVersion" : "checkSchema", tag: Self.tag,
             hasVersion ? "Check a schema against one version." : "Check a schema as registering would."
         ) { r in
-            let parse = self.parser(&r)
+            let parse = self.parser(&r, searchesContexts: false)
             let number = hasVersion ? r.version() : nil
             let verbose = r.flag("verbose", "Also return the reasons.")
+            // Some clients refuse a member that Confluent's registry does not have.
+            let warns = r.flag("warnings", "Also return the allowed changes that give old records another meaning.")
             return r.returns(output) { call in
                 let (subject, candidate, registry) = try await parse(call)
                 var only: SubjectVersion?
@@ -194,7 +219,9 @@ struct SubjectRoutes: Sendable {
                     try candidate.validate()
                     return try candidate.conflicts(with: only)
                 }
-                return (conflicts, call[verbose])
+                guard call[warns] else { return (conflicts, call[verbose], nil) }
+                let warnings = try await call.compute { [only] in candidate.warnings(after: only) }
+                return (conflicts, call[verbose], warnings)
             }
         }
     }

@@ -33,18 +33,21 @@ struct TransferRoutes: Sendable {
             o.field("latest_id", .int32.orNull) { $0.latest?.id }
             o.field("compatibility", .cases()) { $0.registry.level(of: $0.subject) }
             o.field("mode", .cases()) { $0.registry.mode(of: $0.subject) }
+            o.field("role", Output<String>.oneOf(Subject.roles).orNull, "By the end of the name.") { $0.subject.role }
         }
         return Route(
             .get, "/apus/v1/subjects", id: "summarizeSubjects", tag: Self.tag,
             "List subjects with their latest versions."
         ) { r in
             let search = r.search()
+            let topic = r.query("topic", optional: .topic, "Only the subjects that are named after this topic.")
             let deleted = r.deleted()
             let paging = r.paging()
             return r.returns(row.page("SubjectPage")) { call in
                 let registry = try await self.access.current(call)
-                let subjects = registry.subjects {
-                    call[search].matches($0.description) && call.allows(.describe, on: $0)
+                let subjects = registry.subjects { subject in
+                    if let name = call[topic], !subject.isNamed(after: name) { return false }
+                    return call[search].matches(subject.description) && call.allows(.describe, on: subject)
                 }
                 .filter { call[deleted] || !$0.versions.allSatisfy(\.isDeleted) }
                 return paging.page(of: subjects, call).map {
@@ -65,8 +68,9 @@ struct TransferRoutes: Sendable {
                 if let id = Int32(text) { SchemaFrame.Name.id(id) } else { try SchemaRoutes.name(ofGUID: text) }
             }
             let name = r.path("schema", input, "An id or a GUID.")
+            let subject = r.query("subject", .string, default: "", "Chooses the context of an id.")
             return r.returns(Output<VersionDocument>.version.data("SchemaBundle")) { call in
-                let (key, registry) = try await self.access.find(call[name], near: Subject(name: ""), call)
+                let (key, registry) = try await self.access.findFromLoop(call[name], near: Subject(call[subject]), call)
                 let uses = registry.uses(of: key)
                 let use =
                     uses.first { call.allows(.describe, on: $0.subject) }
@@ -84,6 +88,7 @@ struct TransferRoutes: Sendable {
             .init("subject", .type("string"), summary: "Empty for the registry."),
             .init("compatibilityLevel", .type("string"), isRequired: false),
             .init("normalize", .type("boolean"), isRequired: false),
+            .init("validateNewSchemas", .type("boolean"), isRequired: false),
         ])
 
     private var configs: Route {
@@ -104,6 +109,8 @@ struct TransferRoutes: Sendable {
         }
     }
 
+    private typealias Outcome = (versions: Int, configs: Int, reused: [Int32], faults: ImportFaults, omitted: [String])
+
     private var importing: Route {
         let version = Input<ExactJSON>.document("SchemaVersion", Schema.ofVersion).map { json throws(APIError) in
             guard let document = VersionDocument(json) else {
@@ -111,12 +118,15 @@ struct TransferRoutes: Sendable {
             }
             return document
         }
-        let output = Output<(versions: Int, configs: Int, reused: [Int32])>.object("SchemaImportResult") { o in
+        let output = Output<Outcome>.object("SchemaImportResult") { o in
             o.field("versions", .int, "Those that are new, or whose deletion has changed.") { $0.versions }
             o.field("configs", .int, "Those that have changed.") { $0.configs }
             o.field(
                 "reused_ids", .int32.list, "Ids that may have had another schema here, which was deleted permanently."
             ) { $0.reused }
+            o.field("unusable", .string.list, "Versions that are stored, but cannot be parsed.") { $0.faults.unusable }
+            o.field("invalid", .string.list, "Versions that would be refused as new schemas.") { $0.faults.invalid }
+            o.field("omitted", .string.list, "Configs that are left out.") { $0.omitted }
         }
         return Route(
             .post, "/apus/v1/schemas/import", id: "importSchemas", tag: Self.tag,
@@ -142,6 +152,7 @@ struct TransferRoutes: Sendable {
                 let imported = try await call.compute {
                     try self.access.catalog.identified(call[versions], after: registry)
                 }
+                let faults = try await call.compute { ImportFaults(of: imported, after: registry) }
                 let decide = { @Sendable [foreign] (registry: Registry) throws(RegistryError) in
                     try registry.take(imported, configs: foreign.configs, highestIDs: foreign.highestIDs)
                 }
@@ -151,8 +162,20 @@ struct TransferRoutes: Sendable {
                 let counts =
                     call[isDryRun]
                     ? try decide(registry).value : try await self.access.change(Subject(name: ""), call, decide)
-                return (counts.versions, counts.configs, Set(reused.map(\.id)).sorted())
+                return (counts.versions, counts.configs, Set(reused.map(\.id)).sorted(), faults, foreign.omissions.sorted())
             }
         }
+    }
+}
+
+extension Subject {
+    fileprivate static let roles = ["key", "value"]
+
+    fileprivate var role: String? { Self.roles.first { self.name.text.hasSuffix("-" + $0) } }
+
+    /// Whether the name is the topic, a dash, and a role or the name of a record. A further dash means another topic.
+    fileprivate func isNamed(after topic: String) -> Bool {
+        let name = self.name.text.utf8
+        return name.lastIndex(of: UInt8(ascii: "-")).map { name[..<$0].elementsEqual(topic.utf8) } ?? false
     }
 }

@@ -22,9 +22,10 @@ extension RegistryCall {
     }
 
     /// A registry with one schema and all that it refers to.
-    func bundle(_ name: SchemaFrame.Name, _ catalog: SchemaCatalog) async throws -> (key: SchemaKey, registry: Registry)
+    func bundle(_ name: SchemaFrame.Name, near subject: String = "", _ catalog: SchemaCatalog) async throws
+        -> (key: SchemaKey, registry: Registry)
     {
-        let documents = try await self.versions(for: name)
+        let documents = try await self.versions(for: name, near: subject)
         guard let last = documents.last else {
             throw Refusal(status: 404, description: "the schema with \(name) was not found")
         }

@@ -39,6 +39,9 @@ enum SchemaTransfer {
                 "--topic", short: "-t", value: "NAME", "The topic, which is created if necessary; default: _schemas.")
         ] + RouteCall.options)
 
+    /// How many lines of one kind an import prints. A wrong topic would give one line for each record.
+    private static let notesMax = 20
+
     // MARK: - Importing
 
     static func runImport(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -51,7 +54,13 @@ enum SchemaTransfer {
             }
             return (log, try await call.take(log, isDryRun: !parsed.has("--execute")))
         }
-        for omission in log.omissions.sorted().prefix(20) { terminal.complain(omission) }
+        // The broker sees a preview in parts, and would miss the references between the parts.
+        let faults = ImportFaults(of: log.documents.map { ($0.key, $0.version, $0.schema) }, after: Registry())
+        let notes = [("omitted", log.omissions.sorted()), ("invalid", faults.invalid), ("unusable", faults.unusable)]
+        for (name, lines) in notes {
+            for line in lines.prefix(Self.notesMax) { terminal.complain(line.printable) }
+            if lines.count > Self.notesMax { terminal.complain("--json lists all \(lines.count) as '\(name)'.") }
+        }
         if let first = changes.reusedIDs.min() {
             terminal.complain(
                 "\(AdminOutput.counted(Set(changes.reusedIDs).count, "id")) from \(first) on may have had other schemas here, which were "
@@ -59,15 +68,19 @@ enum SchemaTransfer {
         }
         let counts =
             "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
-        SchemasCommand.finish(
-            .object([
-                .init("executed", .boolean(parsed.has("--execute"))), .init("versions", .number("\(changes.versions)")),
-                .init("configs", .number("\(changes.configs)")),
-            ]),
-            [
-                parsed.has("--execute")
-                    ? "Imported \(counts)." : "\(counts) are new or have changed. Use --execute to import them."
-            ], parsed, terminal)
+        var members: [ExactJSON.Member] = [
+            .init("executed", .boolean(parsed.has("--execute"))), .init("versions", .number("\(changes.versions)")),
+            .init("configs", .number("\(changes.configs)")),
+        ]
+        for (name, lines) in notes { members.append(.init(name, .array(lines.map(ExactJSON.text)))) }
+        var summary = [
+            parsed.has("--execute")
+                ? "Imported \(counts)." : "\(counts) are new or have changed. Use --execute to import them."
+        ]
+        if !faults.unusable.isEmpty {
+            summary.append("Apus cannot use \(AdminOutput.counted(faults.unusable.count, "version")).")
+        }
+        SchemasCommand.finish(.object(members), summary, parsed, terminal)
         return 0
     }
 

@@ -108,11 +108,13 @@ enum SchemasCommand {
         let version = try parsed.integer("--version", least: 1)?.description ?? "latest"
         let path = try parsed.integer("--id").map { "/schemas/ids/\($0)" } ?? "\(self.path(parsed))/versions/\(version)"
         let json = try RegistryCall.run(parsed) { try await $0.json("GET", path) }
-        self.finish(
-            json,
-            (json["schema"]?.string ?? "").split(separator: "\n", omittingEmptySubsequences: false).map(String.init),
-            parsed, terminal)
+        self.finish(json, self.lines(of: json["schema"]?.string ?? ""), parsed, terminal)
         return 0
+    }
+
+    private static func lines(of text: String) -> [String] {
+        let ends: [Character] = ["\n", "\r\n", "\r"]
+        return text.split(omittingEmptySubsequences: false) { ends.contains($0) }.map { String($0) }
     }
 
     private static func body(_ parsed: ParsedCommand) throws -> ExactJSON {
@@ -134,16 +136,17 @@ enum SchemasCommand {
                 name: String(text[..<sign]), subject: String(target[..<(version?.0 ?? target.endIndex)]),
                 version: version?.1 ?? -1)
         }
-        return .object(
-            StoredSchema(format: format, text: try AdminInput.text(of: path), references: references).members)
+        let text = self.lines(of: try AdminInput.text(of: path)).joined(separator: "\n")
+        return .object(StoredSchema(format: format, text: text, references: references).members)
     }
 
     private static func check(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let body = try self.body(parsed)
-        let path = "/compatibility\(self.path(parsed))/versions?verbose=true&normalize=\(parsed.has("--normalize"))"
+        let path = "/compatibility\(self.path(parsed))/versions?verbose=true&warnings=true&normalize=\(parsed.has("--normalize"))"
         let json = try RegistryCall.run(parsed) { try await $0.json("POST", path, body) }
         let reasons = (json["messages"]?.elements ?? []).compactMap(\.string)
-        self.finish(json, reasons.isEmpty ? ["The schema is compatible."] : reasons, parsed, terminal)
+        let warnings = (json["warnings"]?.elements ?? []).compactMap(\.string).map { "Warning: \($0)" }
+        self.finish(json, (reasons.isEmpty ? ["The schema is compatible."] : reasons) + warnings, parsed, terminal)
         return reasons.isEmpty ? 0 : 1
     }
 
