@@ -8,7 +8,8 @@ package import SchemaRegistry
 package struct Candidate: Sendable {
     /// As it would be stored, with the metadata and rules that it inherits.
     package private(set) var stored: StoredSchema
-    private let parsed: AnySchema
+    /// What the checks parse. Many candidates can wait for a thread, so a candidate keeps no parsed schema.
+    private let source: StoredSchema
     /// The fingerprints without and with what it inherits.
     private var fingerprints: [KafkaUUID] = []
     private let subject: Subject
@@ -37,7 +38,8 @@ package struct Candidate: Sendable {
                 throw RegistryError(error)
             }
         }
-        let parsed = try parse(stored)
+        let original = stored
+        let parsed = try parse(original)
         let isImport = registry.mode(of: subject) == .importing
         let isNormalized = !isImport && (normalizes || registry.normalizes(subject))
         let printed = parsed.parsed.text(normalized: isNormalized)
@@ -47,7 +49,8 @@ package struct Candidate: Sendable {
             stored.text = printed
         }
         // Of two equal names in a JSON Schema the first counts, so sorting can change what it means.
-        self.parsed = isNormalized ? try parse(stored) : parsed
+        if isNormalized { _ = try parse(stored) }
+        self.source = isNormalized ? stored : original
         stored.identify(printed: printed)
         self.fingerprints = [stored.fingerprint]
         let latest = registry.versions(of: subject).last { !$0.isDeleted }
@@ -65,6 +68,10 @@ package struct Candidate: Sendable {
         self.catalog = catalog
     }
 
+    private func parsed() throws(SchemaError) -> AnySchema {
+        try self.catalog.parse(self.source, in: self.subject.context, self.registry, isNew: false)
+    }
+
     /// The version of the subject that has the same schema.
     package func match(orDeleted: Bool = false) -> SubjectVersion? {
         for fingerprint in self.fingerprints {
@@ -73,7 +80,7 @@ package struct Candidate: Sendable {
                 return version
             }
         }
-        guard case .avro(let own) = self.parsed, self.stored.references.isEmpty else { return nil }
+        guard self.stored.format == .avro, self.stored.references.isEmpty else { return nil }
         let newest = self.registry.versions(of: self.subject).suffix(Self.inlinedMax)
         var inlined: ExactText?
         return newest.last { version in
@@ -82,7 +89,9 @@ package struct Candidate: Sendable {
                 other.metadata == self.stored.metadata, other.ruleSet == self.stored.ruleSet,
                 case .success(.avro(let schema)) = Result(catching: { try self.catalog.schema(key, in: self.registry) })
             else { return false }
-            inlined = inlined ?? ExactText(own.inlinedText)
+            if inlined == nil, case .success(.avro(let own)) = Result(catching: { try self.parsed() }) {
+                inlined = ExactText(own.inlinedText)
+            }
             return ExactText(schema.inlinedText) == inlined
         }
     }
@@ -124,7 +133,7 @@ package struct Candidate: Sendable {
         guard let version = only ?? self.latest else { return [] }
         do {
             let old = try self.catalog.schema(SchemaKey(version.id, in: self.subject.context), in: self.registry)
-            return self.parsed.warnings(after: old).map { "Compared with version \(version.number): \($0)" }
+            return try self.parsed().warnings(after: old).map { "Compared with version \(version.number): \($0)" }
         } catch {
             return ["The schema cannot be compared with version \(version.number): \(error)"]
         }
@@ -139,15 +148,18 @@ package struct Candidate: Sendable {
         let others =
             only.map { [$0] }
             ?? (level.isTransitive ? versions.filter { !$0.isDeleted } : self.latest.map { [$0] } ?? [])
+        guard level != .none, !others.isEmpty else { return [] }
+        let new: AnySchema
+        do { new = try self.parsed() } catch { throw RegistryError(error) }
         var budget = Budget.steps
-        for version in others.reversed() where level != .none {
+        for version in others.reversed() {
             let key = SchemaKey(version.id, in: self.subject.context)
             do throws(SchemaError) {
                 // Parsing counts too, or a long history would have no limit.
                 try budget.spend((self.registry[key]?.size ?? 0) / 64)
                 let old = try self.catalog.schema(key, in: self.registry)
-                let backward = level.isBackward ? try self.parsed.conflicts(reading: old, &budget) : []
-                let forward = level.isForward ? try old.conflicts(reading: self.parsed, &budget) : []
+                let backward = level.isBackward ? try new.conflicts(reading: old, &budget) : []
+                let forward = level.isForward ? try old.conflicts(reading: new, &budget) : []
                 guard !backward.isEmpty || !forward.isEmpty else { continue }
                 return backward.map { "The new schema cannot read the data of version \(version.number): \($0)" }
                     + forward.map { "Version \(version.number) cannot read the data of the new schema: \($0)" }

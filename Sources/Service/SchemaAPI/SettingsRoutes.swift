@@ -87,10 +87,10 @@ private struct Scope: Sendable {
 
     var setConfig: Route {
         self.route(.put, "/config", "Set", "Config") { scope, r in
-            let body = r.body(Input<ExactJSON>.document("RegistryConfigChange", Self.change))
+            let body = r.body(Input<ExactJSON>.document("RegistryConfigChange", Self.change).limited(toValues: 1000))
+            r.authorize { call in try Self.requireToChange(call[scope], call) }
             return r.returns(Output<ExactJSON>.document("RegistryConfigChange", Self.change)) { call in
                 let name = call[scope]
-                try Self.requireToChange(name, call)
                 let config = try Self.config(call[body])
                 let owner = call.owner
                 try await self.access.change(name, call) { registry throws(RegistryError) in
@@ -162,10 +162,11 @@ private struct Scope: Sendable {
             let force = r.flag("force", "Enter IMPORT with live subjects, or READWRITE beside another registry.")
             let body = r.body(
                 Input<ExactJSON>.document(
-                    "RegistryModeChange", [.init("mode", Output<RegistrySettings.Mode>.cases().schema)]))
+                    "RegistryModeChange", [.init("mode", Output<RegistrySettings.Mode>.cases().schema)]
+                ).limited(toValues: 1000))
+            r.authorize { call in try Self.requireToChange(call[scope], call) }
             return r.returns(Self.mode) { call in
                 let name = call[scope]
-                try Self.requireToChange(name, call)
                 let given = call[body]["mode"]?.string ?? ""
                 guard let mode = RegistrySettings.Mode(rawValue: given.uppercased()) else {
                     throw RegistryError(

@@ -142,8 +142,9 @@ struct SubjectRoutes: Sendable {
             r.unsupported("force")
             let form = SchemaForm(&r, self.access.catalog)
             let body = r.body(SchemaRequest.input)
+            r.authorize { call in try call.require(.write, on: call[subject]) }
             return r.returns(.version) { call in
-                try call.requireToRegister(call[body].schema, under: call[subject])
+                try call.requireToRefer(call[body].schema, from: call[subject])
                 let document = try await self.access.register(
                     call[body], under: call[subject], normalizes: call[normalize], call)
                 if form.isStored(call) { return document }
@@ -159,9 +160,9 @@ struct SubjectRoutes: Sendable {
         let subject = r.subject()
         let normalize = r.normalize()
         let body = r.body(SchemaRequest.input)
+        r.authorize { call in try call.require(.describe, on: call[subject]) }
         return { call in
             let given = call[subject]
-            try call.require(.describe, on: given)
             let registry = try await self.access.current(call)
             let name = searchesContexts ? registry.resolve(given, isReadable: { call.allows(.describe, on: $0) }) : given
             try call.requireToRefer(call[body].schema, from: name)

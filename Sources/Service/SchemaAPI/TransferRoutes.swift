@@ -143,8 +143,8 @@ struct TransferRoutes: Sendable {
                 default: [:],
                 "By context, such as a dot: new schemas get higher ids.")
             let isDryRun = r.field("dry_run", .bool, default: false)
+            r.authorize { call in try call.require(.alterConfigs, on: .cluster) }
             return r.returns(output) { call in
-                try call.require(.alterConfigs, on: .cluster)
                 var foreign = ForeignLog()
                 for json in call[configs] { foreign.configure(Subject(json["subject"]?.string ?? ""), json) }
                 for (name, id) in call[highest] { foreign.reserve(through: id, in: Subject(":\(name):").context) }
