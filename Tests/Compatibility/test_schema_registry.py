@@ -304,6 +304,17 @@ def test_a_subject_has_the_acls_of_its_topic(cluster, registry, node):
     assert Registry(cluster, "alice", node, password="wrong").request("GET", "/subjects")[0] == 401
 
 
+def test_an_id_of_ones_own_does_not_open_the_same_id_of_another_context(cluster, registry):
+    alice, subject, own = Registry(cluster, "alice"), fresh("own"), avro(fresh())
+    schema_id, hidden = registry.register(subject, own), f":{fresh('.')}:{subject}x"
+    registry("POST", "schemas/import", {"versions": [avro(fresh()) | {"subject": hidden, "version": 1, "id": schema_id}]})
+    guid = registry.get(f"/subjects/{hidden}/versions/1")["guid"]
+    allow(cluster, subject, AclOperation.DESCRIBE)
+    wait_until(lambda: alice.code("GET", f"/schemas/ids/{schema_id}") == 200, 5, "the ACL allows reading")
+    assert alice.code("GET", f"/schemas/guids/{guid}", subject=subject) == 40301
+    assert alice.get(f"/schemas/ids/{schema_id}", subject=f"{subject}x")["schema"] == own["schema"]
+
+
 def test_a_reference_needs_describe_and_is_readable_with_its_referrer(cluster, registry):
     alice, part, prefix = Registry(cluster, "alice"), fresh("Hidden"), fresh("shop") + "."
     part_id, schema = registry.register(part, avro(part)), referring(avro("Order", part=part), part, part)

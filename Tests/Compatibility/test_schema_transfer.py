@@ -101,6 +101,7 @@ def test_a_topic_is_imported_as_its_registry_would_load_it(node):
           entry("MODE", {"mode": "READONLY"}), {"key": "damaged", "value": "{}"})
     preview = node.shell.run("schemas import")
     assert "6 of 6 versions and 2 of 2 configs" in preview.stdout and "offset 19" in preview.stderr
+    assert "cannot use 1 version." in preview.stdout and "Version 2 of 'b', with id 13, cannot be used" in preview.stderr
     assert versions(node) == []
     assert [imported(node), imported(node)] == [(6, 2), (0, 0)]
     assert versions(node) == [("a", 1, 11, False), ("a", 3, 12, False), ("b", 1, 11, True), ("b", 2, 13, False),

@@ -16,6 +16,34 @@ struct RegistryTests {
         #expect(try harness.register(8, under: ":.:a") == [2, 2])
     }
 
+    @Test("An id counts in the context in which its subject has it, if the reader may use that context")
+    func idsAcrossContexts() throws {
+        var harness = RegistryHarness()
+        try harness.register(7, under: "paid")
+        try harness.register(8, under: ":.eu:paid")
+        try harness.register(8, under: ":.eu:refunds")
+        let registry = harness.registry
+        let contexts = ["paid", "refunds", "none", ":.us:refunds"].map {
+            registry.key(ofID: 1, near: Subject($0))?.context.text
+        }
+        #expect(contexts == [".", ".eu", ".", nil])
+        #expect(registry.key(ofID: 1, near: Subject("refunds"), preferring: { _ in false }) == SchemaKey(1))
+        #expect(registry.resolve(Subject("refunds"), isReadable: { _ in true }) == Subject(":.eu:refunds"))
+        try harness.delete(":.eu:refunds")
+        try harness.delete(":.eu:refunds", permanently: true)
+        #expect(harness.registry.resolve(Subject("refunds"), isReadable: { _ in true }) == Subject("refunds"))
+    }
+
+    @Test("The config validateNewSchemas is stored, inherited and removed")
+    func validation() throws {
+        var harness = RegistryHarness()
+        let all = Subject("")
+        try harness.apply(try harness.registry.configure(all, level: nil, normalizes: nil, validates: false, owner: ""))
+        #expect(harness.registry.validates(Subject("a")) == false)
+        try harness.apply(try harness.registry.removeConfig(of: all))
+        #expect(harness.registry.validates(Subject("a")) == nil)
+    }
+
     @Test("A schema that is deleted softly keeps its id, and registering it again makes a new version")
     func softDeletion() throws {
         var harness = RegistryHarness()

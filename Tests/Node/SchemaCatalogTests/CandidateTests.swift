@@ -44,6 +44,22 @@ struct CandidateTests {
         #expect(try harness.candidate(Self.record(#"{"name":"a","type":"int","doc":"x"}"#)).match() == nil)
     }
 
+    @Test("An invalid default passes after an invalid version, unless the config decides", arguments: [false, true])
+    func invalidDefault(validates: Bool) throws {
+        var harness = Harness()
+        let field = #"{"name":"a","type":"string","default":null}"#
+        let next = Self.record(field + #",{"name":"b","type":"int","default":0}"#)
+        func passes(_ subject: String) -> Bool {
+            do { try harness.candidate(next, subject).validate() } catch { return false }
+            return true
+        }
+        try harness.register(Self.record(field), "old")
+        #expect([passes("old"), passes("new")] == [true, false])
+        harness.apply(
+            try harness.registry.configure(Subject(""), level: nil, normalizes: nil, validates: validates, owner: ""))
+        #expect([passes("old"), passes("new")] == [!validates, !validates])
+    }
+
     @Test("The GUID is the MD5 of the stored text")
     func guid() throws {
         let stored = try Harness().candidate(StoredSchema(format: .avro, text: #"{"type":"string"}"#)).stored
