@@ -20,7 +20,8 @@ final class ManagementListener: Sendable {
     private static let apiRoots: Set<Substring> = [
         "apus", "v3", "kafka",
         // The schema registry. Serializers ask for associations, and go on only after a 404 of the API.
-        "subjects", "schemas", "config", "mode", "compatibility", "contexts", "associations",
+        "subjects", "schemas", "config", "mode", "compatibility", "contexts", "v1", "associations",
+        "associations:batchGet", "associations:batchMutate", "exporters", "dek-registry",
         // REST Proxy v2.
         "topics", "brokers", "consumers",
     ]
