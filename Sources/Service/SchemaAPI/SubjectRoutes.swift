@@ -53,10 +53,11 @@ struct SubjectRoutes: Sendable {
     }
 
     /// Declares the parameters of a version, and returns the function that finds it.
-    private func finder(_ r: inout RouteDeclaration) -> @Sendable (Call) async throws -> (VersionDocument, Registry) {
+    private func finder(deleted: Parameter<Bool>, _ r: inout RouteDeclaration)
+        -> @Sendable (Call) async throws -> (VersionDocument, Registry)
+    {
         let subject = r.subject()
         let number = r.version()
-        let deleted = r.deleted()
         let form = SchemaForm(&r, self.access.catalog)
         return { call in
             let registry = try await self.access.current(call)
@@ -67,7 +68,7 @@ struct SubjectRoutes: Sendable {
 
     private var version: Route {
         Route(.get, Self.versionPath, id: "getVersion", tag: Self.tag, "Get a version of a subject.") { r in
-            let find = self.finder(&r)
+            let find = self.finder(deleted: r.deleted(), &r)
             r.unsupported("findTags")
             return r.returns(.version) { try await find($0).0 }
         }
@@ -108,7 +109,7 @@ struct SubjectRoutes: Sendable {
         Route(
             .get, Self.versionPath + "/schema", id: "getVersionText", tag: Self.tag, "Get only the text of a version."
         ) { r in
-            let find = self.finder(&r)
+            let find = self.finder(deleted: r.deleted(), &r)
             return r.returnsDocument("text/plain; charset=utf-8") { Array(try await find($0).0.schema.text.utf8) }
         }
     }
@@ -118,16 +119,17 @@ struct SubjectRoutes: Sendable {
             .get, Self.versionPath + "/referencedby", id: "listReferrers", tag: Self.tag,
             "List the ids of the schemas that refer to a version."
         ) { r in
-            let find = self.finder(&r)
+            let deleted = r.deleted()
+            let find = self.finder(deleted: deleted, &r)
             let range = r.range()
             return r.returns(Output<Int32>.int32.list) { call in
                 let (document, registry) = try await find(call)
-                let live = registry.referrers(of: document.key).filter { key in
+                let shown = registry.referrers(of: document.key).filter { key in
                     registry.uses(of: key).contains {
-                        registry[$0]?.isDeleted == false && call.allows(.describe, on: $0.subject)
+                        (call[deleted] || registry[$0]?.isDeleted == false) && call.allows(.describe, on: $0.subject)
                     }
                 }
-                return call.part(of: Set(live.map(\.id)).sorted(), range)
+                return call.part(of: Set(shown.map(\.id)).sorted(), range)
             }
         }
     }
