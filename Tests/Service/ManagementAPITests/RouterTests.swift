@@ -104,7 +104,7 @@ struct RouterTests {
     private static let failures: [(String, Int, String)] = [
         (
             "GET /v3/c//", 404,
-            "there is no such path; /apus/v1/openapi.json lists the paths, and those of REST v3 begin with /v3/clusters/c"
+            "there is no such path as /v3/c//; /apus/v1/openapi.json lists the paths, and those of REST v3 begin with /v3/clusters/c"
         ),
         ("GET /v3/d/a", 404, "cluster_id: this is cluster c"),
         ("PUT /apus/things", 405, "this path takes GET, POST"),
