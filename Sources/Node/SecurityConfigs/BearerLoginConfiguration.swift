@@ -80,7 +80,7 @@ package struct BearerLoginConfiguration {
         }
         let form = try self.clientCredentials()
         return { () throws(StartError) in
-            try Self.accessToken(in: try endpoint.read(posting: form), from: url)
+            try Self.accessToken(in: try endpoint.read(posting: form), from: endpoint.name)
         }
     }
 

@@ -22,7 +22,9 @@ package struct IssuerEndpoint: Sendable {
         }
     }
 
-    package let url: String
+    /// The URL for messages, without the parts that may be secret.
+    package let name: String
+    private let url: String
     private let authorities: WebRequest.Authorities
     /// They select the proxy.
     private let javaOptions: String
@@ -42,24 +44,35 @@ package struct IssuerEndpoint: Sendable {
         _ url: String, key: String, of owner: ConfigOwner, options: [String: String], javaOptions: String,
         log: Logger
     ) throws(StartError) {
+        let name = Self.withoutSecrets(url)
         let allowed = JavaOption.value(of: Self.allowedProperty, in: javaOptions) ?? ""
         guard allowed.split(separator: ",").contains(Substring(url)) else {
             throw owner.error(
-                "\(key)=\(url): the URL is not allowed; add it to "
+                "\(key)=\(name): the URL is not allowed; add it to "
                     + "-D\(Self.allowedProperty)= in KAFKA_OPTS")
         }
         let tls = try TLSSettings(options: options, of: owner).tls()
         guard tls.identity == nil else {
-            throw owner.error("a key store for \(url) is not supported")
+            throw owner.error("a key store for \(name) is not supported")
         }
+        self.name = name
         self.url = url
         self.javaOptions = javaOptions
         do {
             self.authorities =
                 try tls.trust == .system ? Self.authorities(of: javaOptions, log: log) : .text(tls.trust.pemText())
         } catch {
-            throw owner.error("the trust store for \(url): \(error)")
+            throw owner.error("the trust store for \(name): \(error)")
         }
+    }
+
+    /// Hides the login and the query, also of a URL that is malformed.
+    private static func withoutSecrets(_ url: String) -> String {
+        let start = url.firstRange(of: "://")?.upperBound ?? url.startIndex
+        let end = url[start...].firstIndex(of: "?") ?? url.endIndex
+        var shown = String(url[..<end])
+        if let at = url[start...].lastIndex(of: "@") { shown = "\(url[..<start])[hidden]\(url[min(at, end)..<end])" }
+        return end == url.endIndex ? shown : "\(shown)?[hidden]"
     }
 
     /// The certificates of Java's default trust store, if an option names one.
@@ -86,7 +99,7 @@ package struct IssuerEndpoint: Sendable {
         do throws(StartError) {
             return try self.follow(form)
         } catch {
-            throw StartError(.listener, "\(self.url) cannot be read: \(error.message)")
+            throw StartError(.listener, "\(self.name) cannot be read: \(error.message)")
         }
     }
 
@@ -146,7 +159,9 @@ package struct IssuerEndpoint: Sendable {
     }
 
     private static func address(of url: String) throws(StartError) -> WebAddress {
-        guard let address = WebAddress(url) else { throw StartError(.listener, "\(url) is not a valid URL") }
+        guard let address = WebAddress(url) else {
+            throw StartError(.listener, "\(Self.withoutSecrets(url)) is not a valid URL")
+        }
         return address
     }
 

@@ -42,7 +42,7 @@ package struct TLSStores {
         switch self.value(name)?.uppercased() ?? "JKS" {
         case "PEM": return true
         case "PKCS12", "JKS", "JCEKS": return false
-        case let other: throw self.owner.error("\(name)=\(other): expected PEM, PKCS12, JKS or JCEKS")
+        default: throw self.owner.error("\(name): expected PEM, PKCS12, JKS or JCEKS")
         }
     }
 }

@@ -37,7 +37,9 @@ extension Properties {
             var properties = try read()
             for override in overrides { try properties.override(override) }
             let providers = ConfigProviders(file: PropertyFile.bytes)
-            self = try providers.resolve(properties)
+            let resolved = try providers.resolve(properties)
+            try resolved.requireSeparateSecrets()
+            self = resolved
         } catch {
             throw CommandFailure("\(error)")
         }

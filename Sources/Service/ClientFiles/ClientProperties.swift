@@ -89,8 +89,7 @@ package struct ClientProperties {
         // Before Kafka 4, the handler was also in this package.
         configs[LoginCallback.key] = self[LoginCallback.key]?.replacing(".oauthbearer.secured.", with: ".oauthbearer.")
         if let handler = configs[LoginCallback.key], LoginCallback(rawValue: handler) == nil {
-            throw CommandFailure(
-                "\(LoginCallback.key) is \(handler), which is Java code; use \(LoginCallback.issued.rawValue)")
+            throw CommandFailure("\(LoginCallback.key) names Java code; use \(LoginCallback.issued.rawValue)")
         }
         let bearer = BearerLoginConfiguration(
             client: configs, options: module.options, javaOptions: JavaOption.ofProcess)
@@ -112,8 +111,11 @@ package struct ClientProperties {
         return number
     }
 
+    /// Quotes the value only if the user has typed it as an argument, because files have secrets.
     private func invalid(_ key: String, _ expected: String) -> CommandFailure {
-        CommandFailure("\(self.file): \(key) is \(self[key] ?? ""); expected \(expected)")
+        let isArgument = self.properties[key].map { $0.origin == .commandLine && $0.unresolved.isEmpty } ?? false
+        let shown = isArgument ? self[key] : nil
+        return CommandFailure("\(self.file): \(key) is \(shown ?? "invalid"); expected \(expected)")
     }
 
     /// The value of `security.protocol`.
@@ -121,7 +123,7 @@ package struct ClientProperties {
         let text = self["security.protocol"] ?? "PLAINTEXT"
         guard let security = SecurityProtocol(name: text) else {
             let names = SecurityProtocol.allCases.map(\.name).joined(separator: ", ")
-            throw CommandFailure("\(self.file): security.protocol is \(text); expected one of \(names)")
+            throw self.invalid("security.protocol", "one of \(names)")
         }
         return security
     }

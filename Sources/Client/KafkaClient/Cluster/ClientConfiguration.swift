@@ -61,6 +61,11 @@ package struct BootstrapServer: Hashable, Sendable, CustomStringConvertible {
             while trimmed.last?.isWhitespace == true { trimmed.removeLast() }
             if trimmed.isEmpty { continue }
             if let scheme = trimmed.firstRange(of: "://") { trimmed = trimmed[scheme.upperBound...] }
+            // Such an entry is not quoted, because it may contain a login or another config.
+            guard !trimmed.contains(where: { $0.isWhitespace || $0 == "@" || $0 == "=" }) else {
+                throw ClientError(
+                    .invalidArgument, "bootstrap server \(servers.count + 1) is not in the format host:port")
+            }
             guard let colon = trimmed.lastIndex(of: ":"), let port = UInt16(trimmed[trimmed.index(after: colon)...]),
                 port > 0
             else { throw ClientError(.invalidArgument, "'\(entry)' is not in the format host:port") }

@@ -50,7 +50,7 @@ package struct ConfigProviders {
             }
             guard let kind = Kind(rawValue: given.value.trimmed) else {
                 providers[name] = .failure(
-                    ConfigurationError(.unsupported, "\(key)=\(given.value): Java classes are not supported"))
+                    ConfigurationError(.unsupported, "\(key): Java classes are not supported"))
                 continue
             }
             let restriction =
@@ -99,8 +99,9 @@ package struct ConfigProviders {
             if parts.count > 1, let provider = try providers[parts[0]]?.get() {
                 let path = parts.count > 2 ? parts[1] : ""
                 guard let value = try self.value(of: parts[parts.count - 1], at: path, provider) else {
-                    throw ConfigurationError(
-                        .missingKey, "\(rest[start.lowerBound...end]) has no value or is not allowed")
+                    // A variable that has lost its brace extends over the next options, which may be secret.
+                    let variable = rest[start.lowerBound...end].prefix { !$0.isWhitespace && $0 != "\"" }
+                    throw ConfigurationError(.missingKey, "\(variable) has no value or is not allowed")
                 }
                 result += rest[..<start.lowerBound] + value
             } else {

@@ -139,7 +139,8 @@ struct BrokerConfigurationCheck {
             }
             let near = NearestName.of(property.key, among: ConfigTable.broker.keys.map(\.name))
             let hint = near.map { "; did you mean \($0)?" } ?? ""
-            warnings.append("\(property.origin): \(key) is an unknown config and is ignored\(hint)")
+            let shown = near == nil && property.mayBePieceOfSecret ? "the line" : key
+            warnings.append("\(property.origin): \(shown) is an unknown config and is ignored\(hint)")
         }
         warnings += self.layers.properties.effective.compactMap(\.encodingWarning)
         if self.layers.text("authorizer.class.name")?.trimmed.isEmpty == false, self.layers.text("super.users") == nil {

@@ -93,8 +93,10 @@ extension ConfigSettings {
             do throws(ConfigValueError) {
                 return try key.parse(key.type == .list ? Self.tidied(text) : text)
             } catch {
-                let shown = key.isSensitive ? "[hidden]" : text
-                let detail = error.detail.map { "; \($0)" } ?? ""
+                // Config providers read files with secrets.
+                let isSecret = key.isSensitive || layers.properties[name]?.unresolved.isEmpty == false
+                let shown = isSecret ? "[hidden]" : text
+                let detail = isSecret ? "" : error.detail.map { "; \($0)" } ?? ""
                 refused.append("\(layers.origin(name)): \(name)=\(shown): expected \(key.expectation)\(detail)")
                 return key.defaultValue
             }

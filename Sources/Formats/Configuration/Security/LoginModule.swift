@@ -56,9 +56,10 @@ package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
                 throw Self.malformed("JAAS config entry not terminated by semi-colon")
             }
             guard scanner.next() == .symbol("="), case .text(let value) = scanner.next() else {
+                // After a misplaced quote, the key is a part of a password.
                 throw Self.malformed(
-                    "Value not specified for key '\(key)' in JAAS config; quote values that begin with a digit or "
-                        + "contain other characters than letters, digits, '.', '-' and '_'")
+                    "Value not specified for option \(self.options.count + 1) in JAAS config; quote values that begin "
+                        + "with a digit or contain other characters than letters, digits, '.', '-' and '_'")
             }
             self.options[key] = value
         }
@@ -97,9 +98,7 @@ package struct LoginModule: Hashable, Sendable, CustomStringConvertible {
                 .missingKey, "No serviceName defined in either JAAS or Kafka config; for example serviceName=\"kafka\"")
         }
         guard names.allSatisfy({ $0 == name }) else {
-            throw ConfigurationError(
-                .conflict,
-                "Conflicting serviceName values found in JAAS and Kafka configs: \(names.joined(separator: ", "))")
+            throw ConfigurationError(.conflict, "Conflicting serviceName values found in JAAS and Kafka configs")
         }
         return name
     }

@@ -150,7 +150,7 @@ struct BearerConfiguration {
 
     private static func keys(of endpoint: IssuerEndpoint) throws(StartError) -> VerificationKeySet {
         guard let keys = VerificationKeySet(try endpoint.read()) else {
-            throw StartError(.listener, "\(endpoint.url) is not a JWK set")
+            throw StartError(.listener, "\(endpoint.name) is not a JWK set")
         }
         return keys
     }

@@ -46,6 +46,7 @@ struct SourceFiles: Sendable {
         let providers = ConfigProviders(file: self.bytes)
         let resolved = try providers.resolve(
             try PropertyFile.parse(try self.bytes(of: "\(self.directory)/\(name)"), file: name))
+        try resolved.requireSeparateSecrets()
         var values = resolved.values
         for key in ["ssl.keystore.location", "ssl.truststore.location"] {
             // The client reports a store that it needs and cannot read.
@@ -62,15 +63,11 @@ struct SourceFiles: Sendable {
         do {
             configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(servers))
         } catch {
-            throw MirrorProblem("\(name): bootstrap.servers: \(error)")
+            // The error may quote the value, and callers of the API may not read the file.
+            throw MirrorProblem("\(name): bootstrap.servers is invalid; expected host:port entries separated by commas")
         }
         configuration.clientID = properties["client.id"] ?? "apus-mirror"
-        do {
-            configuration.login = try properties.login()
-        } catch  where "\(error)".contains("JAAS config") {
-            // The parser's message may have a part of the password, and callers of the API get this one.
-            throw MirrorProblem("\(name): sasl.jaas.config is malformed; quote its values, and end it with ';'")
-        }
+        configuration.login = try properties.login()
         configuration.tls = try properties.tls().map { try TLSContextSource($0, side: .client) }
         configuration.file = name
         // Makes requests fail at once, with the cause, if the listener needs TLS or a login.

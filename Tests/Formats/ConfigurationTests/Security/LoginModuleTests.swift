@@ -41,10 +41,10 @@ struct LoginModuleTests {
 
     @Test(
         "need quotes around values that Java treats as numbers or symbols",
-        arguments: ["1234", "1s3cret", "@s3cret", ";"])
+        arguments: ["1234", "1s3cret", "@s3cret", ";", "my s3cret"])
     func unquoted(value: String) throws {
         let error = try #require(throws: ConfigurationError.self) { try LoginModule("a.B required k=\(value);") }
-        #expect(error.message.hasPrefix("Value not specified for key 'k' in JAAS config"))
+        #expect(error.message.hasPrefix("Value not specified for option \(value.contains(" ") ? 2 : 1) in JAAS"))
         #expect(!error.message.contains("s3cret"))
     }
 
