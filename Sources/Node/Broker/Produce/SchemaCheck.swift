@@ -7,6 +7,8 @@ import SchemaLanguage
 import SchemaRegistry
 
 /// Compares the schemas that the records of a batch name with one state of the registry. It does not decode their data.
+///
+/// A producer can name any schema, including those that it may not read. So a refusal tells nothing of a schema's content.
 struct SchemaCheck {
     let topic: String
     let registry: Registry
@@ -82,15 +84,19 @@ struct SchemaCheck {
         guard let name else { return .refused("names no schema") }
         guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
         if strategy == .topicName {
-            return self.objection(to: name, under: "\(self.topic)-\(field.rawValue)") ?? .validSchema
+            let subject = "\(self.topic)-\(field.rawValue)"
+            if self.isRegistered(name, under: subject) { return .validSchema }
+            return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
         }
 
         guard self.stage != .onLoop || self.catalog.hasParsed(key, in: self.registry) else { return .undecided }
-        guard let record = self.recordType(in: frame, of: key) else {
-            return .refused("has the schema with \(name), but no name of a record")
+        if let record = self.recordType(in: frame, of: key),
+            self.isRegistered(name, under: strategy == .recordName ? record.name : "\(self.topic)-\(record.name)")
+        {
+            return record.isProtobuf ? .validRecord : .validSchema
         }
-        let subject = strategy == .recordName ? record.name : "\(self.topic)-\(record.name)"
-        return self.objection(to: name, under: subject) ?? (record.isProtobuf ? .validRecord : .validSchema)
+        let prefix = strategy == .recordName ? "" : "'\(self.topic)-' followed by "
+        return self.missing(name, "which is not registered under \(prefix)the name of its record")
     }
 
     /// The type of record that `frame` selects in its schema; nil if it has no name, or the schema or frame is malformed.
@@ -107,13 +113,11 @@ struct SchemaCheck {
         }
     }
 
-    /// Nil if the schema is registered under `subject`.
-    private func objection(to name: SchemaFrame.Name, under subject: String) -> Verdict? {
+    private func isRegistered(_ name: SchemaFrame.Name, under subject: String) -> Bool {
         func isOfSubject(_ key: SchemaKey) -> Bool {
             self.registry.has(id: key.id, under: Subject(context: key.context, name: subject))
         }
-        if let key = self.registry.key(of: name, preferring: isOfSubject), isOfSubject(key) { return nil }
-        return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
+        return self.registry.key(of: name, preferring: isOfSubject).map(isOfSubject) ?? false
     }
 
     private func missing(_ name: SchemaFrame.Name, _ reason: String) -> Verdict {
