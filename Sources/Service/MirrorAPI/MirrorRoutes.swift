@@ -44,7 +44,7 @@ package final class MirrorRoutes: Sendable {
     package var all: [Route] {
         [
             self.list, self.create, self.show, self.alter, self.delete, self.pause, self.resume, self.synchronize,
-            self.promote, self.failOver, self.upstream,
+            self.promote, self.failOver, self.upstream, self.readOnlyTopics,
         ]
     }
 
@@ -126,6 +126,21 @@ package final class MirrorRoutes: Sendable {
                 let patience = Interval.seconds(Int64(call[seconds]))
                 let topics = await links.concurrentMap { await self.mirrors.upstreamTopics(of: $0, patience: patience) }
                 return Array(topics.joined()).filter { call.allows(.describe, on: .topic, $0.name) }
+            }
+        }
+    }
+
+    private var readOnlyTopics: Route {
+        Route(
+            .get, "/apus/v1/read-only-topics", id: "listReadOnlyTopics", tag: Self.tag,
+            "List the topics to which only a mirror writes."
+        ) { r in
+            r.discussion = "It needs only Describe on the topics, and waits for no other broker."
+            return r.returns(MirrorShapes.readOnlyTopic.data("ReadOnlyTopics")) { call in
+                let image = call.node.image
+                let seesMirrors = call.allows(.describe, on: .cluster)
+                let names = image.readOnlyTopics.filter { call.allows(.describe, on: .topic, $0) }
+                return names.map { (name: $0, mirror: seesMirrors ? image.mirrorTopic(named: $0)?.link : nil) }
             }
         }
     }

@@ -127,6 +127,13 @@ enum MirrorShapes {
         o.field("omissions", Self.omission.list, "What else is not as at the source.") { $0.omissions }
     }
 
+    static let readOnlyTopic = Output<(name: String, mirror: String?)>.object("ReadOnlyTopic") { o in
+        o.field("topic", .string) { $0.name }
+        o.field("mirror", .string.orNull, "The mirror that writes it. Null without Describe on the cluster.") {
+            $0.mirror
+        }
+    }
+
     static let upstream = Output<UpstreamTopic>.object("MirroredTopic") { o in
         o.field("topic", .string) { $0.name }
         o.field("state", .cases()) { $0.condition }

@@ -45,6 +45,8 @@ struct MirrorRouteTests {
             try api.play(
                 #"""
                 \#(Self.write) -> 200 message~mirror
+                GET topics/orders -> 200 read_only=true; mirror=old
+                GET read-only-topics -> 200 data.topic=[orders]; data.mirror=[old]
                 PATCH topics/orders {"partitions":2} -> 400 message~mirror
                 PATCH configs?type=topic&name=orders {"set":{"retention.ms":"1"}} -> 400 message~follows the source
                 POST topics/orders/delete-records {"all":true} -> 400 message~mirror
@@ -61,6 +63,7 @@ struct MirrorRouteTests {
             try api.play("\(promote) -> 200 step=waiting; differences.reason~stood still")
             try api.withSource { try await $0.commitOffsets([Self.orders: 3], of: "g") }
             try api.play("until \(promote) -> 200 step=promoted\n\(Self.write) -> 200 offset=3")
+            try api.play("GET topics/orders -> 200 read_only=false; mirror=null\nGET read-only-topics -> 200 data=[]")
             let commit = try api.withKafka { kafka in
                 try await kafka.request(OffsetFetchRequest(group: "g"), newest: 7).topics.first?.partitions.first
             }

@@ -29,6 +29,11 @@ extension MetadataImage {
         return found.sorted { $0.topic.name < $1.topic.name }
     }
 
+    /// The names of the topics to which clients cannot write, in order.
+    package var readOnlyTopics: [String] {
+        self.decodedMirrorTopics.map { $0.key.name }.filter { self.writers(ofTopic: $0) != .clients }.sorted()
+    }
+
     /// Clients cannot write to a topic whose mirror state this release cannot read.
     package func writers(ofTopic name: String) -> TopicWriters {
         guard let decoded = self.decodedMirrorTopics[.topic(name)] else { return .clients }

@@ -16,6 +16,13 @@ struct TopicDescription: Sendable {
     var zones: [NodeID: String]?
     /// The running reassignments of the cluster.
     var moves: [TopicPartition: RunningMove]
+    /// The mirror that makes the topic read-only.
+    var mirror: Mirror?
+
+    struct Mirror: Sendable {
+        /// Nil if the user may not describe the cluster.
+        var name: String?
+    }
 
     /// How long to wait for the controller, unless --timeout is given. Topics can be described without one.
     private static let controllerPatience = Interval.seconds(3)
@@ -76,10 +83,11 @@ struct TopicDescription: Sendable {
             let zones = try await self.zones(admin)
             let topics = try await selection.topics(admin).filter { id == nil || $0.id.description == id }
             let moves = await self.moves(of: topics, impatient, terminal)
+            let mirrors = await self.mirrors(admin, terminal)
             for topic in topics where !topic.isInternal || !parsed.has("--exclude-internal") {
                 var description = TopicDescription(
                     topic: topic, shown: [], settings: try await admin.settings(of: topic.name), offsets: [:],
-                    zones: zones, moves: moves)
+                    zones: zones, moves: moves, mirror: mirrors[topic.name])
                 if parsed.has("--topics-with-overrides"), !description.settings.contains(where: \.isOwn) { continue }
                 let shown = topic.partitions.indices.filter { index in
                     filters.allSatisfy { $0.fits(description, index) }
@@ -125,6 +133,21 @@ struct TopicDescription: Sendable {
         }
     }
 
+    /// The mirrors of the read-only topics, by topic.
+    private static func mirrors(_ admin: Admin, _ terminal: Terminal) async -> [String: Mirror] {
+        do {
+            let rows = try await RouteCall(admin: admin).json("GET", "/read-only-topics").rows
+            let pairs = rows.map { ($0.shown("topic"), Mirror(name: $0["mirror"]?.string)) }
+            return Dictionary(pairs, uniquingKeysWith: { $1 })
+        } catch let error as ClientError {
+            terminal.complain("warning: mirrors are not shown, because the broker did not list them: \(error.message)")
+            return [:]
+        } catch {
+            // Kafka, earlier releases and some brokers that cannot mirror lack the route.
+            return [:]
+        }
+    }
+
     /// The zones of brokers, if there are at least two.
     private static func zones(_ admin: Admin) async throws(ClientError) -> [NodeID: String]? {
         let brokers = try await admin.describeCluster(includesFenced: true).brokers
@@ -155,6 +178,9 @@ struct TopicDescription: Sendable {
         let replicas = self.topic.partitions.indices.map { self.replicationFactor($0) }.max() ?? 0
         var text = "Topic \(self.topic.name)  id \(self.topic.id)  partitions \(self.topic.partitions.count)"
         text += "  replicas \(replicas)"
+        if let mirror = self.mirror {
+            text += mirror.name.map { "  read-only (mirror \($0))" } ?? "  read-only (mirror)"
+        }
         if !own.isEmpty { text += "  \(own.joined(separator: " "))" }
         var columns = [
             TextTable.Column("Partition", .right), TextTable.Column("Leader", .right),
@@ -212,9 +238,11 @@ struct TopicDescription: Sendable {
             }
             return .object(members)
         }
+        let mirror = self.mirror?.name
         return .object([
             "name": .string(self.topic.name), "id": .string(self.topic.id.description),
-            "internal": .boolean(self.topic.isInternal),
+            "internal": .boolean(self.topic.isInternal), "readOnly": .boolean(self.mirror != nil),
+            "mirror": mirror.map { JSONValue.string($0) } ?? .null,
             "configs": .object(
                 self.settings.filter(\.isOwn).map {
                     .init(name: $0.name, value: $0.value.map { .string($0) } ?? .null)

@@ -23,6 +23,8 @@ struct TopicRoutes: Sendable {
     private struct Topic: Sendable {
         var image: TopicImage
         var storage: Storage
+        var isReadOnly = false
+        var mirror: String?
         var figures: TopicFigures?
         var age: Interval?
         var note: TopicNote?
@@ -40,6 +42,10 @@ struct TopicRoutes: Sendable {
         o.field("id", .string) { $0.image.id.description }
         o.field("internal", .bool) { InternalTopic.isInternal($0.image.name) }
         o.field("storage", .cases()) { $0.storage }
+        o.field("read_only", .bool, "Whether only a mirror writes to it.") { $0.isReadOnly }
+        o.field("mirror", .string.orNull, "The mirror that writes it. Null without Describe on the cluster.") {
+            $0.mirror
+        }
         o.field("partition_count", .int) { $0.image.partitions.count }
         o.field("replication_factor", .int) { $0.image.replicationFactor }
         o.field("under_replicated_partitions", .int) { $0.image.underReplicatedCount }
@@ -159,10 +165,13 @@ struct TopicRoutes: Sendable {
 
     private func describe(_ topics: [TopicImage], _ figures: ClusterFigures, _ call: Call) async -> [Topic] {
         let (notes, image) = (await self.notes(of: topics.map(\.id), call), call.node.image)
+        let seesMirrors = image.hasMirrorLinks && call.allows(.describe, on: .cluster)
         return topics.map { topic in
+            let isReadOnly = image.writers(ofTopic: topic.name) != .clients
             let known = figures.topic(topic.id)
             return Topic(
-                image: topic, storage: Self.storage(of: topic.name, image), figures: known,
+                image: topic, storage: Self.storage(of: topic.name, image), isReadOnly: isReadOnly,
+                mirror: isReadOnly && seesMirrors ? image.mirrorTopic(named: topic.name)?.link : nil, figures: known,
                 age: known == nil ? nil : figures.time.age(at: call.time),
                 note: notes.map { $0[topic.id] ?? TopicNote() })
         }
