@@ -77,6 +77,19 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     console.sees("No mirrors yet")
 
 
+def test_a_mirror_is_edited(console):
+    console.open("mirrors")
+    console.click("Create mirror")
+    console.complete("Created", preview="It copies 2 topics", name="old", source="old.properties", exclude="private",
+                     throttle="1048576")
+    console.sees("200 records copied", " a broker")
+    console.click("Edit")
+    expect(console.dialog.locator("[name=exclude]")).to_have_value("private")
+    console.complete("Saved", exclude="", throttle="")
+    expect(console.row("private")).to_be_visible(timeout=6 * TIMEOUT_MS)
+    expect(console.main).not_to_contain_text(" a broker")
+
+
 def test_late_writes_are_named_directly_after_their_producer(console):
     def with_problems(route):
         problems = {"problems": ["a producer still writes to the source"], "late_topics": ["orders"], "skipped_records": "3"}

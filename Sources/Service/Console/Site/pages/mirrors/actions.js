@@ -21,12 +21,13 @@ function excerpt(label, rows, columns, total = rows.length) {
   ];
 }
 
-/** @param {string} name @param {string} label @param {string} placeholder @returns {Field} */
-function patternField(name, label, placeholder) {
+/** @param {string} name @param {string} label @param {string} placeholder @param {string[]} lines @returns {Field} */
+function patternField(name, label, placeholder, lines = []) {
   return {
     name,
     label,
     placeholder,
+    value: lines.join("\n"),
     type: "lines",
     rows: 2,
     half: name !== "chosen",
@@ -42,33 +43,52 @@ const patterns = (text) => text.trim() ? text.trim().split(/\s*\n\s*/) : undefin
 /** @param {string} name @param {string} action @param {unknown} [body] @returns {Call} */
 const post = (name, action, body) => ({ method: "POST", path: `mirrors/${segment(name)}/${action}`, body });
 
+/** The settings that can change later. @param {API.Mirror} [mirror] @returns {Field[]} */
+const settingFields = (mirror) => [
+  {
+    name: "source",
+    label: "Client file",
+    half: !mirror,
+    required: true,
+    hint: "In apus.mirror.credentials.dir.",
+    value: mirror?.source ?? "",
+  },
+  patternField("topics", "Topics", "All", mirror?.topic_patterns),
+  patternField("exclude", "Except", "None", mirror?.exclude_patterns),
+  patternField("groups", "Groups", "None", mirror?.group_patterns ?? [".*"]),
+  {
+    name: "throttle",
+    label: "Limit for each broker",
+    half: true,
+    placeholder: "None",
+    unit: "bytes per second",
+    value: String(mirror?.throttle ?? ""),
+  },
+  { name: "acls", label: "Copy ACLs", type: "checkbox", value: mirror?.acls ? "true" : "" },
+  { name: "schemas", label: "Copy schemas", type: "checkbox", value: mirror?.schemas ? "true" : "" },
+];
+
+/** @param {Values} values */
+const settings = ({ source, topics, exclude, groups, throttle, acls, schemas }) => ({
+  source,
+  topics: patterns(topics) ?? [".*"],
+  exclude: patterns(exclude) ?? [],
+  groups: patterns(groups) ?? [],
+  throttle: integer(throttle),
+  acls: !!acls,
+  schemas: !!schemas,
+});
+
 export function createMirror() {
   /** @param {Values} values @param {true} [dry_run] @returns {Call} */
-  const call = ({ name, source, topics, exclude, throttle, acls, schemas }, dry_run) => ({
+  const call = (values, dry_run) => ({
     method: "POST",
     path: "mirrors",
-    body: {
-      name,
-      source,
-      topics: patterns(topics),
-      exclude: patterns(exclude),
-      throttle: integer(throttle),
-      acls: !!acls,
-      schemas: !!schemas,
-      dry_run,
-    },
+    body: { name: values.name, ...settings(values), dry_run },
   });
   change({
     title: "Create mirror",
-    fields: [
-      { name: "name", label: "Name", half: true, required: true },
-      { name: "source", label: "Client file", half: true, required: true, hint: "In apus.mirror.credentials.dir." },
-      patternField("topics", "Topics", "All"),
-      patternField("exclude", "Except", "None"),
-      { name: "throttle", label: "Limit for each broker", placeholder: "None", unit: "bytes per second" },
-      { name: "acls", label: "Copy ACLs", type: "checkbox" },
-      { name: "schemas", label: "Copy schemas", type: "checkbox" },
-    ],
+    fields: [{ name: "name", label: "Name", half: true, required: true }, ...settingFields()],
     submit: "Create mirror",
     preview: {
       call: (values) => call(values, true),
@@ -83,6 +103,22 @@ export function createMirror() {
       go("mirror", { name });
       return `Created ${name}.`;
     },
+  });
+}
+
+/** @param {API.Mirror} mirror */
+export function editMirror(mirror) {
+  change({
+    title: `Edit ${mirror.name}`,
+    text: "Its topics stay mirrored, whatever the patterns are. Another client file must lead to the same cluster.",
+    fields: settingFields(mirror),
+    submit: "Save",
+    call: (values) => ({
+      method: "PATCH",
+      path: `mirrors/${segment(mirror.name)}`,
+      body: { ...settings(values), no_throttle: values.throttle.trim() === "" },
+    }),
+    done: () => `Saved ${mirror.name}.`,
   });
 }
 

@@ -8,14 +8,16 @@ import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { button, heading, menu, notice, stats, tabs, topicLink } from "../../ui/widgets.js";
-import { deleteMirror, failOver, pauseMirror, promote, resumeMirror } from "./actions.js";
+import { deleteMirror, editMirror, failOver, pauseMirror, promote, resumeMirror } from "./actions.js";
 import { copyColumns, isIdle, isKnown, lagOf, omissionColumns, progressOf, stateOf } from "./figures.js";
 
 /** @param {API.Mirror} mirror */
-function actions({ name, state, paused, topics }) {
+function actions(mirror) {
+  const { name, state, paused, topics } = mirror;
   const isDone = topics.every((topic) => topic.state === "promoted");
   const isOpen = state !== "promoted";
   return [
+    isOpen && button("Edit", () => editMirror(mirror)),
     isOpen && (paused || state === "failed") && button("Resume", () => resumeMirror(name), { icon: "play" }),
     isOpen && !paused && [
       button("Pause", () => pauseMirror(name), { icon: "pause" }),
