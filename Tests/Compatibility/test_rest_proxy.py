@@ -155,6 +155,26 @@ def test_records_pass_between_the_proxy_and_kafka_clients(cluster, kind):
     instance.delete()
 
 
+def test_a_protobuf_record_has_its_default_values(cluster):
+    name = topic(cluster)
+    schema = """syntax = "proto3";
+        message Stock { enum State { NEW = 0; } int32 count = 1; bool sold = 2; repeated string tags = 3; State state = 4; }"""
+    assert send(cluster, name, [{"value": {}}], "protobuf", value_schema=schema)[0] == 200
+    instance = Instance(cluster, {"format": "protobuf"}).post("assignments", listed(name, 0))
+    assert instance.values(1) == [{"count": 0, "sold": False, "tags": [], "state": "NEW"}]
+    instance.delete()
+
+
+def test_a_fetch_gathers_its_minimum_from_all_topics_and_a_record_without_room_comes_next(cluster):
+    first, second = sorted([topic(cluster), topic(cluster)])
+    fill(cluster, first, [1, 2, 3])
+    fill(cluster, second, [10 ** 50, 4])
+    instance = Instance(cluster, MANUAL | {"fetch.min.bytes": 2}).subscribe(first, second)
+    assert [instance.values(1, timeout=60_000, max_bytes=30) for _ in range(3)] == [[1], [10 ** 50], [2, 4]]
+    assert instance.post("offsets").committed() == [2, 2]
+    instance.delete()
+
+
 def test_records_go_to_their_partitions_and_a_refused_one_fails_alone(cluster):
     name = topic(cluster, 5, config={"max.message.bytes": "2000"})
     keyed = [{"key": number} for number in range(10)]

@@ -178,6 +178,13 @@ extension Admin {
 
     /// The committed offsets of a group.
     package func committedOffsets(of group: String) async throws(ClientError) -> [TopicPartition: Offset] {
+        try await self.commits(of: group).mapValues(\.offset)
+    }
+
+    /// The committed offsets of a group, with their metadata.
+    package func commits(of group: String) async throws(ClientError)
+        -> [TopicPartition: (offset: Offset, metadata: String?)]
+    {
         let request = OffsetFetchRequest(group: group)
         let (response, _) = try await self.ask(
             coordinatorOf: group, request, newest: OffsetFetchRequest.newestByName
@@ -185,7 +192,7 @@ extension Admin {
         guard response.onlyCode == .noError else {
             throw .refused(response.onlyCode, nil, "reading the offsets of group '\(group)'")
         }
-        return response.offsets
+        return response.commits
     }
 
     /// Sets the offsets of a group without members, or as one of them.

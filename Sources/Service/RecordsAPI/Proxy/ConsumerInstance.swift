@@ -18,6 +18,8 @@ final class ConsumerInstance: Sendable {
         var readsCommitted = false
         /// Of a poll that names none.
         var wait = Interval.seconds(1)
+        /// A poll waits until the keys and values of its records have this size.
+        var bytesMin = 1
     }
 
     enum Source: Sendable {
@@ -177,7 +179,10 @@ final class ConsumerInstance: Sendable {
     }
 
     /// - Parameter given: nil for all that polls have returned.
-    func commit(_ given: [TopicPartition: Offset]?, _ call: Call, timeout: Interval? = nil) async throws(APIError) {
+    func commit(
+        _ given: [TopicPartition: Offset]?, metadata: [TopicPartition: String] = [:], _ call: Call,
+        timeout: Interval? = nil
+    ) async throws(APIError) {
         let admin = Admin(call.admin.cluster, timeout: timeout ?? call.admin.timeout)
         let (offsets, revision, identity) = self.state.withLock { state in
             let identity = state.member?.standing.identity
@@ -187,7 +192,7 @@ final class ConsumerInstance: Sendable {
         guard let offsets else { throw Self.fenced }
         guard !offsets.isEmpty else { return }
         do {
-            try await admin.commitOffsets(offsets, of: self.group, as: identity)
+            try await admin.commitOffsets(offsets, of: self.group, as: identity, metadata: metadata)
         } catch {
             let codes: [ErrorCode] = [.unknownMemberID, .illegalGeneration, .rebalanceInProgress]
             throw codes.contains { error.code == .refused($0) } ? Self.fenced : error.apiError

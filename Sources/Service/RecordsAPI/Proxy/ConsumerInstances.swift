@@ -81,6 +81,11 @@ package final class ConsumerInstances: NodeComponent {
         if startsSweeps { self.clients.loop.execute { self.sweep() } }
     }
 
+    /// - Throws: 404 unless the instance exists.
+    func require(_ name: Name) throws(APIError) {
+        guard self.state.withLock({ $0.entries[name] != nil }) else { throw Self.missing }
+    }
+
     /// The instance does not expire while `body` runs.
     func use<Value>(_ name: Name, _ call: Call, _ body: (ConsumerInstance) async throws -> Value) async throws -> Value
     {

@@ -34,12 +34,28 @@ struct ConsumerRoutes: Sendable {
         return { TopicPartition(topic: $0[topic], partition: $0[partition]) }
     }.list(0...Self.partitionsMax)
 
-    private static let offsets = Input<(TopicPartition, Offset)>.object("ProxyOffset") { o in
+    private struct Commit: Sendable {
+        let offset: Offset
+        let metadata: String?
+    }
+
+    private static let offsets = Input<(TopicPartition, Commit)>.object("ProxyOffset") { o in
         let topic = o.field("topic", .topic)
         let partition = o.field("partition", .partition)
         let offset = o.field("offset", .int64(0...Int64.max - 1))
-        _ = o.field("metadata", optional: .text(0...0), "It must be empty, because it is not stored.")
-        return { (TopicPartition(topic: $0[topic], partition: $0[partition]), Offset($0[offset])) }
+        let metadata = o.field("metadata", optional: .string, "A commit stores it. As in Kafka, a seek does not.")
+        return { v in
+            let commit = Commit(offset: Offset(v[offset]), metadata: v[metadata])
+            return (TopicPartition(topic: v[topic], partition: v[partition]), commit)
+        }
+    }.list(0...Self.partitionsMax).map { Dictionary($0) { $1 } }
+
+    private static let times = Input<(TopicPartition, StartPosition)>.object("ProxyTimestamp") { o in
+        let topic = o.field("topic", .topic)
+        let partition = o.field("partition", .partition)
+        let time = o.field("timestamp", .time)
+        _ = o.field("metadata", optional: .string, "As in Kafka, a seek does not store it.")
+        return { (TopicPartition(topic: $0[topic], partition: $0[partition]), .timestamp($0[time])) }
     }.list(0...Self.partitionsMax).map { Dictionary($0) { $1 } }
 
     private static let partitionOutput = Output<TopicPartition>.groupPartition
@@ -51,6 +67,7 @@ struct ConsumerRoutes: Sendable {
     ) -> Route {
         Route(proxy: method, Self.path + tail, id: id, summary) { r in
             let name = r.instanceName()
+            r.authorize { try self.instances.require(name($0)) }
             let handle = declare(&r)
             let run = { @Sendable (call: Call) in
                 try await self.instances.use(name(call), call) {
@@ -80,11 +97,11 @@ struct ConsumerRoutes: Sendable {
             "Create a consumer instance on this broker."
         ) { r in
             let group = r.path("group_name", .text(1...Int(Int16.max)))
+            r.authorize { try $0.require(.read, on: .group, $0[group]) }
             let name = r.field("name", optional: .text(1...255), "Default: a random one.")
             let id = r.field("id", optional: .text(1...255), "The same as name.")
             let settings = Self.settings(&r)
             return r.returns(output) { call in
-                try call.require(.read, on: .group, call[group])
                 var random = SystemRandomNumberGenerator()
                 let chosen = call[name] ?? call[id] ?? "rest-consumer-\(KafkaUUID.random(using: &random))"
                 try self.instances.create(.init(chosen, in: call[group], call), settings(call), call)
@@ -105,7 +122,7 @@ struct ConsumerRoutes: Sendable {
         ])
         let reset = r.field("auto.offset.reset", resets, default: usual.reset, "Default: latest.")
         // Clients send booleans and numbers also as strings.
-        let flag = Input<JSONValue>.json.map { json throws(APIError) in
+        let flag = Input<JSONValue>.json.limited(toValues: 10).map { json throws(APIError) in
             guard let value = Bool((json.string ?? json.text).lowercased()) else {
                 throw .invalid("must be true or false")
             }
@@ -117,16 +134,21 @@ struct ConsumerRoutes: Sendable {
             "isolation.level", .oneOf(["read_committed": true, "read_uncommitted": false]),
             default: usual.readsCommitted,
             "Default: read_uncommitted.")
+        let milliseconds = Input<Int64>.int64(0...Int64(Int32.max)).map { Interval.milliseconds($0) }
         let wait = r.field(
-            "consumer.request.timeout.ms", .int64(0...Int64(Int32.max)), default: usual.wait.milliseconds,
+            "consumer.request.timeout.ms", optional: milliseconds,
             "How long a fetch without timeout waits; default: 1000, at most \(Self.waitMax).")
-        _ = r.field(
-            "fetch.min.bytes", optional: .int64(-1...1), "At most 1: a fetch returns as soon as it has a record.")
+        let waitAlias = r.field("requestWaitMs", milliseconds, default: usual.wait, "The same.")
+        let size = Input<Int64>.int64(-1...Int64(Int32.max)).map { Int($0) }
+        let bytesMin = r.field(
+            "fetch.min.bytes", optional: size, "A fetch waits for keys and values of this size; default: any record.")
+        let bytesMinAlias = r.field("responseMinBytes", size, default: usual.bytesMin, "The same.")
         return { call in
             ConsumerInstance.Settings(
                 format: call[format], reset: call[reset],
                 commitsAutomatically: call[commits] ?? call[kafkasCommits] ?? true,
-                readsCommitted: call[isolation], wait: .milliseconds(call[wait]))
+                readsCommitted: call[isolation], wait: call[wait] ?? call[waitAlias],
+                bytesMin: call[bytesMin] ?? call[bytesMinAlias])
         }
     }
 
@@ -208,8 +230,15 @@ struct ConsumerRoutes: Sendable {
 
     private var seek: Route {
         self.change(.post, "/positions", id: "proxySeek", "Set the offsets that the next fetch begins at.") { r in
-            let offsets = r.field("offsets", Self.offsets)
-            return { try $0.seek($1[offsets], in: $1.node.image) }
+            let offsets = r.field("offsets", Self.offsets, default: [:])
+            let times = r.field(
+                "timestamps", Self.times, default: [:],
+                "Moves to the first record from a time on, or else to the end. A time overrides an offset.")
+            return { instance, call in
+                let image = call.node.image
+                let found = try await Self.lookUp(call[times], for: instance, call)
+                try instance.seek(call[offsets].mapValues(\.offset).merging(found) { $1 }, in: image)
+            }
         }
     }
 
@@ -218,36 +247,49 @@ struct ConsumerRoutes: Sendable {
             let partitions = r.field("partitions", Self.partitions, "Empty for all of the instance.")
             return { instance, call in
                 let wanted = call[partitions].isEmpty ? instance.positions.partitions : call[partitions]
-                for partition in wanted { _ = try call.proxiedTopic(of: partition) }
                 let image = call.node.image
-                let found = try await call.admin.listOffsets(
-                    Dictionary(wanted.map { ($0, edge) }) { $1 }, readsCommitted: instance.settings.readsCommitted)
-                try instance.seek(found.mapValues(\.offset), in: image)
+                let found = try await Self.lookUp(Dictionary(wanted.map { ($0, edge) }) { $1 }, for: instance, call)
+                try instance.seek(found, in: image)
             }
         }
+    }
+
+    /// The offsets of positions. A time after the last record stands for the end of its partition.
+    private static func lookUp(
+        _ positions: [TopicPartition: StartPosition], for instance: ConsumerInstance, _ call: Call
+    ) async throws -> [TopicPartition: Offset] {
+        for partition in positions.keys.sorted() { _ = try call.proxiedTopic(of: partition) }
+        let readsCommitted = instance.settings.readsCommitted
+        // The ends come first, so that a record that arrives between the two requests is not skipped.
+        let timed = positions.filter { $0.value != .earliest && $0.value != .latest }
+        let ends = try await call.admin.listOffsets(timed.mapValues { _ in .latest }, readsCommitted: readsCommitted)
+        let found = try await call.admin.listOffsets(positions, readsCommitted: readsCommitted)
+        return found.merging(ends) { first, end in first.offset >= 0 ? first : end }.mapValues(\.offset)
     }
 
     private var commit: Route {
         self.route(.post, "/offsets", id: "proxyCommit", "Commit offsets.", returning: Self.partitionOutput.list) { r in
             r.discussion = "The response is an empty list."
+            _ = r.query("async", optional: .string, "With any value, the response follows the commit.")
             let offsets = r.field(
-                "offsets", optional: Self.offsets,
+                "offsets", Self.offsets, default: [:],
                 "Of the last records that are processed; the group gets the next ones. Default: all that were fetched.")
             return { instance, call in
-                try await instance.commit(
-                    call[offsets].flatMap { $0.isEmpty ? nil : $0.mapValues { $0 + 1 } }, call)
+                let given = call[offsets]
+                let next: [TopicPartition: Offset] = given.mapValues { $0.offset + 1 }
+                try await instance.commit(next.isEmpty ? nil : next, metadata: given.compactMapValues(\.metadata), call)
                 return []
             }
         }
     }
 
     private var committed: Route {
-        let entry = Output<(TopicPartition, Offset)>.object("ProxyCommittedOffset") { o in
+        let entry = Output<(TopicPartition, Commit)>.object("ProxyCommittedOffset") { o in
             o.include(Self.partitionOutput) { $0.0 }
-            o.field("offset", .number64) { $0.1.rawValue }
-            o.field("metadata", .string, "Always empty.") { _ in "" }
+            o.field("offset", .number64) { $0.1.offset.rawValue }
+            o.field("metadata", .string) { $0.1.metadata ?? "" }
         }
-        let output = Output<[(TopicPartition, Offset)]>.object("ProxyCommittedOffsets") {
+        let output = Output<[(TopicPartition, Commit)]>.object("ProxyCommittedOffsets") {
             $0.field("offsets", entry.list) { $0 }
         }
         let body = Input<[TopicPartition]>.object("ProxyPartitions") { o in
@@ -260,11 +302,12 @@ struct ConsumerRoutes: Sendable {
             r.discussion = "A body with partitions, as for an assignment, selects some."
             return { instance, call in
                 let bytes = try await call.exchange.readBody()
-                let wanted = bytes.isEmpty ? nil : Set(try body.value(of: bytes))
-                return try await call.admin.committedOffsets(of: instance.group)
-                    .filter { $0.value >= 0 && wanted?.contains($0.key) != false }.sorted { $0.key < $1.key }.map {
-                        ($0, $1)
-                    }
+                let wanted = bytes.isEmpty ? nil : Set(try await call.parse(bytes, as: body))
+                let commits = try await call.admin.commits(of: instance.group)
+                    .filter { $0.value.offset >= 0 && wanted?.contains($0.key) != false }
+                return commits.sorted { $0.key < $1.key }.map {
+                    ($0.key, Commit(offset: $0.value.offset, metadata: $0.value.metadata))
+                }
             }
         }
     }
@@ -273,7 +316,7 @@ struct ConsumerRoutes: Sendable {
 
     private var records: Route {
         let json = Output<[UInt8]>(schema: .anything) { $1.raw($0) }
-        let output = Output<InstancePoll.Polled>.object("ProxyConsumerRecord") { o in
+        let output = Output<PolledRecords.Record>.object("ProxyConsumerRecord") { o in
             o.field("topic", .string) { $0.topic }
             o.field("key", json) { $0.key }
             o.field("value", json) { $0.value }
@@ -286,7 +329,7 @@ struct ConsumerRoutes: Sendable {
                 "timeout", .int(-1...Int(Int32.max)), default: -1, "The milliseconds to wait for a record.")
             let size = r.query(
                 "max_bytes", .int64(-1...Int64.max), default: -1,
-                "Of the keys and values, and 200 for each record. The first record may be larger.")
+                "Of the keys and values in the response. The first record may be larger.")
             let reply = r.response(output.list)
             return r.handles { call in
                 guard call.exchange.method == "GET" else {
@@ -304,7 +347,7 @@ struct ConsumerRoutes: Sendable {
     }
 
     private func poll(_ instance: ConsumerInstance, bytesMax: Int64, waiting wait: Interval, _ call: Call) async throws
-        -> [InstancePoll.Polled]
+        -> [PolledRecords.Record]
     {
         let format = instance.settings.format
         let accepted = EmbeddedFormat.named(in: call.exchange.header("accept"))

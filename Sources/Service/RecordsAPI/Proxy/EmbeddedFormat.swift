@@ -48,7 +48,7 @@ enum EmbeddedFormat: String, CaseIterable, Sendable {
             guard let frame = part.frame, let decoder else {
                 throw SchemaError(.invalidData, "it names no schema of the registry")
             }
-            return try decoder.decode(frame).json.get()
+            return try decoder.decode(frame, style: .complete).json.get()
         }
     }
 }

@@ -7,18 +7,18 @@ import SchemaAPI
 import SchemaCatalog
 import SchemaLanguage
 
-/// One request for the records of a consumer instance. It returns those of one topic, and the topics take turns.
-struct InstancePoll {
-    struct Polled: Sendable {
-        let topic: String
-        let partition: PartitionIndex
-        let offset: Offset
-        /// JSON.
-        let key: [UInt8]
-        let value: [UInt8]
-    }
-
+/// One request for the records of a consumer instance. Each round reads records of one topic, and the topics take turns.
+struct InstancePoll: Sendable {
     private typealias Positions = [TopicPartition: InstancePositions.Position]
+
+    /// The result of turning the records of a read into JSON.
+    private struct Converted: Sendable {
+        var polled: PolledRecords
+        /// The first record of each partition that the response does not have.
+        var firstOmitted: [PartitionIndex: FoundRecord] = [:]
+        /// Of the first record that does not fit the format.
+        var failure: APIError?
+    }
 
     let instance: ConsumerInstance
     let bytesMax: Int
@@ -30,57 +30,98 @@ struct InstancePoll {
     private static let pauseMilliseconds: Int64 = 10
     /// The longest wait at a leader, during which a rebalance or a seek is not noticed.
     private static let fetchWaitMax = Interval.milliseconds(500)
-    private static let recordsMax = 10_000
 
     private var now: Instant { self.call.admin.cluster.now }
 
     /// The memory for the response is claimed when it returns.
-    func run(waiting wait: Interval) async throws -> [Polled] {
+    func run(waiting wait: Interval) async throws -> [PolledRecords.Record] {
         let deadline = self.now + wait
         await self.instance.commitIfAlone(self.call)
         try await self.instance.rejoinIfNeeded(self.call)
+        var claimedSize = 0
         while true {
             let copy = self.instance.positions
-            let next = self.now + .milliseconds(Self.pauseMilliseconds * Int64(max(copy.turns.count, 5)))
-            let records = try await self.round(from: copy, until: deadline)
+            let next = self.now + Self.pause(for: copy)
+            let records = try await self.gather(from: copy, until: deadline, claimedSize: &claimedSize)
             guard records.isEmpty, self.now < deadline else { return records }
-            if self.now < next { try await self.call.admin.cluster.sleep(for: min(next, deadline) - self.now) }
+            try await self.sleep(until: min(next, deadline))
         }
     }
 
+    private static func pause(for copy: InstancePositions) -> Interval {
+        .milliseconds(Self.pauseMilliseconds * Int64(max(copy.turns.count, 5)))
+    }
+
+    private func sleep(until end: Instant) async throws {
+        let left = end - self.now
+        if left > .zero { try await self.call.admin.cluster.sleep(for: left) }
+    }
+
+    /// Reads one round, and further rounds while it has some records but too few. Only then does the instance move on.
+    ///
+    /// - Returns: no records if a rebalance, a seek or another poll has changed the positions meanwhile.
+    private func gather(from start: InstancePositions, until deadline: Instant, claimedSize: inout Int) async throws
+        -> [PolledRecords.Record]
+    {
+        var copy = start
+        var polled = PolledRecords(bytesMin: self.instance.settings.bytesMin, bytesMax: self.bytesMax)
+        while self.instance.positions.revision == start.revision {
+            let next = self.now + Self.pause(for: copy)
+            var progress = InstancePositions.Progress(revision: copy.revision, positions: try await self.resolved(copy))
+            let failure = try await self.round(of: copy, &progress, into: &polled, until: deadline)
+            // After the positions have moved, nothing may keep the response from the client.
+            if polled.responseSize > max(claimedSize, Call.pieceSize) {
+                try await self.call.exchange.reserveResponse(polled.responseSize - claimedSize)
+                claimedSize = polled.responseSize
+            }
+            try Task.checkCancellation()
+            if polled.records.isEmpty || polled.isEnough || failure != nil || self.now >= deadline {
+                progress.revision = start.revision
+                progress.hasRecords = !polled.records.isEmpty
+                guard self.instance.advance(progress) else { return [] }
+                if polled.records.isEmpty, let failure { throw failure }
+                return polled.records
+            }
+            _ = copy.advance(progress)
+            if !progress.hasRecords { try await self.sleep(until: min(next, deadline)) }
+        }
+        return []
+    }
+
     /// Reads the topics until one has records.
-    private func round(from copy: InstancePositions, until deadline: Instant) async throws -> [Polled] {
-        var progress = InstancePositions.Progress(revision: copy.revision, positions: try await self.resolved(copy))
+    ///
+    /// - Returns: a failure that will not pass.
+    private func round(
+        of copy: InstancePositions, _ progress: inout InstancePositions.Progress, into polled: inout PolledRecords,
+        until deadline: Instant
+    ) async throws -> APIError? {
         let turns = copy.turns
         let wait = turns.count == 1 ? min(max(deadline - self.now, .zero), Self.fetchWaitMax) : .zero
-        var records: [Polled] = []
+        let countBefore = polled.records.count
         var failure: APIError?
         for (name, partitions) in turns {
-            guard records.isEmpty, progress.lastTopic == nil || self.now < deadline + Self.fetchWaitMax else { break }
-            progress.lastTopic = name
+            guard progress.lastTopic == nil || self.now < deadline + Self.fetchWaitMax else { break }
+            let formerTopic = exchange(&progress.lastTopic, with: name)
             guard let topic = self.call.node.image.topic(named: name) else { continue }
             var left = partitions
             // The backlog behind a record that does not fit can fill a whole read.
-            while records.isEmpty, !left.isEmpty {
+            while !left.isEmpty {
                 do {
-                    let outcome = try await self.read(left, of: topic, &progress.positions, waiting: wait)
-                    records = outcome.records
+                    let outcome = try await self.read(left, of: topic, &progress.positions, into: &polled, waiting: wait)
                     failure = failure ?? outcome.failure
                     left = outcome.stopped.isEmpty ? [] : left.filter { !outcome.stopped.contains($0) }
                 } catch let error as APIError {
                     failure = failure ?? error
                     left = []
                 }
+                progress.hasRecords = polled.records.count > countBefore
+                guard progress.hasRecords || polled.isFull else { continue }
+                // A topic whose record found no room keeps its turn.
+                if !progress.hasRecords { progress.lastTopic = formerTopic ?? turns.last?.topic }
+                return failure
             }
         }
-        progress.hasRecords = !records.isEmpty
-        // After the positions have moved, nothing may keep the response from the client.
-        let size = records.reduce(0) { $0 + $1.topic.utf8.count + $1.key.count + $1.value.count + 100 }
-        if size > Call.pieceSize { try await self.call.exchange.reserveResponse(size) }
-        try Task.checkCancellation()
-        guard self.instance.advance(progress) else { return [] }
-        if records.isEmpty, let failure { throw failure }
-        return records
+        return failure
     }
 
     /// The positions with the committed offsets, or the ends that `auto.offset.reset` names, for partitions without one.
@@ -114,17 +155,18 @@ struct InstancePoll {
         return positions
     }
 
-    /// - Returns: also a failure that will not pass, and the partitions whose position stays before a record that was read.
+    /// - Returns: a failure that will not pass, and the partitions whose position stays before a record that was read.
     private func read(
-        _ partitions: [PartitionIndex], of topic: TopicImage, _ positions: inout Positions, waiting wait: Interval
-    ) async throws -> (records: [Polled], failure: APIError?, stopped: Set<PartitionIndex>) {
+        _ partitions: [PartitionIndex], of topic: TopicImage, _ positions: inout Positions,
+        into polled: inout PolledRecords, waiting wait: Interval
+    ) async throws -> (failure: APIError?, stopped: Set<PartitionIndex>) {
         func name(_ partition: PartitionIndex) -> TopicPartition {
             TopicPartition(topic: topic.name, partition: partition)
         }
         let settings = self.instance.settings
         var form = FoundRecord.Form()
         form.decodes = settings.format.ofRecords.schemaFormat != nil
-        let fetchBytes = max(32 << 10, min(self.bytesMax, PartitionReader.fetchBytesMax) / partitions.count)
+        let fetchBytes = max(32 << 10, min(polled.bytesLeft, PartitionReader.fetchBytesMax) / partitions.count)
         let readers = partitions.compactMap { partition -> PartitionReader? in
             // The topic may have been created again since the round began.
             guard let position = positions[name(partition)], position.topic == topic.id else { return nil }
@@ -134,49 +176,54 @@ struct InstancePoll {
         }
         let scan = BatchScan(
             filter: RecordFilter(), form: form, isBackward: false, readsCommitted: settings.readsCommitted,
-            limit: Self.recordsMax)
+            limit: polled.countLeft)
         var read = TopicRead(
             leaders: TopicLeaders(topic, self.call), threads: self.threads, scan: scan, readers: readers)
-        read.bytesMax = min(self.bytesMax, read.bytesMax)
+        read.bytesMax = min(polled.bytesLeft, read.bytesMax)
         _ = try await read.run(waiting: wait)
 
-        var failure = read.readers.compactMap(\.failure).first { $0.status < 500 }
         let isCurrent = await self.schemas.catchUp(with: read.records)
-        let decoder = self.schemas.decoder(for: topic.name, self.call)
+        let work: @Sendable () -> Converted = { [records = read.records, before = polled] in
+            self.convert(records, of: topic.name, after: before)
+        }
+        // The positions move only afterwards, because the threads may refuse the work.
+        let converted = form.decodes && !read.records.isEmpty ? try await read.compute(work) : work()
+        polled = converted.polled
         for cursor in read.readers.map(\.cursor) {
             positions[name(cursor.partition)] = .init(offset: cursor.offset, epoch: cursor.epoch, topic: topic.id)
         }
-        var records: [Polled] = []
-        var left = self.bytesMax
-        var stopped: Set<PartitionIndex> = []
-        for record in read.records where !stopped.contains(record.partition) {
+        for (partition, record) in converted.firstOmitted {
+            positions[name(partition)] = .init(offset: record.offset, epoch: record.epoch, topic: topic.id)
+        }
+        let refusal = read.readers.compactMap(\.failure).first { $0.status < 500 }
+        let mismatch = converted.failure.map {
+            isCurrent ? $0 : APIError.unavailable("The schema registry does not respond. Fetch again.")
+        }
+        return (refusal ?? mismatch, Set(converted.firstOmitted.keys))
+    }
+
+    private func convert(_ records: [FoundRecord], of topic: String, after polled: PolledRecords) -> Converted {
+        let format = self.instance.settings.format
+        let decoder = self.schemas.decoder(for: topic, self.call)
+        var result = Converted(polled: polled)
+        for record in records where result.firstOmitted[record.partition] == nil {
             do throws(SchemaError) {
-                if left > 0 {
-                    let key = try settings.format.json(of: record.key, decoder)
-                    let value = try settings.format.json(of: record.value, decoder)
-                    left -= key.count + value.count
-                    if left >= 0 || records.isEmpty {
-                        records.append(
-                            Polled(
-                                topic: topic.name, partition: record.partition, offset: record.offset, key: key,
-                                value: value))
-                        continue
-                    }
+                if !result.polled.isFull {
+                    let entry = PolledRecords.Record(
+                        topic: topic, partition: record.partition, offset: record.offset,
+                        key: try format.json(of: record.key, decoder), value: try format.json(of: record.value, decoder))
+                    let storedSize = (record.key?.size ?? 0) + (record.value?.size ?? 0)
+                    if result.polled.append(entry, storedSize: storedSize) { continue }
                 }
             } catch {
-                if !isCurrent {
-                    failure = failure ?? .unavailable("The schema registry does not respond. Fetch again.")
-                }
-                failure =
-                    failure
-                    ?? APIError(
-                        status: 422, code: 42203,
-                        "The key or the value at offset \(record.offset) of \(name(record.partition)) is not \(settings.format.rawValue): "
-                            + "\(error). Skip it with POST positions, or read it with the format binary.")
+                let partition = TopicPartition(topic: topic, partition: record.partition)
+                let reason =
+                    "The key or the value at offset \(record.offset) of \(partition) is not \(format.rawValue): "
+                    + "\(error). Skip it with POST positions, or read it with the format binary."
+                result.failure = result.failure ?? APIError(status: 422, code: 42203, reason)
             }
-            stopped.insert(record.partition)
-            positions[name(record.partition)] = .init(offset: record.offset, epoch: record.epoch, topic: topic.id)
+            result.firstOmitted[record.partition] = record
         }
-        return (records, failure, stopped)
+        return result
     }
 }

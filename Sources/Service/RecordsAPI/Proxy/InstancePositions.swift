@@ -61,10 +61,10 @@ struct InstancePositions: Sendable {
         let partition: TopicPartition
     }
 
-    /// What one round of a poll has read.
+    /// What a poll, or one of its rounds, has read.
     struct Progress {
         /// Of the copy with which it began.
-        let revision: Int
+        var revision: Int
         var positions: [TopicPartition: Position]
         var lastTopic: String?
         var hasRecords = false

@@ -53,7 +53,7 @@ struct ProxyProduceRoutes: Sendable {
     private static let entry = Input<Entry>.object("ProxyRecord") { o in
         let key = o.field("key", optional: .rawJSON)
         let value = o.field("value", optional: .rawJSON)
-        let partition = o.field("partition", optional: .partition, "Default: by the key.")
+        let partition = o.field("partition", optional: .partition, "Default: the partition in the path, or by the key.")
         return { Entry(key: $0[key], value: $0[value], partition: $0[partition]) }
     }
 
@@ -83,16 +83,16 @@ struct ProxyProduceRoutes: Sendable {
                 "Content-Type names the format, as in \(EmbeddedFormat.json.mediaType); the default is binary."
             let name = r.path("topic_name", .topic)
             let index = hasPartition ? r.path("partition_id", .partition) : nil
+            r.authorize { try $0.require(.write, on: .topic, try $0.proxiedTopic(named: $0[name]).name) }
             let keys = SchemaFields("key", &r)
             let values = SchemaFields("value", &r)
             let entries = r.field("records", Self.entry.list(1...ProduceRoutes.recordsMax))
             return r.returns(Self.output) { call in
                 let topic = try call.proxiedTopic(named: call[name])
-                try call.require(.write, on: .topic, topic.name)
                 let format = EmbeddedFormat.named(in: call.exchange.header("content-type")).first ?? .binary
                 let given = try call[entries].enumerated().map { place, entry in
                     var record = NewRecord()
-                    record.partition = index.map { call[$0] } ?? entry.partition
+                    record.partition = entry.partition ?? index.map { call[$0] }
                     if let partition = record.partition, topic[partition] == nil {
                         _ = try call.proxiedTopic(of: TopicPartition(topic: topic.name, partition: partition))
                     }
