@@ -79,7 +79,7 @@ def test_a_topic_has_the_fields_and_links_of_rest_v3(api):
         "kind": "KafkaTopic", "metadata": {"self": url, "resource_name": f"crn:///kafka={cluster_id}/topic=shape"},
         "cluster_id": cluster_id, "topic_name": "shape", "is_internal": False, "replication_factor": 3, "partitions_count": 2,
         "partitions": {"related": f"{url}/partitions"}, "configs": {"related": f"{url}/configs"},
-        "partition_reassignments": {"related": f"{url}/partitions/-/reassignment"}}
+        "partition_reassignments": {"related": f"{url}/partitions/-/reassignment"}, "authorized_operations": []}
     assert api.request("POST", f"{base}/topics", draft | {"validate_only": True}) == (200, expected)
     assert api.request("GET", f"{base}/topics/shape")[1]["error_code"] == 40403
     assert api.request("POST", f"{base}/topics", draft) == (201, expected)

@@ -14,7 +14,7 @@ struct V3TopicRoutes: Sendable {
         var isInternal: Bool
         var replicationFactor: Int
         var partitionCount: Int
-        var operations: [String]?
+        var operations: [String] = []
     }
 
     /// Stands for the name in a template. JSON does not escape it, and no URL or name has it.
@@ -28,7 +28,7 @@ struct V3TopicRoutes: Sendable {
         o.link("partitions", below: "/partitions")
         o.link("configs", below: "/configs")
         o.link("partition_reassignments", below: "/partitions/-/reassignment")
-        o.optional("authorized_operations", .string.list) { $0.operations }
+        o.field("authorized_operations", .string.list) { $0.operations }
     }
 
     private static func locate(_ cluster: V3Location, _ topic: Topic) -> V3Location {
@@ -42,21 +42,31 @@ struct V3TopicRoutes: Sendable {
             replicationFactor: image.replicationFactor, partitionCount: image.partitions.count)
     }
 
+    private static func operations(on name: String, _ call: Call) -> [String] {
+        let known: [AccessOperation] = [
+            .read, .write, .create, .delete, .alter, .describe, .describeConfigs, .alterConfigs,
+        ]
+        return known.filter { call.allows($0, on: .topic, name) }.map(\.description)
+    }
+
     var all: [Route] { [self.list, Self.create, Self.get, Self.grow, Self.delete] }
 
-    /// Topics with the same counts differ only in their name, so each is copied from a template.
+    /// Topics with the same counts and operations differ only in their name, so each is copied from a template.
     private var list: Route {
         let filled = Output<(template: [[UInt8]], name: String)>(schema: Self.topic.output.schema) { item, writer in
             writer.raw(item.template, joinedBy: item.name)
         }
         return V3.route(.get, "/topics", id: "listKafkaTopics", tag: "Topics", "List the topics that are not internal.")
         { r in
-            r.returnsList(V3.listHead(Self.topic.kind), of: filled) { call in
+            // Confluent spells this parameter differently for the list and for one topic.
+            let hasOperations = r.query("includeAuthorizedOperations", .bool, default: false)
+            return r.returnsList(V3.listHead(Self.topic.kind), of: filled) { call in
                 let cluster = V3Location(call)
                 var templates: [Topic: [[UInt8]]] = [:]
                 let items = self.topicCounts.counts(for: call).topics.compactMap { image -> ([[UInt8]], String)? in
                     var topic = Self.topic(image)
                     guard !topic.isInternal else { return nil }
+                    if call[hasOperations] { topic.operations = Self.operations(on: image.name, call) }
                     // This is the only name that differs in a URL.
                     if topic.name != "-" { topic.name = Self.marker }
                     if let template = templates[topic] { return (template, image.name) }
@@ -157,11 +167,7 @@ struct V3TopicRoutes: Sendable {
         let (name, hasOperations) = (r.topicName(), r.query("include_authorized_operations", .bool, default: false))
         return r.returns(Self.topic) { call in
             var topic = Self.topic(try call.topic(named: call[name]))
-            guard call[hasOperations] else { return topic }
-            let known: [AccessOperation] = [
-                .read, .write, .create, .delete, .alter, .describe, .describeConfigs, .alterConfigs,
-            ]
-            topic.operations = known.filter { call.allows($0, on: .topic, call[name]) }.map(\.description)
+            if call[hasOperations] { topic.operations = Self.operations(on: topic.name, call) }
             return topic
         }
     }

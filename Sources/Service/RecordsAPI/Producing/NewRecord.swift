@@ -23,6 +23,7 @@ struct NewRecord: Sendable {
         /// Set while the bytes are JSON that a schema has yet to encode.
         var choice: SchemaChoice?
         var schemaID: Int32?
+        var origin: SchemaOrigin?
     }
 
     enum Format: String, CaseIterable, Sendable {
@@ -173,6 +174,12 @@ extension NewRecord {
         }
         guard seen.contains(1) || !namesSchema && format?.schemaFormat == nil else {
             throw .invalid("is required with a schema", field: "data")
+        }
+        guard choice.text == nil || choice.version == nil else {
+            throw .invalid("cannot be combined with schema", field: "schema_version")
+        }
+        guard choice.subject == nil || choice.strategy == nil else {
+            throw .invalid("cannot be combined with subject", field: "subject_name_strategy")
         }
         if let early {
             var again = BodyReader(early)

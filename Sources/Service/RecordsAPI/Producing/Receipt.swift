@@ -20,11 +20,13 @@ struct Receipt: Sendable {
         var format: NewRecord.Format
         var count: Int
         var schemaID: Int32?
+        var origin: SchemaOrigin?
 
         init(_ payload: NewRecord.Payload) {
             self.format = payload.format
             self.count = payload.bytes.count
             self.schemaID = payload.schemaID
+            self.origin = payload.origin
         }
     }
 
@@ -34,6 +36,8 @@ struct Receipt: Sendable {
         o.field("type", .cases()) { $0.format }
         o.field("size", .int) { $0.count }
         o.optional("schema_id", .int32) { $0.schemaID }
+        o.optional("subject", .string) { $0.origin?.subject }
+        o.optional("schema_version", .int32) { $0.origin?.version }
     }
 
     private static let members = Output<Receipt>.object("ProduceOutcome") { o in
@@ -70,6 +74,19 @@ extension Receipt {
     /// Claims the memory for receipts before their records are written, because a refusal would come too late afterwards.
     static func reserve(_ count: Int, for leaders: TopicLeaders, _ call: Call) async throws(APIError) {
         try await call.exchange.reserveResponse(count * (250 + leaders.name.utf8.count))
+    }
+
+    /// `reserve` for the receipts of REST v3, which also name subjects. The records must not be encoded yet.
+    static func reserve(_ items: [Result<NewRecord, APIError>], for leaders: TopicLeaders, _ call: Call)
+        async throws(APIError)
+    {
+        try await Self.reserve(items.count, for: leaders, call)
+        var size = 0
+        for case .success(let record) in items {
+            size += record.key?.choice?.originSize(topic: leaders.name) ?? 0
+            size += record.value?.choice?.originSize(topic: leaders.name) ?? 0
+        }
+        if size > 0 { try await call.exchange.reserveResponse(size) }
     }
 
     /// Writes the valid records, and returns a receipt for each item.
