@@ -9,27 +9,15 @@ final class SchemaOrigin: Sendable {
     let subject: String
     let version: Int32
 
-    private init(_ subject: Subject, _ version: SubjectVersion) {
-        self.subject = subject.description
-        self.version = version.number
-    }
-
-    /// Returns nil if the subject lacks the schema, or if the caller may not describe the subject.
-    static func find(
-        _ key: SchemaKey, under named: Subject?, _ choice: SchemaChoice, in registry: Registry,
-        _ access: RegistryAccess, _ call: Call
-    ) async throws -> SchemaOrigin? {
-        guard let named else { return nil }
+    /// Fails if the subject lacks the schema, or if the caller may not describe the subject.
+    ///
+    /// - Parameter number: the version that the request names, since several versions can have one schema.
+    init?(_ key: SchemaKey, under named: Subject, number: Int32?, in registry: Registry, _ call: Call) {
         let subject = named.in(key.context)
-        guard call.allows(.describe, on: subject) else { return nil }
-        func origin(in registry: Registry) -> SchemaOrigin? {
-            let matches = registry.versions(of: subject).filter { $0.id == key.id && !$0.isDeleted }
-            return matches.last { choice.version == nil || $0.number == choice.version }.map { SchemaOrigin(subject, $0) }
-        }
-        if let found = origin(in: registry) { return found }
-        // This broker may not know yet of a version that the request has registered.
-        guard choice.text != nil else { return nil }
-        return origin(in: try await access.current(call))
+        let matches = registry.versions(of: subject).filter { $0.id == key.id && !$0.isDeleted }
+        guard let latest = matches.last, call.allows(.describe, on: subject) else { return nil }
+        self.subject = subject.description
+        self.version = number ?? latest.number
     }
 }
 
