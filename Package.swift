@@ -148,7 +148,7 @@ let targets: [Target] =
             target("EventLoop", ["ApusCore", "CSystem"]),
             target("Telemetry", ["ApusCore"]),
             target("CommandLineArguments", ["ApusCore"]),
-            target("RegularExpressions", ["CRegularExpression"]),
+            target("RegularExpressions", ["CPCRE2", "CRegularExpression"]),
             target("JavaPatterns", ["CPCRE2"]),
             target("ObjectStore", ["ApusCore", "ByteSlices", "EventLoop", "FileSystem"]),
             target("WebClient", ["ApusCore", "ByteSlices", "CCurl", "EventLoop"]),

@@ -37,18 +37,16 @@ struct AvroEncoder: ~Copyable {
     }
 
     /// All calls share the limits of one record, because defaults can include each other.
-    mutating func checkDefaults(of type: AvroType) throws(SchemaError) {
+    mutating func checkDefault(of field: AvroType.Field, in type: AvroType) throws(SchemaError) {
         self.isDefault = true
-        for field in type.fields {
-            guard let value = field.defaultValue else { continue }
-            self.path.steps = [.member(field.name)]
-            do {
-                try self.write(value, as: field.type, depth: 0)
-            } catch {
-                let place = error.code == .tooLarge ? "at \(field.name.excerpt)" : "\(self.path)"
-                let message = "\(place): invalid default in \(type.summary): \(error.message)"
-                throw SchemaError(error.code == .tooLarge ? .tooLarge : .invalidSchema, message)
-            }
+        guard let value = field.defaultValue else { return }
+        self.path.steps = [.member(field.name)]
+        do {
+            try self.write(value, as: field.type, depth: 0)
+        } catch {
+            let place = error.code == .tooLarge ? "at \(field.name.excerpt)" : "\(self.path)"
+            let message = "\(place): invalid default in \(type.summary): \(error.message)"
+            throw SchemaError(error.code == .tooLarge ? .tooLarge : .invalidSchema, message)
         }
     }
 

@@ -12,6 +12,21 @@ struct AvroParser {
     /// Each short name repeats its namespace, so a small text could otherwise fill the memory with full names.
     private var nameBytesLeft = SchemaLimits.outputBytesMax
     private var path = AvroPath()
+    private let source: JSONSource
+    private var place = Place.root
+    /// The fields with a default. A default may have a type that is still incomplete, so it is checked at the end.
+    private var defaults: [(record: Int, field: Int, place: Place)] = []
+
+    /// A value in the JSON. Places share their beginnings, so deep places take no more memory than shallow places.
+    private indirect enum Place {
+        case root
+        case inside(Place, [String])
+
+        var path: [String] {
+            guard case .inside(let parent, let steps) = self else { return [] }
+            return parent.path + steps
+        }
+    }
 
     private static let typeMembers = Set(
         ["type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items", "values"]
@@ -19,15 +34,42 @@ struct AvroParser {
     private static let enumMembers = Self.typeMembers.union([ExactText("default")])
     private static let fieldMembers = Set(["name", "type", "doc", "default", "order", "aliases"].map(ExactText.init))
 
-    init(table: TypeTable, checksNames: Bool) {
+    init(_ text: String, table: TypeTable, checksNames: Bool) {
+        self.source = JSONSource(text, allowsComments: true)
         self.table = table
         self.checksNames = checksNames
+    }
+
+    /// Returns the index of the outermost type.
+    mutating func parse() throws(SchemaError) -> Int { try self.parse(self.source.parse(), in: "", depth: 1) }
+
+    /// Checks the defaults of the fields that `parse` has read.
+    func checkDefaults() throws(SchemaError) {
+        var encoder = AvroEncoder(types: self.table.types)
+        for (record, field, place) in self.defaults {
+            let type = self.table.types[record]
+            do {
+                try encoder.checkDefault(of: type.fields[field], in: type)
+            } catch {
+                throw SchemaError(error.code, "line \(self.source.line(of: place.path + ["default"])), \(error.message)")
+            }
+        }
+    }
+
+    /// Parses a type inside the type at `depth`.
+    private mutating func parse(
+        _ json: ExactJSON, at step: String, in namespace: String, depth: Int
+    ) throws(SchemaError) -> Int {
+        let outer = self.place
+        defer { self.place = outer }
+        self.place = .inside(outer, [step])
+        return try self.parse(json, in: namespace, depth: depth + 1)
     }
 
     /// Returns the index of the type.
     ///
     /// - Parameter namespace: that of the enclosing record.
-    mutating func parse(_ json: ExactJSON, in namespace: String, depth: Int) throws(SchemaError) -> Int {
+    private mutating func parse(_ json: ExactJSON, in namespace: String, depth: Int) throws(SchemaError) -> Int {
         guard depth <= SchemaLimits.depthMax else {
             throw SchemaError(.tooLarge, "the types are nested more than \(SchemaLimits.depthMax) levels deep")
         }
@@ -48,7 +90,7 @@ struct AvroParser {
         case .array, .map:
             let member = kind == .array ? "items" : "values"
             guard let element = json[member] else { throw self.invalid("the \(word) has no '\(member)'") }
-            type.children = [try self.parse(element, in: namespace, depth: depth + 1)]
+            type.children = [try self.parse(element, at: member, in: namespace, depth: depth)]
         case .enum:
             try self.readName(json, into: &type, in: namespace)
             try self.readSymbols(json, into: &type)
@@ -62,7 +104,7 @@ struct AvroParser {
             try self.readName(json, into: &type, in: namespace)
             // The fields may refer to the record.
             let index = self.table.add(type)
-            try self.readFields(json, into: &type, depth: depth)
+            try self.readFields(json, into: &type, record: index, depth: depth)
             self.table.types[index] = type
             return index
         }
@@ -74,7 +116,7 @@ struct AvroParser {
     ) throws(SchemaError) -> Int {
         var union = AvroType(kind: .union)
         for branch in branches {
-            let index = try self.parse(branch, in: namespace, depth: depth + 1)
+            let index = try self.parse(branch, at: String(union.children.count), in: namespace, depth: depth)
             let type = self.table.types[index]
             guard type.kind != .union else { throw self.invalid("a union cannot be a branch of a union") }
             guard union.positions.updateValue(union.children.count, forKey: ExactText(type.label)) == nil else {
@@ -155,14 +197,20 @@ struct AvroParser {
         }
     }
 
-    private mutating func readFields(_ json: ExactJSON, into type: inout AvroType, depth: Int) throws(SchemaError) {
+    private mutating func readFields(
+        _ json: ExactJSON, into type: inout AvroType, record: Int, depth: Int
+    ) throws(SchemaError) {
         guard let fields = json["fields"]?.elements else { throw self.invalid("\(type.summary) has no 'fields'") }
-        for json in fields {
+        let outer = self.place
+        defer { self.place = outer }
+        for (position, json) in fields.enumerated() {
+            self.place = .inside(outer, ["fields", String(position)])
+            if json["default"] != nil { self.defaults.append((record, position, self.place)) }
             guard let name = json["name"]?.string else { throw self.invalid("a field has no 'name'") }
             try self.declare(name, as: "field", in: &type)
             self.path.steps.append(.member(name))
             guard let declared = json["type"] else { throw self.invalid("the field has no 'type'") }
-            let index = try self.parse(declared, in: type.name?.namespace.text ?? "", depth: depth + 1)
+            let index = try self.parse(declared, at: "type", in: type.name?.namespace.text ?? "", depth: depth)
             type.fields.append(try self.field(json, name: name, type: index))
             self.path.steps.removeLast()
         }
@@ -200,5 +248,7 @@ struct AvroParser {
         json.members?.filter { !reserved.contains($0.name) } ?? []
     }
 
-    private func invalid(_ cause: String) -> SchemaError { SchemaError(.invalidSchema, "\(self.path): \(cause)") }
+    private func invalid(_ cause: String) -> SchemaError {
+        SchemaError(.invalidSchema, "line \(self.source.line(of: self.place.path)), \(self.path): \(cause)")
+    }
 }

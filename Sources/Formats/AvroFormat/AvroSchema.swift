@@ -23,13 +23,12 @@ package struct AvroSchema: ParsedSchema {
         for other in imports.dropFirst() { try imported.merge(other.schema.table) }
         self.importedCount = imported.types.count
 
-        var parser = AvroParser(table: imported, checksNames: isNew)
-        self.root = try parser.parse(ExactJSON(Array(text.utf8), else: .invalidSchema), in: "", depth: 1)
+        var parser = AvroParser(text, table: imported, checksNames: isNew)
+        self.root = try parser.parse()
         self.table = parser.table
         guard isNew else { return }
 
-        var encoder = AvroEncoder(types: self.table.types)
-        for type in self.table.types[self.importedCount...] { try encoder.checkDefaults(of: type) }
+        try parser.checkDefaults()
         // Printing can make a text longer, and the registry must be able to parse what it stores.
         try Self.checkSize(of: self.text(normalized: false))
         try Self.checkSize(of: self.text(normalized: true))

@@ -14,11 +14,8 @@ package struct JSONSchema: ParsedSchema {
         guard imports.count <= SchemaLimits.referencesMax else {
             throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
         }
-        var budget = Budget.steps
-        let json = try ExactJSON(Array(text.utf8), else: .invalidSchema)
         let documents = imports.map { SchemaImport(name: $0.name, schema: $0.schema.document) }
-        let index = try DocumentIndex(json, imports: documents, &budget)
-        self.document = try DocumentParser(index, isNew: isNew, budget: budget).parse()
+        self.document = try DocumentParser.parse(text, imports: documents, isNew: isNew)
     }
 
     /// JSON without space. Normalizing sorts the members of all objects.
@@ -47,7 +44,7 @@ package struct JSONSchema: ParsedSchema {
     /// Validates the value and returns it as JSON without space.
     ///
     /// - Throws: `invalidData` with the path and the keyword; `tooLarge`; `invalidSchema` if validation reaches a cycle
-    ///   of references or a pattern that RE2 cannot compile.
+    ///   of references or an unusable pattern of a stored schema.
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
         let bytes = try Payload.bytes(of: value)
         try Validator().validate(value, against: self.document.root)

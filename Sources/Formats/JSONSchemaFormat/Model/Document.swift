@@ -1,3 +1,5 @@
+import SchemaLanguage
+
 /// The nodes of one schema text. References point only to imports, so documents form no cycle.
 final class Document: Sendable {
     let index: DocumentIndex
@@ -32,6 +34,8 @@ struct Subschema: Hashable {
     var steps: Int { self.document.nodes[self.index].steps }
 
     var hasDefault: Bool { self.document.nodes[self.index].hasDefault }
+
+    var json: ExactJSON { self.document.nodes[self.index].json }
 
     var isFalse: Bool { self.index == Document.falseNode }
 

@@ -2,20 +2,24 @@ import ApusCore
 import SchemaLanguage
 
 /// The versions of JSON Schema, from the oldest.
-enum Draft: Comparable {
+enum Draft: Comparable, CaseIterable {
     case v4, v6, v7, v2019, v2020
 
     /// Nil for a `$schema` that names none of them.
     init?(uri: String) {
-        let name = URIReference(uri).address.text.utf8.drop { $0 != UInt8(ascii: ":") }
-        guard name.allSatisfy({ $0 < 0x80 }) else { return nil }
-        switch String(decoding: name, as: UTF8.self) {
-        case "://json-schema.org/draft-04/schema": self = .v4
-        case "://json-schema.org/draft-06/schema": self = .v6
-        case "://json-schema.org/draft-07/schema": self = .v7
-        case "://json-schema.org/draft/2019-09/schema": self = .v2019
-        case "://json-schema.org/draft/2020-12/schema": self = .v2020
-        default: return nil
+        let name = URIReference(uri).address.withoutScheme
+        guard let draft = Self.allCases.first(where: { ExactText($0.directory + "schema") == name }) else { return nil }
+        self = draft
+    }
+
+    /// Where the meta-schemas are published, without the scheme.
+    var directory: String {
+        switch self {
+        case .v4: "://json-schema.org/draft-04/"
+        case .v6: "://json-schema.org/draft-06/"
+        case .v7: "://json-schema.org/draft-07/"
+        case .v2019: "://json-schema.org/draft/2019-09/"
+        case .v2020: "://json-schema.org/draft/2020-12/"
         }
     }
 }
@@ -84,17 +88,17 @@ struct DocumentIndex: Sendable {
 
     var root: ExactJSON { self.entries[0].value }
 
-    /// The JSON pointer to an entry, for a message.
-    func pointer(to entry: Int) -> String {
+    /// The names of the members and the indexes of the elements that lead to an entry.
+    func path(to entry: Int) -> [String] {
         var tokens: [String] = []
         var entry = entry
         while entry != 0 {
             let parent = self.entries[self.entries[entry].parent]
             let position = entry - parent.firstChild
-            tokens.append(parent.value.members?[position].name.pointerToken ?? String(position))
+            tokens.append(parent.value.members?[position].name.text ?? String(position))
             entry = self.entries[entry].parent
         }
-        return (["#"] + tokens.reversed()).joined(separator: "/")
+        return tokens.reversed()
     }
 
     private mutating func appendChildren(of entry: Int, _ roles: inout [Role]) {

@@ -1,4 +1,5 @@
 import ApusCore
+import SchemaLanguage
 
 /// One schema or subschema.
 struct Node: Sendable {
@@ -11,6 +12,8 @@ struct Node: Sendable {
     var steps = 1
     /// The conditions that the node has. None for a schema that accepts everything.
     var parts: Parts = []
+    /// The schema as it is written, for its annotations. It shares its memory with the document.
+    var json = ExactJSON.null
 
     struct Reference: Sendable {
         /// Nil for the document of the node itself.

@@ -74,3 +74,10 @@ struct URIReference {
         return ArraySlice(kept.joined(separator: [Self.slash]))
     }
 }
+
+extension ExactText {
+    /// An address from its first colon on.
+    var withoutScheme: ExactText {
+        ExactText(String(decoding: self.text.utf8.drop { $0 != UInt8(ascii: ":") }, as: UTF8.self))
+    }
+}

@@ -6,7 +6,9 @@ import SchemaLanguage
 final class DocumentParser {
     var budget: Budget
     private let ownIndex: DocumentIndex
+    private let source: JSONSource
     private let isNew: Bool
+    private var checkedPatterns: Set<ExactText> = []
     private var nodes: [Node]
     private var nodesByLocation: [Location: Int] = [:]
     private var queue: [(location: Location, node: Int)] = []
@@ -29,14 +31,22 @@ final class DocumentParser {
         }
     }
 
-    init(_ index: DocumentIndex, isNew: Bool, budget: Budget) {
+    static func parse(_ text: String, imports: [SchemaImport<Document>], isNew: Bool) throws(SchemaError) -> Document {
+        var budget = Budget.steps
+        let source = JSONSource(text, allowsComments: false)
+        let index = try DocumentIndex(source.parse(), imports: imports, &budget)
+        return try DocumentParser(index, source: source, isNew: isNew, budget: budget).parse()
+    }
+
+    private init(_ index: DocumentIndex, source: JSONSource, isNew: Bool, budget: Budget) {
+        self.source = source
         self.budget = budget
         self.ownIndex = index
         self.isNew = isNew
         self.nodes = [Node(), Node(rules: Rules(plain: Rules.Plain(isFalse: true)), parts: .plain)]
     }
 
-    func parse() throws(SchemaError) -> Document {
+    private func parse() throws(SchemaError) -> Document {
         let location = Location(document: nil, entry: 0)
         guard let root = try self.node(at: location) else {
             throw self.invalid(location, "expected an object or a boolean")
@@ -46,7 +56,8 @@ final class DocumentParser {
         while next < self.queue.count {
             let item = self.queue[next]
             var reader = KeywordReader(item.location, parser: self)
-            let node = try reader.read()
+            var node = try reader.read()
+            node.json = self.value(at: item.location)
             self.nodes[item.node] = node
             if item.location.document == nil { nodesByEntry[item.location.entry] = item.node }
             next += 1
@@ -74,8 +85,19 @@ final class DocumentParser {
     func isStrict(at location: Location) -> Bool { self.isNew && location.document == nil }
 
     func invalid(_ location: Location, _ cause: String) -> SchemaError {
-        let place = self.index(of: location).pointer(to: location.entry)
-        return SchemaError(.invalidSchema, "\(place)\(location.document == nil ? "" : " of a reference"): \(cause)")
+        let path = self.index(of: location).path(to: location.entry)
+        let pointer = (["#"] + path.map { ExactText($0).pointerToken }).joined(separator: "/")
+        guard location.document == nil else { return SchemaError(.invalidSchema, "\(pointer) of a reference: \(cause)") }
+        return SchemaError(.invalidSchema, "line \(self.source.line(of: path)), at \(pointer): \(cause)")
+    }
+
+    /// Refuses a pattern with which no value could be validated.
+    func check(pattern: ExactText, at location: Location) throws(SchemaError) {
+        guard self.checkedPatterns.insert(pattern).inserted else { return }
+        guard try PatternCache.isUsable(pattern, &self.budget) else {
+            let cause = "is not valid in ECMA-262, is too large, or has a lookbehind of varying length"
+            throw self.invalid(location, "the pattern '\(pattern.text.excerpt)' \(cause)")
+        }
     }
 
     /// A node takes some 500 bytes, and its text may have 7.
@@ -127,7 +149,8 @@ final class DocumentParser {
         try self.budget.spend(base.text.utf8.count / 16)
         let address = uri.address(relativeTo: base)
         if let resource = index.resourcesByAddress[address] { return (location.document, resource) }
-        return (index.imports[address] ?? index.imports[uri.address]).map { ($0, 0) }
+        let imported = index.imports[address] ?? index.imports[uri.address]
+        return (imported ?? MetaSchema.document(at: address)).map { ($0, 0) }
     }
 
     private func find(_ fragment: String, in document: Document?, resource: Int) throws(SchemaError) -> Location? {

@@ -89,7 +89,7 @@ final class Validator {
 
     func matches(_ pattern: ExactText, _ text: ExactText) throws(SchemaError) -> Bool {
         guard let matches = try self.patterns.matches(pattern, text, &self.budget) else {
-            let cause = "RE2 cannot compile the pattern '\(pattern.text.excerpt)'"
+            let cause = "the pattern '\(pattern.text.excerpt)' is invalid or not supported"
             throw SchemaError(.invalidSchema, "the value cannot be validated, because \(cause)")
         }
         return matches
