@@ -6,12 +6,15 @@ import SchemaLanguage
 /// Source: Avro 1.12 specification, "JSON Encoding".
 struct AvroDecoder {
     private let types: [AvroType]
+    /// Whether logical types are shown as what they stand for, and unions without their wrappers.
+    private let isReadable: Bool
     private var reader: PayloadReader
     /// The size at which the JSON writer holds the most output that a record may have.
     private let outputEnd: Int
 
     /// - Parameter outputStart: the number of bytes that the JSON writer holds already.
-    init(types: [AvroType], payload: UnsafeRawBufferPointer, outputStart: Int) {
+    init(types: [AvroType], payload: UnsafeRawBufferPointer, style: RecordStyle, outputStart: Int) {
+        self.isReadable = style == .readable
         self.types = types
         self.reader = PayloadReader(payload)
         self.outputEnd = outputStart + SchemaLimits.outputBytesMax
@@ -20,7 +23,12 @@ struct AvroDecoder {
     mutating func decode(root: Int, into json: inout JSONWriter) throws(SchemaError) {
         do throws(PayloadFault) {
             if self.types[root].kind == .bytes {
-                try self.write(bytes: self.reader.take(self.reader.remaining), into: &json)
+                let bytes = try self.reader.take(self.reader.remaining)
+                if self.isReadable, let logical = self.types[root].logical {
+                    try logical.decimal(in: bytes).write(to: &json)
+                } else {
+                    try self.write(bytes: bytes, into: &json)
+                }
             } else {
                 try self.value(root, depth: 0, into: &json)
             }
@@ -32,6 +40,10 @@ struct AvroDecoder {
     }
 
     private mutating func value(_ type: Int, depth: Int, into json: inout JSONWriter) throws(PayloadFault) {
+        if self.isReadable, let logical = self.types[type].logical {
+            try logical.read(self.types[type].kind, size: self.types[type].size, from: &self.reader).write(to: &json)
+            return try self.checkRoom(for: 0, in: json)
+        }
         switch self.types[type].kind {
         case .null: json.null()
         case .boolean: json.boolean(try self.reader.boolean())
@@ -64,7 +76,7 @@ struct AvroDecoder {
 
     private mutating func union(_ branches: [Int], depth: Int, into json: inout JSONWriter) throws(PayloadFault) {
         let branch = branches[try self.reader.index(below: branches.count)]
-        guard self.types[branch].kind != .null else { return json.null() }
+        if self.isReadable || self.types[branch].kind == .null { return try self.value(branch, depth: depth, into: &json) }
         json.beginObject()
         json.key(self.types[branch].label)
         try self.value(branch, depth: depth, into: &json)

@@ -54,6 +54,31 @@ package struct AvroSchema: ParsedSchema {
         return try check.conflicts(of: CompatibilityCheck.Pair(reader: self.root, writer: writer.root))
     }
 
+    /// The changes of logical types, such as the scale of a decimal. Avro does not convert old values for them.
+    package func warnings(after older: AvroSchema) -> [String] {
+        var check = CompatibilityCheck(reader: self.table.types, writer: older.table.types, budget: .steps)
+        return check.warnings(of: CompatibilityCheck.Pair(reader: self.root, writer: older.root))
+    }
+
+    /// The paths do not name the branches of unions.
+    package func fields(of message: MessagePath) -> [SchemaField] {
+        AvroOutline.fields(of: self.root, in: self.table.types)
+    }
+
+    /// The path may name the branches of unions.
+    package func hasField(at path: [String]) -> Bool { self.table.withoutBranches(path, from: self.root) != nil }
+
+    /// The path without the branches of unions.
+    package func readablePath(_ path: [String], in message: MessagePath) -> [String] {
+        self.table.withoutBranches(path, from: self.root) ?? path
+    }
+
+    /// Null if the schema has no value of a moderate size.
+    package func example(of message: MessagePath) -> ExactJSON {
+        var example = AvroExample(types: self.table.types)
+        return example.value(of: self.root) ?? .null
+    }
+
     /// The full name of the outermost type; nil unless it is a record, an enum or a fixed.
     package func recordName(of message: MessagePath) -> String? { self.table.types[self.root].name?.full.text }
 
@@ -61,10 +86,11 @@ package struct AvroSchema: ParsedSchema {
     ///
     /// - Throws: `invalidData` or `tooLarge`.
     package func decode(
-        _ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter
+        _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter
     ) throws(SchemaError) {
         try payload.withUnsafeBytes { bytes throws(SchemaError) in
-            var decoder = AvroDecoder(types: self.table.types, payload: bytes, outputStart: writer.bytes.count)
+            var decoder = AvroDecoder(
+                types: self.table.types, payload: bytes, style: style, outputStart: writer.bytes.count)
             try decoder.decode(root: self.root, into: &writer)
         }
     }
@@ -80,7 +106,7 @@ package struct AvroSchema: ParsedSchema {
 
     /// Prepares a test for many payloads of this schema.
     package func search(for test: FieldTest) -> AvroSearch {
-        AvroSearch(test, types: self.table.types, root: self.root)
+        AvroSearch(test, table: self.table, root: self.root)
     }
 
     private static func checkSize(of text: String) throws(SchemaError) {

@@ -4,9 +4,11 @@ import SchemaLanguage
 /// Evaluates one `FieldTest` on binary payloads of one schema.
 ///
 /// Unions and arrays are transparent, the keys of a map count as names of members, and enums are text. Bytes are text
-/// as in JSON, with one code point for each byte.
+/// as in JSON, with one code point for each byte. A path may name the branch of a union, and a logical type is compared
+/// as what it stands for.
 package struct AvroSearch: Sendable {
     private let test: FieldTest
+    private let table: TypeTable
     private let root: Int
     private var nodes: [Node] = []
     private var links: [Link] = []
@@ -17,6 +19,8 @@ package struct AvroSearch: Sendable {
     /// A type without references to the heap, so that a walk does not count references.
     private struct Node {
         let kind: AvroType.Kind
+        /// Its index in the table.
+        let type: Int
         /// The first of its links, or the type of its elements.
         let start: Int
         /// The number of its links, or the size of a fixed.
@@ -30,6 +34,8 @@ package struct AvroSearch: Sendable {
         var nameID = -1
         /// Whether this symbol fulfils the test.
         var isAccepted = false
+        /// Whether the name of this branch occurs in the path.
+        var isMentioned = false
     }
 
     /// One name of the path.
@@ -38,8 +44,9 @@ package struct AvroSearch: Sendable {
         let bytes: Range<Int>
     }
 
-    init(_ test: FieldTest, types: [AvroType], root: Int) {
+    init(_ test: FieldTest, table: TypeTable, root: Int) {
         self.test = test
+        self.table = table
         self.root = root
         var nameIDs: [ExactText: Int] = [:]
         for (level, name) in test.path.enumerated() {
@@ -49,19 +56,23 @@ package struct AvroSearch: Sendable {
             self.nameBytes += name.utf8
             self.levels.append(Level(nameID: nameID, bytes: start..<self.nameBytes.count))
         }
-        for type in types {
+        let isMentioned: [Bool] = table.types.map { type in
+            let label = ExactText(type.label)
+            return nameIDs[label] != nil || nameIDs[type.name?.simple ?? label] != nil
+        }
+        for (index, type) in table.types.enumerated() {
             if type.kind == .array || type.kind == .map {
-                self.nodes.append(Node(kind: type.kind, start: type.children[0], count: 0))
+                self.nodes.append(Node(kind: type.kind, type: index, start: type.children[0], count: 0))
                 continue
             }
             let start = self.links.count
-            self.links += type.children.map { Link(type: $0) }
+            self.links += type.children.map { Link(type: $0, isMentioned: isMentioned[$0]) }
             self.links += type.fields.map { Link(type: $0.type, nameID: nameIDs[ExactText($0.name)] ?? -1) }
             for symbol in type.symbols {
                 self.links.append(Link(isAccepted: Array(symbol.utf8).withUnsafeBytes { test.accepts(.text($0)) }))
             }
             let count = type.kind == .fixed ? type.size : self.links.count - start
-            self.nodes.append(Node(kind: type.kind, start: start, count: count))
+            self.nodes.append(Node(kind: type.kind, type: index, start: start, count: count))
         }
     }
 
@@ -70,9 +81,9 @@ package struct AvroSearch: Sendable {
     ///
     /// The walk allocates only to compare more than 512 bytes of a `bytes` or `fixed` that are not ASCII.
     package func holds(in payload: UnsafeRawBufferPointer) -> Bool {
-        if self.nodes[self.root].kind == .bytes { return self.levels.isEmpty && self.test.accepts(bytes: payload) }
         var reader = PayloadReader(payload)
         do {
+            if self.nodes[self.root].kind == .bytes { return try self.accepts(bareBytes: payload) }
             return try self.find(self.root, level: 0, depth: 0, isLast: true, &reader)
         } catch {
             // A search passes over damaged records; showing one gives the reason.
@@ -88,7 +99,13 @@ package struct AvroSearch: Sendable {
     private func find(_ type: Int, level: Int, depth: Int, isLast: Bool, _ reader: inout PayloadReader)
         throws(PayloadFault) -> Bool
     {
-        let node = try self.resolve(type, &reader)
+        var node = self.nodes[type]
+        var level = level
+        if node.kind == .union {
+            let branch = self.links[node.start + (try reader.index(below: node.count))]
+            node = self.nodes[branch.type]
+            if branch.isMentioned { level += self.table.namesSpelling(branch: branch.type, in: self.test.path[level...]) }
+        }
         if node.kind == .array { return try self.findInElements(node, level: level, depth: depth, &reader) }
         if level == self.levels.count { return try self.accepts(node, depth: depth, &reader) }
         if node.kind == .map { return try self.findInElements(node, level: level, depth: depth, &reader) }
@@ -134,7 +151,16 @@ package struct AvroSearch: Sendable {
         return key.count == name.count && key.elementsEqual(self.nameBytes[name])
     }
 
+    private func accepts(bareBytes bytes: UnsafeRawBufferPointer) throws(PayloadFault) -> Bool {
+        guard self.levels.isEmpty else { return false }
+        guard let logical = self.table.types[self.root].logical else { return self.test.accepts(bytes: bytes) }
+        return self.test.accepts(.logical(try logical.decimal(in: bytes)))
+    }
+
     private func accepts(_ node: Node, depth: Int, _ reader: inout PayloadReader) throws(PayloadFault) -> Bool {
+        if let logical = self.table.types[node.type].logical {
+            return self.test.accepts(.logical(try logical.read(node.kind, size: node.count, from: &reader)))
+        }
         let value: FieldTest.Scalar
         switch node.kind {
         case .null: value = .null

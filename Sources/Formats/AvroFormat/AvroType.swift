@@ -76,6 +76,7 @@ struct AvroType: Sendable {
     var positions: [ExactText: Int] = [:]
     /// The members that Avro does not define, and those of a logical type.
     var properties: [ExactJSON.Member] = []
+    var logical: LogicalType?
 
     /// Whether an enum has a default that a reader can use. That of a stored schema may be invalid.
     var hasDefaultSymbol: Bool { self.defaultSymbol.map { self.positions[ExactText($0)] != nil } ?? false }

@@ -231,6 +231,48 @@ struct CompatibilityCheck {
         }
     }
 
+    // MARK: - Warning
+
+    /// Where the reader gives the numbers or bytes of the writer another meaning. Avro calls such schemas compatible.
+    mutating func warnings(of root: Pair) -> [String] {
+        do {
+            try self.warn(root, depth: 0)
+        } catch {
+            return self.reasons + ["not all logical types were compared: \(error.message)"]
+        }
+        return self.reasons
+    }
+
+    private mutating func warn(_ pair: Pair, depth: Int) throws(SchemaError) {
+        try self.budget.spend()
+        try Self.check(depth: depth)
+        guard self.explained.insert(pair).inserted else { return }
+        if self.writer[pair.writer].kind == .union {
+            for branch in self.writer[pair.writer].children {
+                try self.warn(Pair(reader: pair.reader, writer: branch), depth: depth + 1)
+            }
+        } else if self.reader[pair.reader].kind == .union {
+            let branches = try self.candidates(pair).joined()
+            try self.budget.spend(branches.count)
+            let unpromoted = branches.first(where: { self.reader[$0].kind == self.writer[pair.writer].kind })
+            guard let branch = unpromoted ?? branches.first else { return }
+            try self.warn(Pair(reader: branch, writer: pair.writer), depth: depth + 1)
+        } else if try self.mismatch(pair) == nil {
+            if let change = self.reader[pair.reader].changeOfMeaning(from: self.writer[pair.writer]) { self.report(change) }
+            if let elements = self.elements(of: pair) { try self.warn(elements, at: .everyElement, depth: depth) }
+            for field in self.reader[pair.reader].fields {
+                guard let source = try self.source(of: field, in: pair.writer) else { continue }
+                try self.warn(Pair(reader: field.type, writer: source), at: .member(field.name), depth: depth)
+            }
+        }
+    }
+
+    private mutating func warn(_ pair: Pair, at step: AvroPath.Step, depth: Int) throws(SchemaError) {
+        self.path.steps.append(step)
+        try self.warn(pair, depth: depth + 1)
+        self.path.steps.removeLast()
+    }
+
     private mutating func report(_ reason: String) {
         if self.reasons.count < SchemaLimits.conflictsMax { self.reasons.append("\(self.path): \(reason)") }
     }

@@ -61,6 +61,25 @@ import Testing
         #expect(try schema("'int'").recordName(of: .first) == nil)
     }
 
+    @Test("Skips comments and a byte order mark, and names the line of a fault", arguments: ["\n", "\r\n", "\r"])
+    func readsFilesAsTheyAreSaved(lineEnd: String) throws {
+        func file(_ field: String) -> String {
+            ["\u{FEFF}/*/ © 'Licence", "**/{'type':'record','name':'R', // it's", "'fields':[", field, "]} // end"]
+                .joined(separator: lineEnd)
+        }
+        let printed = try schema(file(#"{'name':'a','type':'int','doc':'\'// /*'}"#)).text(normalized: false)
+        #expect(printed == json(record("R", #"a:'int','doc':'\'// /*'"#)))
+        let faults = [
+            ("{'name':'a','type':['null','X']}", "line 4, at a: the type 'X' is not defined"),
+            ("{'name':'a','type':'int','default':null}", "line 4, at a: invalid default in record 'R': expected int, not null"),
+            ("{'name':'a','name':'b'}", "line 4: the member 'name' occurs twice"), ("/* open", "line 4: invalid JSON"),
+        ]
+        for (field, message) in faults {
+            let error = #expect(throws: invalidSchema) { try schema(file(field)) }
+            #expect(error?.message == message)
+        }
+    }
+
     @Test("Normalizing sorts properties")
     func normalizingSortsProperties() throws {
         let text = try schema("{'type':'int','b':{'y':1,'x':2},'a':0}").text(normalized: true)

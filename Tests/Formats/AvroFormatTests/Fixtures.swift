@@ -45,9 +45,9 @@ let orderValue = """
     """
 
 extension AvroSchema {
-    func decoded(_ payload: [UInt8]) throws(SchemaError) -> String {
+    func decoded(_ payload: [UInt8], style: RecordStyle = .standard) throws(SchemaError) -> String {
         var writer = JSONWriter()
-        try self.decode(ByteSlice(payload), as: .first, into: &writer)
+        try self.decode(ByteSlice(payload), as: .first, style: style, into: &writer)
         return String(decoding: writer.bytes, as: UTF8.self)
     }
 

@@ -121,7 +121,7 @@ import Testing
             ("items.weight == 0.1", true), ("items.tags contains 'ü'", true), ("items.tags == 'z'", false),
             ("items != null", true), ("counts.a == 1", true), ("counts.b == null", true), ("counts.c != 1", false),
             ("parent == null", true), ("parent.id != 1", false), ("note == 'fragile'", true),
-            ("note.string != 1", false),
+            ("note.string != 1", true), ("note.int != 1", false), ("counts.a.int == 1", true),
             ("missing != 1", false), ("id.id == 42", false), (". != null", true), (". == null", false),
         ])
     func searchesWithoutJSON(test: String, holds: Bool) throws {

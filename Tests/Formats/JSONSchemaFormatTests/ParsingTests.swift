@@ -27,6 +27,29 @@ struct ParsingTests {
         #expect(failure { try schema(text, isNew: false) }?.code == .invalidSchema)
     }
 
+    @Test("A refusal names its line")
+    func aRefusalNamesItsLine() {
+        #expect(failure { try schema("\u{FEFF}{\r\n'title':1}") }?.message == "line 2, at #/title: expected a string")
+        #expect(failure { try schema("{\n\n// no\n}") }?.message == "line 3: invalid JSON")
+        #expect(failure { try schema("{'patternProperties':\n{'(':{}}}") }?.message.hasPrefix("line 2, ") == true)
+    }
+
+    @Test(
+        "Knows the meta-schemas",
+        arguments: [
+            "draft-04/schema#", "draft-06/schema", "draft-07/schema#", "draft/2019-09/schema", "draft/2020-12/schema",
+            "draft/2020-12/meta/validation", "draft-07/schema#/definitions/schemaArray/items",
+        ], ["http", "https"])
+    func knowsTheMetaSchemas(name: String, scheme: String) throws {
+        let text = "{'$ref':'\(scheme)://json-schema.org/\(name)'}"
+        let parsed = try schema(text)
+        #expect(failure { try parsed.encoded("{'type':['null'],'properties':{'a':{'minLength':1}}}") } == nil)
+        for value in ["1", "{'type':'text'}", "{'minLength':-1}"] {
+            #expect(failure { try parsed.encoded(value) }?.code == .invalidData)
+        }
+        #expect(try parsed.conflicts(reading: schema(text)) == [])
+    }
+
     @Test("Prints without space and keeps digits")
     func printsWithoutSpaceAndKeepsDigits() throws {
         let parsed = try schema("{ 'title': 'T', 'const': {'b': 1.0, 'a': 1e3} }")

@@ -42,14 +42,6 @@ struct ValidationTests {
                 + "'")
     }
 
-    @Test("A pattern that RE2 refuses fails only validation")
-    func aPatternThatRE2RefusesFailsOnlyValidation() throws {
-        let parsed = try schema("{'not':{'pattern':'(?=a)'}}")
-        #expect(
-            failure { try parsed.encoded("'a'") }?.message
-                == "the value cannot be validated, because RE2 cannot compile the pattern '(?=a)'")
-    }
-
     @Test("Decodes one value without validating")
     func decodesOneValueWithoutValidating() throws {
         let parsed = try schema("false")
@@ -78,7 +70,7 @@ struct ValidationTests {
     @Test("Charges a pattern before it runs")
     func chargesAPatternBeforeItRuns() throws {
         let text = ExactJSON.text(String(repeating: "a", count: 200_000))
-        #expect(failure { try schema("{'pattern':'a{1000}b'}").encode(text, as: .first) }?.code == .tooLarge)
+        #expect(failure { try schema("{'pattern':'(a{100}){10}b'}").encode(text, as: .first) }?.code == .tooLarge)
     }
 
     @Test("Mutated schemas keep their promises")
