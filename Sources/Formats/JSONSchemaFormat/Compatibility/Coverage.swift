@@ -17,7 +17,7 @@ extension Comparison {
     func coverage(of root: Subschema) throws(SchemaError) -> Coverage {
         if let known = self.coverages[root] { return known }
         var coverage = Coverage()
-        for schema in try self.reachable(from: root, by: \.certainApplicators) {
+        for schema in try self.reachable(from: root, by: \.requirements) {
             coverage.certainNames.formUnion(schema.rules.plain.objects.properties.entries.map(\.name))
         }
         for schema in try self.reachable(from: root, by: { $0.applicators.flatMap { $0 } }) {
@@ -62,14 +62,11 @@ extension Comparison {
 }
 
 extension Subschema {
-    /// The subschemas that every valid value fulfils.
-    fileprivate var certainApplicators: [Subschema] { self.references + self.rules.allOf.map { self[$0] } }
-
     /// The subschemas that apply to the value itself, by keyword. `not` is left out, because it evaluates nothing.
     fileprivate var applicators: [[Subschema]] {
         let rules = self.rules
         let dependent = rules.plain.objects.dependentSchemas.entries.map(\.slot)
         let lists = [rules.anyOf, rules.oneOf, rules.plain.conditional, dependent]
-        return [self.certainApplicators] + lists.map { $0.map { self[$0] } }
+        return [self.requirements] + lists.map { $0.map { self[$0] } }
     }
 }
