@@ -58,7 +58,7 @@ struct ProduceRoutes: Sendable {
                     throw APIError.invalid("occurs twice", field: "entries[\(index)].id")
                 }
                 if records.count > Receipt.unreservedMax {
-                    try await Receipt.reserve(records.count, for: leaders, call)
+                    try await Receipt.reserve(records.map(\.record), for: leaders, call)
                 }
                 let encoded = try await PayloadEncoder(self.schemas, topic: leaders.name, call).encode(
                     records.map(\.record))

@@ -44,7 +44,7 @@ final class ProduceStream: Sendable {
                 try await writing.waitForAll()
                 let isContinued = count > 0
                 count += items.count
-                if isHolding, count > Receipt.unreservedMax, await !self.canHold(items.count) {
+                if isHolding, count > Receipt.unreservedMax, await !self.canHold(items) {
                     isHolding = false
                     if self.call.exchange.isProxied {
                         items = [.failure(Self.tooLong)]
@@ -70,9 +70,9 @@ final class ProduceStream: Sendable {
     private static let tooLong = APIError(
         status: 413, "this record and all later ones were not stored, because too many receipts wait; send them again")
 
-    private func canHold(_ count: Int) async -> Bool {
+    private func canHold(_ items: [Item]) async -> Bool {
         do {
-            try await Receipt.reserve(count, for: self.leaders, self.call)
+            try await Receipt.reserve(items, for: self.leaders, self.call)
             return true
         } catch {
             return false

@@ -41,6 +41,7 @@ final class PayloadEncoder: Sendable {
         let id: Int32
         let schema: AnySchema
         let message: MessagePath
+        let origin: SchemaOrigin?
     }
 
     private struct Key: Hashable {
@@ -108,7 +109,7 @@ final class PayloadEncoder: Sendable {
         var byteCount = 0
         var growth = 0
         func parse(_ outcome: Result<Found, APIError>, for key: Key) -> Result<Parsed, any Error> {
-            let parsed = Result<Parsed, any Error> { try self.parse(try outcome.get(), as: key.choice) }
+            let parsed = Result<Parsed, any Error> { try self.parse(try outcome.get(), as: key.choice, isKey: key.isKey) }
             if case .success(let found) = outcome, claim.covers(found.key, in: found.registry) { kept[key] = parsed }
             return parsed
         }
@@ -128,6 +129,7 @@ final class PayloadEncoder: Sendable {
                 byteCount += bytes.count
                 growth += bytes.count - json.count
                 payload = NewRecord.Payload(format: .init(parsed.schema.format), bytes: bytes, schemaID: parsed.id)
+                payload?.origin = parsed.origin
             } catch {
                 throw APIError(error).inside(isKey ? "key" : "value")
             }
@@ -143,13 +145,24 @@ final class PayloadEncoder: Sendable {
         return (encoded, growth)
     }
 
-    private func parse(_ found: Found, as choice: SchemaChoice) throws -> Parsed {
+    private func parse(_ found: Found, as choice: SchemaChoice, isKey: Bool) throws -> Parsed {
         let schema = try self.access.catalog.schema(found.key, in: found.registry)
         guard choice.format ?? schema.format == schema.format else {
             throw APIError.invalid(
                 "differs from that of schema \(found.key.id), which is \(schema.format.rawValue)", field: "type")
         }
-        return Parsed(id: found.key.id, schema: schema, message: try Self.message(choice, in: schema))
+        let message = try Self.message(choice, in: schema)
+        let subject = choice.chosenSubject(
+            usually: self.usualSubject(choice, isKey: isKey), topic: self.topic,
+            recordName: schema.parsed.recordName(of: message))
+        let origin = subject.flatMap {
+            SchemaOrigin(found.key, under: $0, number: choice.version, in: found.registry, self.call)
+        }
+        return Parsed(id: found.key.id, schema: schema, message: message, origin: origin)
+    }
+
+    private func usualSubject(_ choice: SchemaChoice, isKey: Bool) -> Subject {
+        Subject(choice.subject?.text ?? self.topic + (isKey ? "-key" : "-value"))
     }
 
     private static func tree(of json: [UInt8]) throws -> ExactJSON {
@@ -168,7 +181,7 @@ final class PayloadEncoder: Sendable {
     }
 
     private func resolve(_ choice: SchemaChoice, isKey: Bool) async throws -> Found {
-        let usual = Subject(choice.subject?.text ?? self.topic + (isKey ? "-key" : "-value"))
+        let usual = self.usualSubject(choice, isKey: isKey)
         let id: Int32
         if let given = choice.id {
             guard choice.text == nil, choice.version == nil else {
@@ -178,30 +191,33 @@ final class PayloadEncoder: Sendable {
         } else if let text = choice.text {
             id = try await self.register(text.text, choice, usually: usual)
         } else {
-            guard choice.subject != nil || choice.strategy ?? .topicName == .topicName else {
-                throw APIError.invalid("needs schema, schema_id or subject", field: "subject_name_strategy")
+            guard !choice.usesRecordName else {
+                throw APIError.invalid("needs schema or schema_id", field: "subject_name_strategy")
             }
             try self.call.require(.describe, on: usual)
             id = try await self.access.current(self.call).version(choice.version, of: usual).id
         }
-        return try await self.access.find(.id(id), near: usual, self.call)
+        let found = try await self.access.find(.id(id), near: usual, self.call)
+        // This broker may know the schema, but not yet the version that the request has registered.
+        let mayLag = choice.text != nil && (choice.usesRecordName || !found.registry.has(id: id, under: usual))
+        guard mayLag else { return found }
+        return (found.key, try await self.access.current(self.call))
     }
 
     private func register(_ text: String, _ choice: SchemaChoice, usually usual: Subject) async throws -> Int32 {
         guard let format = choice.format else { throw APIError.invalid("is required with schema", field: "type") }
         let stored = StoredSchema(format: format, text: text)
-        guard choice.subject == nil, let strategy = choice.strategy, strategy != .topicName else {
+        guard choice.usesRecordName else {
             return try await self.access.register(stored, under: usual, self.call)
         }
         let recordName: String? = try await self.call.compute {
             let schema = try AnySchema(format, text, imports: [], isNew: false)
             return schema.parsed.recordName(of: try Self.message(choice, in: schema))
         }
-        guard let name = recordName else {
+        guard let subject = choice.chosenSubject(usually: usual, topic: self.topic, recordName: recordName) else {
             throw APIError.invalid("needs a schema whose record has a name", field: "subject_name_strategy")
         }
-        return try await self.access.register(
-            stored, under: Subject(strategy == .recordName ? name : "\(self.topic)-\(name)"), self.call)
+        return try await self.access.register(stored, under: subject, self.call)
     }
 
     private static func message(_ choice: SchemaChoice, in schema: AnySchema) throws(APIError) -> MessagePath {
