@@ -98,4 +98,17 @@ import Testing
         let printed = try ProtobufSchema(text).text(normalized: normalized)
         #expect(try ProtobufSchema(printed).text(normalized: normalized) == printed)
     }
+
+    @Test("A record can hold a descriptor or a variant")
+    func aRecordCanHoldADescriptorOrAVariant() throws {
+        let schema = try ProtobufSchema(
+            proto3: """
+                import 'google/protobuf/descriptor.proto'; import 'confluent/type/variant.proto';
+                message A { google.protobuf.DescriptorProto d = 1; confluent.type.Variant v = 2; }
+                """)
+        let json = #"{"d":{"field":[{"type":"TYPE_BOOL"}],"options":{"mapEntry":true}},"v":{"value":"AA=="}}"#
+        let payload = hex("0a 08 12 02 28 08 3a 02 38 01 12 03 12 01 00")
+        #expect(try schema.json(payload) == json)
+        #expect(try schema.payload(json) == payload)
+    }
 }

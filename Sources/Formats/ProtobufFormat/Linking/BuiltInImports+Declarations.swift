@@ -1,51 +1,9 @@
 extension BuiltInImports {
     /// The path and the declarations of each file, after those that it imports. The directory gives the package.
     ///
-    /// descriptor.proto has only what options need. It lacks `map_entry`, which `Message.isMapEntry` stands for.
-    ///
-    /// Source: the names, types and numbers that Protocol Buffers, googleapis and Confluent's `meta.proto` and `decimal.proto` publish.
+    /// Source: the names, types and numbers that Protocol Buffers, googleapis and Confluent publish.
     static let declarations: KeyValuePairs<String, String> = [
-        "google/protobuf/descriptor.proto": """
-        message FileOptions { optional string java_package = 1; optional string java_outer_classname = 8;
-            optional OptimizeMode optimize_for = 9; optional bool java_multiple_files = 10;
-            optional string go_package = 11; optional bool cc_generic_services = 16;
-            optional bool java_generic_services = 17; optional bool py_generic_services = 18;
-            optional bool java_generate_equals_and_hash = 20; optional bool deprecated = 23;
-            optional bool java_string_check_utf8 = 27; optional bool cc_enable_arenas = 31;
-            optional string objc_class_prefix = 36; optional string csharp_namespace = 37;
-            optional string swift_prefix = 39; optional string php_class_prefix = 40;
-            optional string php_namespace = 41; optional bool php_generic_services = 42;
-            optional string php_metadata_namespace = 44; optional string ruby_package = 45; enum OptimizeMode {
-            SPEED = 1; CODE_SIZE = 2; LITE_RUNTIME = 3; } extensions 1000 to max; }
-        message MessageOptions { optional bool message_set_wire_format = 1;
-            optional bool no_standard_descriptor_accessor = 2; optional bool deprecated = 3;
-            optional bool deprecated_legacy_json_field_conflicts = 11; extensions 1000 to max; }
-        message FieldOptions { optional CType ctype = 1; optional bool packed = 2; optional bool deprecated = 3;
-            optional bool lazy = 5; optional JSType jstype = 6; optional bool weak = 10;
-            optional bool unverified_lazy = 15; optional bool debug_redact = 16;
-            optional OptionRetention retention = 17; repeated OptionTargetType targets = 19; enum CType {
-            STRING = 0; CORD = 1; STRING_PIECE = 2; } enum JSType { JS_NORMAL = 0; JS_STRING = 1; JS_NUMBER = 2; }
-            enum OptionRetention { RETENTION_UNKNOWN = 0; RETENTION_RUNTIME = 1; RETENTION_SOURCE = 2; }
-            enum OptionTargetType { TARGET_TYPE_UNKNOWN = 0; TARGET_TYPE_FILE = 1;
-            TARGET_TYPE_EXTENSION_RANGE = 2; TARGET_TYPE_MESSAGE = 3; TARGET_TYPE_FIELD = 4;
-            TARGET_TYPE_ONEOF = 5; TARGET_TYPE_ENUM = 6; TARGET_TYPE_ENUM_ENTRY = 7; TARGET_TYPE_SERVICE = 8;
-            TARGET_TYPE_METHOD = 9; } extensions 1000 to max; }
-        message OneofOptions { extensions 1000 to max; }
-        message ExtensionRangeOptions { extensions 1000 to max; }
-        message EnumOptions { optional bool allow_alias = 2; optional bool deprecated = 3;
-            optional bool deprecated_legacy_json_field_conflicts = 6; extensions 1000 to max; }
-        message EnumValueOptions { optional bool deprecated = 1; optional bool debug_redact = 3;
-            extensions 1000 to max; }
-        message ServiceOptions { optional bool deprecated = 33; extensions 1000 to max; }
-        message MethodOptions { optional bool deprecated = 33; optional IdempotencyLevel idempotency_level = 34;
-            enum IdempotencyLevel { IDEMPOTENCY_UNKNOWN = 0; NO_SIDE_EFFECTS = 1; IDEMPOTENT = 2; }
-            extensions 1000 to max; }
-        message FieldDescriptorProto { enum Type { TYPE_DOUBLE = 1; TYPE_FLOAT = 2; TYPE_INT64 = 3;
-            TYPE_UINT64 = 4; TYPE_INT32 = 5; TYPE_FIXED64 = 6; TYPE_FIXED32 = 7; TYPE_BOOL = 8; TYPE_STRING = 9;
-            TYPE_GROUP = 10; TYPE_MESSAGE = 11; TYPE_BYTES = 12; TYPE_UINT32 = 13; TYPE_ENUM = 14;
-            TYPE_SFIXED32 = 15; TYPE_SFIXED64 = 16; TYPE_SINT32 = 17; TYPE_SINT64 = 18; } enum Label {
-            LABEL_OPTIONAL = 1; LABEL_REQUIRED = 2; LABEL_REPEATED = 3; } }
-        """,
+        "google/protobuf/descriptor.proto": Self.descriptorDeclarations,
         "google/protobuf/any.proto": "message Any { string type_url = 1; bytes value = 2; }",
         "google/protobuf/timestamp.proto": "message Timestamp { int64 seconds = 1; int32 nanos = 2; }",
         "google/protobuf/duration.proto": "message Duration { int64 seconds = 1; int32 nanos = 2; }",
@@ -164,5 +122,6 @@ extension BuiltInImports {
         extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }
         """,
         "confluent/type/decimal.proto": "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }",
+        "confluent/type/variant.proto": "message Variant { bytes metadata = 1; bytes value = 2; }",
     ]
 }

@@ -23,6 +23,18 @@ enum BuiltInImports {
     /// The types of descriptor.proto, which declare the standard options.
     static let descriptorTypes = Self.files[Self.descriptorPath]?.types ?? FileTypes()
 
+    /// The messages of options by their short names, with the standard options that pass between text and a descriptor.
+    /// `Message.isMapEntry` stands for `map_entry`. The other omitted options serve only editions and the compiler.
+    static let optionTypes: [String: MessageType] = {
+        let messages = Self.files[Self.descriptorPath]?.file.members.messages ?? []
+        var types: [String: MessageType] = [:]
+        for var message in messages where message.name.hasSuffix("Options") {
+            message.fields.removeAll { $0.kind == .message || $0.name == "map_entry" || $0.name == "verification" }
+            types[message.name] = MessageType(message, name: "google.protobuf.\(message.name)", isProto3: false)
+        }
+        return types
+    }()
+
     /// The types of the files that an `Any` can hold without an import.
     static let wellKnownTypes: [FileTypes] = [
         "any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers",

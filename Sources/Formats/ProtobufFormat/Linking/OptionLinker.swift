@@ -58,7 +58,7 @@ struct OptionLinker {
     private func link(_ options: inout Options, _ owner: String, in scope: Int) throws(SchemaError) {
         // The built-in files have no options, so they do not ask for themselves while they are linked.
         guard !options.written.isEmpty || !options.bytes.isEmpty,
-            let type = BuiltInImports.descriptorTypes.messages["google.protobuf.\(owner)Options"]
+            let type = BuiltInImports.optionTypes["\(owner)Options"]
         else { return }
         let isFromText = options.bytes.isEmpty
         var unknown: [Option] = []
