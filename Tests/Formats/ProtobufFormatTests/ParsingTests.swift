@@ -111,4 +111,29 @@ import Testing
         #expect(try schema.json(payload) == json)
         #expect(try schema.payload(json) == payload)
     }
+
+    @Test("Line ends and a byte order mark change nothing", arguments: ["\n", "\r\n", "\r"], ["", "\u{FEFF}"])
+    func lineEnds(end: String, mark: String) throws {
+        func saved(_ lines: [String]) throws -> String {
+            try ProtobufSchema(mark + lines.joined(separator: end)).text(normalized: true)
+        }
+        let lines = ["// A licence.", "/* More", "*/ message A { // é", "optional int32 a = 1; } // The end."]
+        let plain = try ProtobufSchema("message A { optional int32 a = 1; }")
+        let wrapped = [String(plain.serialized.prefix(8)), String(plain.serialized.dropFirst(8)), ""]
+        #expect(try saved(lines) == plain.text(normalized: true))
+        #expect(try saved(wrapped) == plain.text(normalized: true))
+        #expect(failure { try saved(lines + ["é"]) }?.message == "line 5, column 1: unexpected character")
+    }
+
+    @Test("A comment does not hide a file with other line ends", arguments: ["\u{85}", "\u{2028}", "\u{2029}"])
+    func otherLineEnds(end: String) throws {
+        let refusal = failure { try ProtobufSchema("// A licence.\(end)message A {}") }
+        #expect(refusal?.message == "line 1, column 1: lines must end with LF, CR LF or CR")
+        #expect(try ProtobufSchema("// A\(end)licence.\nmessage A {}").recordName(of: .first) == "A")
+    }
+
+    @Test("A stored schema may have a CR inside a comment")
+    func aStoredSchemaMayHaveACRInsideAComment() throws {
+        #expect(try ProtobufSchema("// A\rlicence.\nmessage A {}", isNew: false).recordName(of: .first) == "A")
+    }
 }

@@ -210,5 +210,7 @@ extension UInt8 {
     /// The grammar counts the underscore as a letter.
     var isLetter: Bool { self.isLowercase || self.isUppercase || self == 0x5F }
 
+    var isLineEnd: Bool { self == 0x0A || self == 0x0D }
+
     var isSpace: Bool { self == 0x20 || self &- 0x09 < 5 }
 }

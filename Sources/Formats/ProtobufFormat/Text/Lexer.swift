@@ -1,6 +1,6 @@
 import SchemaLanguage
 
-/// Splits `.proto` text into tokens, and drops space and comments.
+/// Splits `.proto` text into tokens, and drops space and comments. A line ends with LF, CR LF or CR.
 ///
 /// Source: protobuf.dev, "Protocol Buffers Language Specification (Proto2)", lexical elements.
 struct Lexer {
@@ -21,14 +21,11 @@ struct Lexer {
         var content: [UInt8] = []
     }
 
+    private static let unicodeLineEnds: [Unicode.Scalar] = ["\u{85}", "\u{2028}", "\u{2029}"]
     private static let escapes = Dictionary(
         uniqueKeysWithValues: zip("abfnrtv\\'\"?".utf8, [7, 8, 12, 10, 13, 9, 11, 0x5C, 0x27, 0x22, 0x3F] as [UInt8]))
 
-    init(_ bytes: [UInt8]) {
-        self.bytes = bytes
-        let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
-        if bytes.starts(with: byteOrderMark) { self.index = byteOrderMark.count }
-    }
+    init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     mutating func next() throws(SchemaError) -> Token {
         try self.skipSpace()
@@ -63,7 +60,7 @@ struct Lexer {
         guard self.index < self.bytes.count else { return }
         let byte = self.bytes[self.index]
         self.index += 1
-        if byte == 0x0A {
+        if byte == 0x0A || byte == 0x0D && self.peek() != 0x0A {
             self.position = Position(line: self.position.line + 1, column: 1)
         } else if byte & 0xC0 != 0x80 {
             self.position.column += 1
@@ -83,7 +80,7 @@ struct Lexer {
             if self.peek().isSpace {
                 self.advance()
             } else if self.peek() == slash, self.peek(1) == slash {
-                while self.index < self.bytes.count, self.peek() != 0x0A { self.advance() }
+                try self.skipLineComment()
             } else if self.peek() == slash, self.peek(1) == star {
                 let start = self.position
                 self.advance()
@@ -96,6 +93,18 @@ struct Lexer {
             } else {
                 return
             }
+        }
+    }
+
+    private mutating func skipLineComment() throws(SchemaError) {
+        let position = self.position
+        let start = self.index
+        while self.index < self.bytes.count, !self.peek().isLineEnd { self.advance() }
+        // If the lines end with the separators of Unicode, the first comment would hide the rest of the file.
+        guard position.line == 1, self.bytes[self.index...].allSatisfy(\.isSpace) else { return }
+        let comment = String(decoding: self.bytes[start...], as: UTF8.self)
+        guard !comment.unicodeScalars.contains(where: { Self.unicodeLineEnds.contains($0) }) else {
+            throw position.error("lines must end with LF, CR LF or CR")
         }
     }
 
