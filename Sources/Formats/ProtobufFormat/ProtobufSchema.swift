@@ -52,7 +52,16 @@ package struct ProtobufSchema: ParsedSchema {
     }
 
     package func conflicts(reading writer: ProtobufSchema, _ budget: inout Budget) throws(SchemaError) -> [String] {
-        try Compatibility.conflicts(reader: self.linked, writer: writer.linked, &budget)
+        try Compatibility(reader: self.linked, writer: writer.linked, &budget).reasons
+    }
+
+    package func warnings(after older: ProtobufSchema) -> [String] {
+        var budget = Budget.steps
+        do {
+            return try Compatibility(reader: self.linked, writer: older.linked, &budget).warnings
+        } catch {
+            return [error.message]
+        }
     }
 
     /// The indexes of a message of this file, by its full name or by its name within the package.

@@ -24,6 +24,9 @@ import Testing
         ("oneof o { B a = 1; B b = 2; }", "oneof o { B a = 1; }", false), ("oneof o { B a = 1; B b = 2; }", "", true),
         ("oneof o { B a = 1; B b = 2; }", "oneof o { B a = 1; } B b = 2;", true),
         ("oneof o { B a = 1; B b = 2; }", "oneof p { B a = 1; B b = 2; }", true),
+        ("oneof o { B a = 1; B b = 2; }", "oneof p { B a = 1; }", false),
+        ("oneof o { B a = 1; B b = 2; }", "B a = 1;", false), ("oneof o { B a = 1; }", "oneof o { B b = 2; }", false),
+        ("oneof o { B a = 1; }", "oneof p { B b = 2; }", true),
     ]
 
     @Test("Each change is judged by Confluent's rules", arguments: Self.cases) func changes(
@@ -58,5 +61,55 @@ import Testing
         var budget = Budget.steps
         try budget.spend(SchemaLimits.stepsMax - 10)
         #expect(failure { try writer.conflicts(reading: writer, &budget) }?.code == .tooLarge)
+    }
+
+    @Test(
+        "An imported type may move to another package, with its fields and nested messages",
+        arguments: [
+            ("int64 x = 1; message N {}", []),
+            ("string x = 1; message N {}", ["b.c.T.x (field 1): the type is string in the reader and int32 in the writer"]),
+            ("int32 x = 1;", ["a.T.N: the reader lacks this message of the writer"]),
+        ] as [(String, [String])])
+    func movedType(body: String, reasons: [String]) throws {
+        func schema(_ scope: String, _ body: String) throws -> ProtobufSchema {
+            let imported = try ProtobufSchema(proto3: "package \(scope); message T { \(body) T next = 2; }")
+            return try ProtobufSchema(proto3: "import 't'; message A { \(scope).T t = 1; }", ["t": imported])
+        }
+        #expect(try schema("b.c", body).conflicts(reading: try schema("a", "int32 x = 1; message N {}")) == reasons)
+    }
+
+    @Test("A type may move out of an import, but not into an import")
+    func aTypeMayMoveOutOfAnImport() throws {
+        let local = try ProtobufSchema(proto3: "message A { T t = 1; } message T {}")
+        let importing = try ProtobufSchema(
+            proto3: "import 't'; message A { p.T t = 1; }", ["t": try ProtobufSchema("package p; message T {}")])
+        #expect(try local.conflicts(reading: importing) == [])
+        #expect(try importing.conflicts(reading: local) == ["T: the reader lacks this message of the writer"])
+    }
+
+    @Test(
+        "An allowed change that can alter values gets a warning",
+        arguments: [
+            ("int32", "int64", []), ("string", "repeated bytes", []),
+            ("int64", "int32", ["the type changes from int64 to int32, so older values may be read wrongly"]),
+            ("repeated string", "string", ["the field is no longer repeated, so older lists lose elements"]),
+            ("optional string", "required string", ["the field becomes required, but older records may lack it"]),
+        ] as [(String, String, [String])])
+    func warnings(old: String, new: String, causes: [String]) throws {
+        let schemas = try [old, new].map { try ProtobufSchema("message A { \($0) a = 1; }", isNew: false) }
+        #expect(schemas[1].warnings(after: schemas[0]) == causes.map { "A.a (field 1): " + $0 })
+    }
+
+    @Test("Another scale gets a warning", arguments: ["", "import 'confluent/meta.proto';"])
+    func anotherScaleGetsAWarning(imports: String) throws {
+        let schemas = try [2, 3].map { scale in
+            try ProtobufSchema(
+                proto3: """
+                    \(imports) import 'confluent/type/decimal.proto'; message A { confluent.type.Decimal a = 1
+                    [(confluent.field_meta) = { params: [{ value: '\(scale)', key: 'scale' }] }]; }
+                    """)
+        }
+        let expected = "A.a (field 1): the scale changes from 2 to 3, but older records keep the scale 2"
+        #expect(schemas[1].warnings(after: schemas[0]) == [expected])
     }
 }

@@ -30,7 +30,8 @@ enum BuiltInImports {
         var types: [String: MessageType] = [:]
         for var message in messages where message.name.hasSuffix("Options") {
             message.fields.removeAll { $0.kind == .message || $0.name == "map_entry" || $0.name == "verification" }
-            types[message.name] = MessageType(message, name: "google.protobuf.\(message.name)", isProto3: false)
+            types[message.name] = MessageType(
+                message, name: "google.protobuf.\(message.name)", package: "google.protobuf", isProto3: false)
         }
         return types
     }()

@@ -27,6 +27,7 @@ struct Linker {
     private let symbols: SymbolTable
     private let isNew: Bool
     private let isProto3: Bool
+    private let package: String
     private var types = FileTypes()
     /// Lets all references to a type share the memory of its name.
     private var fullNames: [Int: String] = [:]
@@ -34,11 +35,12 @@ struct Linker {
     private var resolved: [String: Int] = [:]
     private let imported: TypePool
 
-    private init(symbols: SymbolTable, imported: TypePool, isNew: Bool, isProto3: Bool) {
+    private init(symbols: SymbolTable, imported: TypePool, isNew: Bool, file: ProtoFile) {
         self.imported = imported
         self.symbols = symbols
         self.isNew = isNew
-        self.isProto3 = isProto3
+        self.isProto3 = file.isProto3
+        self.package = file.package
     }
 
     /// - Parameter find: returns the file of an import path.
@@ -64,13 +66,13 @@ struct Linker {
         let scope = try symbols.declare(file)
 
         var file = file
-        var linker = Linker(
-            symbols: symbols, imported: TypePool(dependencies.map(\.types)), isNew: isNew, isProto3: file.isProto3)
+        var linker = Linker(symbols: symbols, imported: TypePool(dependencies.map(\.types)), isNew: isNew, file: file)
         try linker.link(&file.members, in: scope)
         for index in file.services.indices { try linker.link(&file.services[index], in: scope) }
         let pool = TypePool([linker.types] + dependencies.map(\.types))
         try OptionLinker(symbols: symbols, pool: pool).link(&file, in: scope)
         if isNew { try Validator.validate(file, pool: pool) }
+        linker.annotate(file.members, in: file.package, pool: pool)
         return LinkedFile(file: file, types: linker.types, exports: Self.distinct(exports), dependencies: dependencies)
     }
 
@@ -121,8 +123,7 @@ struct Linker {
         guard Set(entries.map(\.entryName)).count == entries.count else {
             throw message.position.error("two fields share a map entry")
         }
-        self.types.messages[name] = MessageType(message, name: name, isProto3: self.isProto3)
-        self.types.messageNames.append(name)
+        self.types.messages[name] = MessageType(message, name: name, package: self.package, isProto3: self.isProto3)
         try self.link(&message.members, in: scope)
     }
 
@@ -145,6 +146,19 @@ struct Linker {
             let position = service.methods[index].position
             try self.resolve(&service.methods[index].input, from: scope, kinds: [.message], at: position)
             try self.resolve(&service.methods[index].output, from: scope, kinds: [.message], at: position)
+        }
+    }
+
+    private mutating func annotate(_ members: Members, in scope: String, pool: TypePool) {
+        for message in members.messages {
+            let name = scope.qualifying(message.name)
+            let type = self.types.messages[name]
+            // If a stored schema uses a number twice, the first field has the number.
+            for field in message.fields.reversed() {
+                guard let linked = type?.byNumber[field.number] else { continue }
+                self.types.annotations[ObjectIdentifier(linked)] = FieldAnnotations(field, pool: pool)
+            }
+            self.annotate(message.members, in: name, pool: pool)
         }
     }
 

@@ -3,11 +3,11 @@ import ApusCore
 /// The types that one file declares, by their full names. Fields refer to types by name, so there are no cycles.
 struct FileTypes: Sendable {
     var messages: [String: MessageType] = [:]
-    /// In the order of their declarations.
-    var messageNames: [String] = []
     var enums: [String: EnumType] = [:]
     var extensions: [ExtensionKey: LinkedField] = [:]
     var extensionsByName: [String: LinkedField] = [:]
+    /// By the identity of the `LinkedField`.
+    var annotations: [ObjectIdentifier: FieldAnnotations] = [:]
 }
 
 struct ExtensionKey: Hashable {
@@ -29,6 +29,9 @@ struct ExtensionKey: Hashable {
 final class MessageType: Sendable {
     /// The full name.
     let name: String
+    let package: String
+    /// The short names of the messages that it declares, without map entries.
+    let nestedNames: [String]
     /// In the order of their numbers. If a stored schema uses a number twice, the first field has it.
     let fields: [LinkedField]
     let byNumber: [Int: LinkedField]
@@ -39,10 +42,13 @@ final class MessageType: Sendable {
     /// If true, `fields` are the key and the value.
     let isMapEntry: Bool
     let wellKnown: WellKnownType?
+    let logical: LogicalType?
 
-    init(_ message: Message, name: String, isProto3: Bool) {
+    init(_ message: Message, name: String, package: String, isProto3: Bool) {
         let declared = message.fields.map { LinkedField($0, of: message, extensionName: nil, isProto3: isProto3) }
         self.name = name
+        self.package = package
+        self.nestedNames = message.members.messageNames
         self.byNumber = Dictionary(declared.map { ($0.number, $0) }) { first, _ in first }
         self.fields = self.byNumber.values.sorted { $0.number < $1.number }
         let names = self.fields.map { (ExactText($0.jsonName), $0) } + self.fields.map { (ExactText($0.name), $0) }
@@ -51,7 +57,11 @@ final class MessageType: Sendable {
         self.extensionRanges = NumberRanges(message.extensionRanges.map(\.numbers))
         self.isMapEntry = message.isValidMapEntry
         self.wellKnown = WellKnownType(name: name, fields: self.fields)
+        self.logical = LogicalType(name: name, fields: self.fields)
     }
+
+    /// The name without the package.
+    var localName: Substring { self.name.dropFirst(self.package.isEmpty ? 0 : self.package.utf8.count + 1) }
 }
 
 final class LinkedField: Sendable {
@@ -68,7 +78,7 @@ final class LinkedField: Sendable {
     let isPacked: Bool
     /// Whether a zero differs from an absent value.
     let hasPresence: Bool
-    let requiresUTF8: Bool
+    let isProto3: Bool
 
     /// - Parameter message: nil for an extension.
     init(_ field: Field, of message: Message?, extensionName: String?, isProto3: Bool) {
@@ -83,7 +93,7 @@ final class LinkedField: Sendable {
         self.isPacked = field.label == .repeated && field.kind.isNumeric && (field.options.flag ?? isProto3)
         let isPlain = isProto3 && field.label == nil && field.oneof == nil && message != nil
         self.hasPresence = field.kind.scalar == nil || !isPlain && message?.isMapEntry != true
-        self.requiresUTF8 = isProto3
+        self.isProto3 = isProto3
     }
 
     var isRepeated: Bool { self.label == .repeated }
@@ -91,16 +101,31 @@ final class LinkedField: Sendable {
     var isNullValue: Bool { self.kind == .enumeration && self.typeName == "google.protobuf.NullValue" }
 }
 
+extension [LinkedField] {
+    /// The types of the fields, such as `int32 named string*`; nil unless their numbers count from 1.
+    var shape: String? {
+        guard self.last?.number == self.count else { return nil }
+        let types = self.map { field in
+            let type = if case .scalar(let scalar) = field.kind { scalar.keyword } else { "named" }
+            return type + (field.isRepeated ? "*" : "")
+        }
+        return types.joined(separator: " ")
+    }
+}
+
 final class EnumType: Sendable {
     /// The first name of each number.
     let names: [Int: String]
     let numbers: [ExactText: Int]
+    /// The first number, which an unset field has.
+    let defaultNumber: Int
     /// Whether only the declared numbers are valid, as in proto2.
     let isClosed: Bool
 
     init(_ enumeration: Enumeration, isClosed: Bool) {
         self.names = Dictionary(enumeration.values.map { ($0.number, $0.name) }) { first, _ in first }
         self.numbers = Dictionary(enumeration.values.map { (ExactText($0.name), $0.number) }) { first, _ in first }
+        self.defaultNumber = enumeration.values.first?.number ?? 0
         self.isClosed = isClosed
     }
 }

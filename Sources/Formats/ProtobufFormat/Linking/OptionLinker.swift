@@ -132,7 +132,7 @@ struct OptionLinker {
         }
     }
 
-    private static func encode(_ value: OptionValue, as scalar: ScalarType) -> ProtobufField.Value? {
+    static func encode(_ value: OptionValue, as scalar: ScalarType) -> ProtobufField.Value? {
         switch (scalar, value) {
         case (.string, .string(let bytes)), (.bytes, .string(let bytes)): .bytes(ByteSlice(bytes))
         case (.bool, _): value.boolean.map { .varint($0 ? 1 : 0) }

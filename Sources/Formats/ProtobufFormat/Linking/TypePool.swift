@@ -11,6 +11,7 @@ final class TypePool {
     private var enums: [String: EnumType] = [:]
     private var extensions: [ExtensionKey: LinkedField?] = [:]
     private var extensionsByName: [String: LinkedField] = [:]
+    private var annotationsByField: [ObjectIdentifier: FieldAnnotations?] = [:]
     /// A short text can name a type or an option with a long full name many times.
     private var expansionBytesLeft = 16 << 20
 
@@ -85,6 +86,38 @@ final class TypePool {
         return field
     }
 
+    /// A field by its declared name or its JSON name, or an extension by its full name in brackets.
+    func field(named name: String, of type: MessageType) -> LinkedField? {
+        if let field = type.byName[ExactText(name)] { return field }
+        guard name.isASCII, name.hasPrefix("["), name.hasSuffix("]") else { return nil }
+        return self.extension(named: String(name.dropFirst().dropLast()), of: type)
+    }
+
+    func annotations(of field: LinkedField) -> FieldAnnotations? {
+        let key = ObjectIdentifier(field)
+        if let cached = self.annotationsByField[key] { return cached }
+        let found = self.first { $0.annotations[key] }
+        self.annotationsByField[key] = .some(found)
+        return found
+    }
+
+    /// The value that a program reads from an unset field.
+    func defaultValue(of field: LinkedField) -> ProtobufField.Value {
+        guard !field.isProto3 else { return field.zero }
+        if let declared = self.annotations(of: field)?.defaultValue { return declared }
+        guard field.kind == .enumeration, let type = self.enumeration(named: field.typeName) else { return field.zero }
+        return .varint(UInt64(truncatingIfNeeded: type.defaultNumber))
+    }
+
+    /// The type of a field as text declares it, with full names and without the label.
+    func typeText(of field: LinkedField) -> String {
+        if let entry = self.entry(of: field) {
+            return "map<\(entry.fields.map { self.typeText(of: $0) }.joined(separator: ", "))>"
+        }
+        if case .scalar(let type) = field.kind { return type.keyword }
+        return (field.kind == .group ? "group " : "") + field.typeName
+    }
+
     private func first<Found>(_ find: (FileTypes) -> Found?) -> Found? {
         for file in self.files {
             if let found = find(file) { return found }
@@ -139,6 +172,14 @@ extension TypePool.Slot {
             self.values.append(value)
         }
     }
+}
+
+extension [TypePool.Slot] {
+    /// The slot has no values if the field is absent.
+    func slot(of field: LinkedField) -> TypePool.Slot { self.first { $0.field === field } ?? TypePool.Slot(field: field) }
+
+    /// The value of a singular scalar, or zero if the field is absent.
+    func value(of field: LinkedField) -> ProtobufField.Value { self.slot(of: field).values.last ?? field.zero }
 }
 
 extension LinkedField {

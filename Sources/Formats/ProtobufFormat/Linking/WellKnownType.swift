@@ -23,14 +23,36 @@ enum WellKnownType: Sendable {
     /// A reference can declare other fields under a well-known name. Such a message is an ordinary one.
     init?(name: String, fields: [LinkedField]) {
         guard name.hasPrefix(Self.prefix), let shape = Self.shapes[String(name.dropFirst(Self.prefix.count))],
-            fields.last?.number == fields.count
+            fields.shape == shape.fields
         else { return nil }
-        let types = fields.map { field in
-            let type = if case .scalar(let scalar) = field.kind { scalar.keyword } else { "named" }
-            return type + (field.isRepeated ? "*" : "")
-        }
-        guard types.joined(separator: " ") == shape.fields else { return nil }
         self = shape.type
+    }
+}
+
+/// The messages that stand for one number, date or time, although their standard JSON is an object.
+enum LogicalType: String, Sendable {
+    case binaryDecimal = "confluent.type.Decimal"
+    case textDecimal = "google.type.Decimal"
+    case money = "google.type.Money"
+    case date = "google.type.Date"
+    case timeOfDay = "google.type.TimeOfDay"
+    case dateTime = "google.type.DateTime"
+
+    /// Nil also for a message that has one of the names, but other fields.
+    init?(name: String, fields: [LinkedField]) {
+        guard let type = LogicalType(rawValue: name), fields.shape == type.shape else { return nil }
+        self = type
+    }
+
+    private var shape: String {
+        switch self {
+        case .binaryDecimal: "bytes uint32 int32"
+        case .textDecimal: "string"
+        case .money: "string int64 int32"
+        case .date: "int32 int32 int32"
+        case .timeOfDay: "int32 int32 int32 int32"
+        case .dateTime: "int32 int32 int32 int32 int32 int32 int32 named named"
+        }
     }
 }
 
@@ -47,20 +69,28 @@ struct SecondsAndNanos {
 
     /// `2026-11-21T10:00:00.250Z`; nil if it is out of range.
     var timestamp: String? {
-        guard Self.timestampSeconds.contains(self.seconds), (0..<Self.nanosPerSecond).contains(self.nanos) else {
-            return nil
-        }
-        let date = CivilDate(seconds: self.seconds)
-        let clock = UTCTime(Timestamp((self.seconds - date.seconds) * 1000)).clock
-        return "\(date)T\(clock)\(self.fraction)Z"
+        guard Self.timestampSeconds.contains(self.seconds), let clock = self.clock else { return nil }
+        return "\(CivilDate(seconds: self.seconds))T\(clock)Z"
     }
 
     /// `-1.500s`; nil if it is out of range, or if the signs of the fields differ.
     var duration: String? {
-        guard self.seconds.magnitude <= Self.durationSecondsMax, self.nanos.magnitude < Self.nanosPerSecond,
-            self.seconds.signum() * self.nanos.signum() >= 0
-        else { return nil }
-        return "\(self.seconds < 0 || self.nanos < 0 ? "-" : "")\(self.seconds.magnitude)\(self.fraction)s"
+        self.seconds.magnitude <= Self.durationSecondsMax ? self.decimal.map { $0 + "s" } : nil
+    }
+
+    /// `-1.500`; nil if the nanoseconds are out of range, or if the signs of the fields differ.
+    var decimal: String? {
+        guard self.nanos.magnitude < Self.nanosPerSecond, self.seconds.signum() * self.nanos.signum() >= 0 else {
+            return nil
+        }
+        return "\(self.seconds < 0 || self.nanos < 0 ? "-" : "")\(self.seconds.magnitude)\(self.fraction)"
+    }
+
+    /// The time of day, as in `10:00:00.250`; nil if the nanoseconds are out of range.
+    var clock: String? {
+        guard (0..<Self.nanosPerSecond).contains(self.nanos) else { return nil }
+        let seconds = (self.seconds % CivilDate.secondsPerDay + CivilDate.secondsPerDay) % CivilDate.secondsPerDay
+        return UTCTime(Timestamp(seconds * 1000)).clock + self.fraction
     }
 
     /// It has 0, 3, 6 or 9 digits.

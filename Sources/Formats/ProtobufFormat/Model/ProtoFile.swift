@@ -29,6 +29,9 @@ struct Members: Sendable {
     var messages: [Message] = []
     var enums: [Enumeration] = []
     var extensions: [Field] = []
+
+    /// Without map entries.
+    var messageNames: [String] { self.messages.filter { !$0.isValidMapEntry }.map(\.name) }
 }
 
 struct Message: Sendable {

@@ -138,7 +138,7 @@ struct RecordDecoder {
 
     private static func text(_ value: Value, of field: LinkedField) throws(SchemaError) -> String {
         if let text = value.text { return text }
-        guard !field.requiresUTF8 else {
+        guard !field.isProto3 else {
             throw SchemaError(.invalidData, "the field '\(field.name.excerpt)' is not UTF-8")
         }
         return String(decoding: value.content.array, as: UTF8.self)

@@ -68,7 +68,7 @@ struct RecordEncoder {
         var oneofs: Set<String> = []
         for member in members {
             let name = member.name.text
-            guard let field = type.byName[member.name] ?? self.extension(name, of: type) else {
+            guard let field = self.pool.field(named: name, of: type) else {
                 throw self.invalid("\(type.name) has no such field", at: name)
             }
             let takesNull = !field.isRepeated && (field.isNullValue || field.typeName == "google.protobuf.Value")
@@ -84,11 +84,6 @@ struct RecordEncoder {
             throw self.invalid("the required field is missing", at: missing.jsonName)
         }
         return present.values.sorted { $0.0.number < $1.0.number }
-    }
-
-    private func `extension`(_ name: String, of type: MessageType) -> LinkedField? {
-        guard name.isASCII, name.hasPrefix("["), name.hasSuffix("]") else { return nil }
-        return self.pool.extension(named: String(name.dropFirst().dropLast()), of: type)
     }
 
     private mutating func write(_ value: ExactJSON, for field: LinkedField, _ writer: inout ProtobufWriter)
