@@ -1,5 +1,6 @@
 package import ApusCore
 package import KafkaPrimitives
+import Protobuf
 package import SchemaLanguage
 
 /// A Protobuf file in the syntax proto2 or proto3, with all that it imports.
@@ -96,21 +97,32 @@ package struct ProtobufSchema: ParsedSchema {
         return message.indexes.isEmpty ? nil : name
     }
 
-    package func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter)
+    package func decode(_ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter)
         throws(SchemaError)
     {
-        var decoder = RecordDecoder(pool: self.makeRecordPool(), outputStart: writer.bytes.count)
-        try decoder.decode(payload, as: try self.type(at: message), into: &writer)
+        var decoder = RecordDecoder(pool: self.makeRecordPool(), style: style, outputStart: writer.bytes.count)
+        try decoder.decode([.bytes(payload)], as: try self.type(at: message), into: &writer)
     }
 
-    /// Whether all conditions hold for a payload. A field of proto3 that it lacks has its default value.
-    package func holds(_ tests: [FieldTest], in payload: ByteSlice, as message: MessagePath) throws(SchemaError) -> Bool
+    /// Whether a payload fulfils a condition. A path may have declared names and JSON names. An unset field of proto3 has
+    /// its default value, unless the field is optional.
+    ///
+    /// - Throws: the errors of `decode`. A payload that does not decode never fulfils a condition.
+    package func holds(_ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath) throws(SchemaError)
+        -> Bool
     {
+        let pool = self.makeRecordPool()
+        let type = try self.type(at: message)
+        var results: [Bool] = []
+        for test in condition.tests {
+            var search = RecordSearch(for: test, pool: pool)
+            results.append(try search.holds(in: payload, as: type))
+        }
+        guard condition.holds({ results[$0] }) else { return false }
+        // The searches have read only the fields on their paths.
         var writer = JSONWriter()
-        var decoder = RecordDecoder(pool: self.makeRecordPool(), outputStart: 0)
-        decoder.shownWithDefault = tests.compactMap { $0.path.last.map { ExactText($0) } }
-        try decoder.decode(payload, as: try self.type(at: message), into: &writer)
-        return tests.allSatisfy { $0.holds(inJSON: writer.bytes) }
+        try self.decode(payload, as: message, style: .standard, into: &writer)
+        return true
     }
 
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
@@ -118,10 +130,34 @@ package struct ProtobufSchema: ParsedSchema {
         return try encoder.message(value, as: try self.type(at: message))
     }
 
+    package func fields(of message: MessagePath) -> [SchemaField] {
+        self.message(at: message).map { FieldTable(of: $0, pool: self.makeRecordPool()).rows } ?? []
+    }
+
+    /// Whether any message of this file has the path, because each record chooses its message.
+    package func hasField(at path: [String]) -> Bool {
+        let pool = self.makeRecordPool()
+        return self.linked.types.messages.values.contains { !$0.isMapEntry && pool.jsonPath(path, in: $0) != nil }
+    }
+
+    package func readablePath(_ path: [String], in message: MessagePath) -> [String] {
+        self.message(at: message).flatMap { self.makeRecordPool().jsonPath(path, in: $0) } ?? path
+    }
+
+    /// An empty object if the message does not exist, or if its required fields are endless or exceed the limits.
+    package func example(of message: MessagePath) -> ExactJSON {
+        var example = ExampleRecord(pool: self.makeRecordPool())
+        return self.message(at: message).flatMap { example.message($0) } ?? .object([])
+    }
+
+    private func message(at path: MessagePath) -> MessageType? {
+        self.recordName(of: path).flatMap { self.linked.types.messages[$0] }
+    }
+
     private func makeRecordPool() -> TypePool { self.linked.makePool(adding: BuiltInImports.wellKnownTypes) }
 
     private func type(at path: MessagePath) throws(SchemaError) -> MessageType {
-        guard let type = self.recordName(of: path).flatMap({ self.linked.types.messages[$0] }) else {
+        guard let type = self.message(at: path) else {
             throw SchemaError(
                 .invalidData, "the schema has no message at the indexes \(path.indexes.description.excerpt)")
         }

@@ -116,4 +116,19 @@ import Testing
             _ = try schema.json(payload)
         }
     }
+
+    @Test("Empty lists count toward the size of the JSON")
+    func emptyListsCountTowardTheSize() throws {
+        let name = String(repeating: "n", count: 100_000)
+        let schema = try ProtobufSchema(proto3: "message A { repeated A r = 1 [json_name = '\(name)']; }")
+        #expect(failure { try schema.json((0..<100).flatMap { _ in hex("0a 00") }, style: .complete) }?.code == .tooLarge)
+    }
+
+    @Test("Types that double at each level have a bounded table and example")
+    func typesThatDouble() throws {
+        let messages = (0..<40).map { "message M\($0) { M\($0 + 1) a = 1; M\($0 + 1) b = 2; }" }
+        let schema = try ProtobufSchema(proto3: messages.joined() + "message M40 {}")
+        #expect(schema.fields(of: .first).count == SchemaLimits.fieldsMax)
+        #expect(try schema.encode(schema.example(of: .first), as: .first).count < 16 << 10)
+    }
 }

@@ -85,4 +85,40 @@ import Testing
         #expect(try schema.payload(json) == payload)
         #expect(failure { try schema.payload("{}") }?.message == "$.id: the required field is missing")
     }
+
+    @Test("Unset fields of proto3 are shown unless they have presence", arguments: [RecordStyle.complete, .readable])
+    func defaultsOfProto3(style: RecordStyle) throws {
+        let expected = #"{"id":0,"noteText":"a","lines":{},"deltas":[],"state":"NEW","weight":0.0,"odds":{}}"#
+        #expect(try Self.order.get().json(hex("12 01 61"), style: style) == expected)
+    }
+
+    @Test("Only the complete style shows the unset scalars of proto2")
+    func defaultsOfProto2() throws {
+        let schema = try ProtobufSchema(Samples.proto2)
+        #expect(try schema.json([], style: .complete) == #"{"id":-16,"part":[],"list":[],"kind":"B"}"#)
+        #expect(try schema.json([], style: .readable) == #"{"part":[],"list":[]}"#)
+        let plain = try ProtobufSchema("message A { optional E e = 1; oneof o { E f = 2; } } enum E { X = 5; Y = 0; }")
+        #expect(try plain.json([], style: .complete) == #"{"e":"X"}"#)
+    }
+
+    @Test(
+        "The readable style shows decimals, dates and times as single values",
+        arguments: [
+            ("total", #"{"value":"MTI=","scale":2}"#, "125.94"), ("total", "{}", "0"), ("rate", "{}", "0"),
+            ("rate", #"{"value":"+.50"}"#, "0.50"), ("rate", #"{"value":"-007.E+3"}"#, "-7E+3"),
+            ("rate", #"{"value":"1e"}"#, #"{"value":"1e"}"#), ("rate", #"{"value":"1,2"}"#, #"{"value":"1,2"}"#),
+            ("day", #"{"year":2027,"month":1,"day":4}"#, #""2027-01-04""#),
+            ("day", #"{"month":1,"day":4}"#, #"{"year":0,"month":1,"day":4}"#),
+            ("time", #"{"hours":9,"nanos":250000000}"#, #""09:00:00.250""#),
+            ("time", #"{"nanos":-1}"#, #"{"hours":0,"minutes":0,"seconds":0,"nanos":-1}"#),
+            ("due", #"{"year":1,"month":2,"day":3,"hours":4}"#, #""0001-02-03T04:00:00""#),
+            ("due", #"{"year":1,"month":2,"day":3,"utcOffset":"-5400s"}"#, #""0001-02-03T00:00:00-01:30""#),
+            ("due", #"{"year":1,"month":2,"day":3,"timeZone":{"id":"CET"}}"#, #""0001-02-03T00:00:00[CET]""#),
+        ])
+    func readableValues(field: String, standard: String, readable: String) throws {
+        let schema = try ProtobufSchema(Samples.logical)
+        let payload = try schema.payload(#"{"\#(field)":\#(standard)}"#)
+        #expect(try schema.json(payload) == #"{"\#(field)":\#(standard)}"#)
+        #expect(try schema.json(payload, style: .readable) == #"{"\#(field)":\#(readable)}"#)
+    }
 }

@@ -26,6 +26,16 @@ enum Samples {
         service Shop { rpc Watch(Order) returns (stream Order.Line) { option deprecated = true; } }
         """#
 
+    static let logical = """
+        syntax = "proto3";
+        import "confluent/type/decimal.proto"; import "google/type/decimal.proto"; import "google/type/money.proto";
+        import "google/type/date.proto"; import "google/type/timeofday.proto"; import "google/type/datetime.proto";
+        message Sale {
+          confluent.type.Decimal total = 1; google.type.Decimal rate = 2; google.type.Money price = 3;
+          google.type.Date day = 4; google.type.TimeOfDay time = 5; google.type.DateTime due = 6;
+        }
+        """
+
     static let proto2 = #"""
         package old;
         import "google/protobuf/descriptor.proto";
@@ -53,9 +63,9 @@ extension ProtobufSchema {
         try self.init("syntax = 'proto3';\n" + text, imports)
     }
 
-    func json(_ payload: [UInt8]) throws(SchemaError) -> String {
+    func json(_ payload: [UInt8], style: RecordStyle = .standard) throws(SchemaError) -> String {
         var writer = JSONWriter()
-        try self.decode(ByteSlice(payload), as: .first, into: &writer)
+        try self.decode(ByteSlice(payload), as: .first, style: style, into: &writer)
         return String(decoding: writer.bytes, as: UTF8.self)
     }
 

@@ -3,29 +3,29 @@ import KafkaPrimitives
 import Protobuf
 import SchemaLanguage
 
-/// Writes one payload as Protobuf's standard JSON. Members are in the order of their field numbers.
+/// Writes one payload as JSON in a `RecordStyle`. Members are in the order of their field numbers.
 ///
 /// Source: protobuf.dev, "ProtoJSON Format".
 struct RecordDecoder {
-    private typealias Value = ProtobufField.Value
+    typealias Value = ProtobufField.Value
     private typealias Slot = TypePool.Slot
 
     private let pool: TypePool
+    private let style: RecordStyle
     /// The bytes that the writer had before this record.
     private let outputStart: Int
     private var budget = Budget.values
     private var depth = 0
-    /// The names of fields that are written also with their default value, which a payload of proto3 leaves out.
-    var shownWithDefault: [ExactText] = []
 
-    init(pool: TypePool, outputStart: Int) {
+    init(pool: TypePool, style: RecordStyle, outputStart: Int = 0) {
         self.pool = pool
+        self.style = style
         self.outputStart = outputStart
     }
 
-    mutating func decode(_ payload: ByteSlice, as type: MessageType, into writer: inout JSONWriter) throws(SchemaError)
-    {
-        try self.message([.bytes(payload)], as: type, &writer)
+    /// - Parameter parts: the occurrences of the message, which are merged.
+    mutating func decode(_ parts: [Value], as type: MessageType, into writer: inout JSONWriter) throws(SchemaError) {
+        try self.message(parts, as: type, &writer)
         try self.checkOutput(writer)
     }
 
@@ -46,6 +46,11 @@ struct RecordDecoder {
         defer { self.depth -= 1 }
         let slots = try self.pool.slots(of: parts, as: type, &self.budget)
         if let wellKnown = type.wellKnown, typeURL == nil { return try self.write(wellKnown, slots, as: type, &writer) }
+        if self.style == .readable, typeURL == nil, let logical = LogicalMessage(slots, as: type),
+            try logical.write(to: &writer, pool: self.pool, &self.budget)
+        {
+            return
+        }
         writer.beginObject()
         if let typeURL {
             writer.key("@type")
@@ -55,20 +60,31 @@ struct RecordDecoder {
             writer.key("value")
             try self.write(wellKnown, slots, as: type, &writer)
         } else {
-            for slot in slots {
+            for slot in try self.addingDefaults(to: slots, of: type) {
+                try self.checkOutput(writer)
                 writer.key(slot.field.jsonName)
                 try self.field(slot, &writer)
             }
-            for name in self.shownWithDefault {
-                guard let field = type.byName[name], ExactText(field.jsonName) == name, !field.hasPresence,
-                    !field.isRepeated,
-                    !slots.contains(where: { $0.field === field })
-                else { continue }
-                writer.key(field.jsonName)
-                try self.element([], of: field, &writer)
-            }
         }
         writer.endObject()
+    }
+
+    private mutating func addingDefaults(to slots: [Slot], of type: MessageType) throws(SchemaError) -> [Slot] {
+        guard self.style != .standard else { return slots }
+        let present = Set(slots.map(\.field.number))
+        let absent = type.fields.filter { !present.contains($0.number) }
+        try self.budget.spend(absent.count)
+        var slots = slots
+        for field in absent where self.showsDefault(of: field) {
+            slots.append(Slot(field: field, values: field.isRepeated ? [] : [self.pool.defaultValue(of: field)]))
+        }
+        return slots.sorted { $0.field.number < $1.field.number }
+    }
+
+    /// The complete style follows `includingDefaultValueFields` in Java, which also shows the unset scalars of proto2.
+    private func showsDefault(of field: LinkedField) -> Bool {
+        if field.isRepeated || !field.hasPresence { return true }
+        return self.style == .complete && !field.isProto3 && field.kind.scalar != nil && field.oneof == nil
     }
 
     private mutating func field(_ slot: Slot, _ writer: inout JSONWriter) throws(SchemaError) {
@@ -86,8 +102,8 @@ struct RecordDecoder {
         var values: [ExactText: [Value]] = [:]
         for entry in entries {
             let slots = try self.pool.slots(of: [entry], as: type, &self.budget)
-            let key = ExactText(try Self.key(Self.last(type.fields[0], in: slots), of: type.fields[0]))
-            if values.updateValue(Self.slot(type.fields[1], in: slots).values, forKey: key) == nil { keys.append(key) }
+            let key = ExactText(try Self.key(slots.value(of: type.fields[0]), of: type.fields[0]))
+            if values.updateValue(slots.slot(of: type.fields[1]).values, forKey: key) == nil { keys.append(key) }
         }
         writer.beginObject()
         for key in keys {
@@ -98,7 +114,7 @@ struct RecordDecoder {
         writer.endObject()
     }
 
-    private static func key(_ value: Value, of field: LinkedField) throws(SchemaError) -> String {
+    static func key(_ value: Value, of field: LinkedField) throws(SchemaError) -> String {
         switch field.kind.scalar {
         case .string, nil: try Self.text(value, of: field)
         case .bool: value.bits == 0 ? "false" : "true"
@@ -107,7 +123,7 @@ struct RecordDecoder {
     }
 
     /// - Parameter values: one scalar, the parts of one message, or none for the default.
-    private mutating func element(_ values: [Value], of field: LinkedField, _ writer: inout JSONWriter)
+    mutating func element(_ values: [Value], of field: LinkedField, _ writer: inout JSONWriter)
         throws(SchemaError)
     {
         try self.checkOutput(writer)
@@ -158,33 +174,25 @@ struct RecordDecoder {
 
     // MARK: - Well-known types
 
-    private static func slot(_ field: LinkedField, in slots: [Slot]) -> Slot {
-        slots.first { $0.field === field } ?? Slot(field: field)
-    }
-
-    private static func last(_ field: LinkedField, in slots: [Slot]) -> Value {
-        Self.slot(field, in: slots).values.last ?? field.zero
-    }
-
     private mutating func write(
         _ wellKnown: WellKnownType, _ slots: [Slot], as type: MessageType, _ writer: inout JSONWriter
     ) throws(SchemaError) {
         switch wellKnown {
-        case .singleField: try self.field(Self.slot(type.fields[0], in: slots), &writer)
+        case .singleField: try self.field(slots.slot(of: type.fields[0]), &writer)
         case .value: if let slot = slots.last { try self.field(slot, &writer) } else { writer.null() }
         case .any:
-            let typeURL = try Self.text(Self.last(type.fields[0], in: slots), of: type.fields[0])
-            try self.any(typeURL, Self.last(type.fields[1], in: slots), &writer)
+            let typeURL = try Self.text(slots.value(of: type.fields[0]), of: type.fields[0])
+            try self.any(typeURL, slots.value(of: type.fields[1]), &writer)
         case .fieldMask:
             var paths: [String] = []
-            for path in Self.slot(type.fields[0], in: slots).values {
+            for path in slots.slot(of: type.fields[0]).values {
                 paths.append(try Self.text(path, of: type.fields[0]).camelCased(startsUpper: false))
             }
             writer.string(paths.joined(separator: ","))
         case .timestamp, .duration:
             let time = SecondsAndNanos(
-                seconds: Int64(truncatingIfNeeded: Self.last(type.fields[0], in: slots).bits),
-                nanos: Int64(Int32(truncatingIfNeeded: Self.last(type.fields[1], in: slots).bits)))
+                seconds: Int64(truncatingIfNeeded: slots.value(of: type.fields[0]).bits),
+                nanos: Int64(Int32(truncatingIfNeeded: slots.value(of: type.fields[1]).bits)))
             guard let text = wellKnown == .timestamp ? time.timestamp : time.duration else {
                 throw SchemaError(.invalidData, "a \(type.name) is out of range")
             }
