@@ -124,7 +124,7 @@ struct CandidateTests {
     func protobufDefaults(condition: String, holds: Bool) throws {
         let text = #"syntax = "proto3"; message M { bool paid = 1; int32 n = 2; optional int32 o = 3; M m = 4; }"#
         let file = try ProtobufSchema(text, imports: [], isNew: true)
-        #expect(try file.holds([FieldTest(condition)], in: .empty, as: .first) == holds)
+        #expect(try file.holds(FieldCondition(condition), in: .empty, as: .first) == holds)
     }
 
     @Test("With normalize, a Protobuf file and its descriptor are one schema")
