@@ -30,7 +30,7 @@ import Testing
         arguments: [
             ("total < 100", false), ("total == 125.94", true), ("total != 125.94", false), ("total.scale == 2", true),
             ("price == 9.5", true), ("price.units == 9", true), (#"day > "2026-12-31""#, true),
-            ("day.year == 2027", true), ("rate == 0", false),
+            ("day.year == 2027", true), ("rate == 0", false), ("total < 125.94000000000000000001", true),
         ])
     func logicalValues(condition: String, holds: Bool) throws {
         let schema = try ProtobufSchema(Samples.logical)

@@ -20,11 +20,20 @@ struct LogicalMessage {
         self.slots = slots
     }
 
-    /// The amount of a `Money` as a JSON number; nil for other types, and if the amount is invalid.
-    var amount: String? {
-        guard self.logical == .money else { return nil }
-        let units = Int64(truncatingIfNeeded: self.value(1).bits)
-        return SecondsAndNanos(seconds: units, nanos: Int64(self.integer(2))).decimal
+    /// Tries a test on all digits of a decimal, or of the amount of a `Money`. Nil unless the message is a valid number.
+    func numberFulfils(_ test: FieldTest) -> Bool? {
+        let digits: [UInt8]?
+        switch self.logical {
+        case .date, .timeOfDay, .dateTime: return nil
+        case .binaryDecimal:
+            let unscaled = self.value(0).content.array
+            return unscaled.withUnsafeBytes { test.accepts(.logical(.decimal($0, scale: self.integer(2)))) }
+        case .textDecimal: digits = Self.number(self.value(0).content.array)
+        case .money:
+            let units = Int64(truncatingIfNeeded: self.value(1).bits)
+            digits = SecondsAndNanos(seconds: units, nanos: Int64(self.integer(2))).decimal.map { Array($0.utf8) }
+        }
+        return digits?.withUnsafeBytes { test.accepts(.text($0)) }
     }
 
     /// Writes a number or ISO 8601 text. Returns false and writes nothing if only an object can show the message: money,

@@ -37,7 +37,7 @@ struct RecordSearch {
             return try self.field(slots.slot(of: field), at: path.dropFirst())
         }
         guard let logical = LogicalMessage(slots, as: type) else { return self.test.acceptsObject }
-        if let amount = logical.amount { return self.json(Array(amount.utf8), at: path) }
+        if let isFulfilled = logical.numberFulfils(self.test) { return isFulfilled }
         return try self.whole(parts, as: type, at: path)
     }
 
