@@ -34,6 +34,7 @@ PAGES = [
     ("topic", {"name": "orders"}, "order-119"),
     ("topic", {"name": "orders", "tab": "partitions"}, "End offset"),
     ("topic", {"name": "orders", "tab": "groups"}, "billing"),
+    ("topic", {"name": "orders", "tab": "schemas"}, "No schemas yet"),
     ("topic", {"name": "orders", "tab": "configs"}, "retention.ms"),
     ("groups", {}, "billing"),
     ("group", {"id": "billing"}, "Committed"),
@@ -295,6 +296,7 @@ def test_records_are_paged_searched_and_followed(site, console):
     expect(rows).to_have_count(50)
     console.click("Load more")
     expect(rows).to_have_count(100)
+    form.get_by_text("Options").click()
     console.fill({"search": "^order-11[78]$", "match": "regex", "in": "key"}, form)
     expect(rows).to_contain_text(["order-118", "order-117"])
     console.page.reload()

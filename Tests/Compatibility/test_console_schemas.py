@@ -1,8 +1,11 @@
 """A browser walks through the console's pages for schemas, and finds, exports and edits decoded records."""
 
+import datetime
+import decimal
 import json
 import pathlib
 import urllib.parse
+import uuid
 
 import pytest
 from browser import Console, chromium, expect
@@ -20,6 +23,8 @@ MARKUP = '<img src=x onerror="alert(1)">'
 NOTE = {"name": "note", "type": "string"}
 WITH_NOTE = avro_record(*FIELDS, NOTE | {"default": MARKUP})
 ORDERS = [{"id": LARGE, "name": MARKUP}, *({"id": number, "name": "Zoë"} for number in range(1, 60))]
+SALES = [{"total": decimal.Decimal(total), "day": datetime.date(2027, 1, 4), "email": email}
+         for total, email in [("5.00", "ann@example.com"), ("125.94", None), ("250.00", "bob@example.com")]]
 
 
 @pytest.fixture(scope="module")
@@ -60,6 +65,19 @@ def orders_topic(cluster, kind):
     name = topic(cluster)
     produce(cluster.client, name, [{"key": f"order-{index}", "value": value, "timestamp": 1 + index * 1000}
                                    for index, value in enumerate(Serializers(cluster.url, kind, name).encode(*ORDERS))])
+    return name
+
+
+def sale_schema(scale=2):
+    return avro_record(
+        {"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": scale}, "doc": MARKUP},
+        {"name": "day", "type": {"type": "int", "logicalType": "date"}},
+        {"name": "email", "type": ["null", "string"], "default": None}, name="Sale")
+
+
+def sales_topic(cluster):
+    name = topic(cluster)
+    produce(cluster.client, name, Serializers(cluster.url, "avro", name, schema=sale_schema()).encode(*SALES))
     return name
 
 
@@ -174,6 +192,7 @@ def test_decoded_records_are_filtered_and_all_matches_are_exported(cluster, cons
     expect(form.locator("[name=match]")).to_have_value("field")
     for values, keys in [({"search": f"id == {LARGE}"}, [0]), ({"search": "order-1", "match": "key"}, [1]),
                          ({"search": "zoë", "match": "", "until": "1970-01-01T00:00:03"}, [2, 1])]:
+        form.get_by_text("Options").click()
         console.fill(values, form)
         console.click("Search")
         expect(rows.locator(".clipped")).to_have_text([f"order-{key}" for key in keys])
@@ -210,6 +229,101 @@ def test_a_record_is_edited_and_sent_to_another_topic_with_all_its_digits(cluste
         b"order-0", {"id": LARGE, "name": "edited"})
 
 
+def test_a_record_is_shown_readably_but_saved_and_sent_in_its_standard_form(cluster, console):
+    name = sales_topic(cluster)
+    console.open("topic", name=name, search="total < 100", match="field")
+    expect(console.main.locator("td.wide")).to_have_text(['Avro {"total":5.00,"day":"2027-01-04","email":"ann@example.com"}'])
+    with console.page.expect_download() as file:
+        console.click("Download these records")
+    saved = json.loads(pathlib.Path(file.value.path()).read_text())
+    assert json.loads(saved["value"]["decoded"]["data"]) == {"total": "\x01\xf4", "day": 20822, "email": {"string": "ann@example.com"}}
+    console.row("ann@").click()
+    expect(console.dialog).to_contain_text('"total": 5.00')
+    console.dialog.get_by_role("button", name="Edit and send").click()
+    console.complete("Wrote offset 3")
+    first, *_, last = read_to_end(cluster.client, name)[0]
+    assert last.value() == first.value()
+
+
+def test_a_search_takes_one_row_and_its_address_keeps_the_columns(cluster, console):
+    name = sales_topic(cluster)
+    form, cells = console.main.locator("form"), console.main.locator("td > .clipped.mono")
+    console.open("topic", name=name, **{"from": "oldest"})
+    assert form.bounding_box()["height"] == form.locator("[name=search]").bounding_box()["height"]
+    form.get_by_text("Options").click()
+    console.fill({"search": '(total < 100 or total > 200) and not day < "2027-01-01"', "columns": "total, email"}, form)
+    console.click("Search")
+    console.click("Search as a field")
+    expected = ["5.00", "ann@example.com", "250.00", "bob@example.com"]
+    expect(cells).to_have_text(expected)
+    console.page.reload()
+    expect(cells).to_have_text(expected)
+    expect(form.locator("summary .badge")).to_have_text("1")
+    console.click("Follow live")
+    console.sees("Waiting for records")
+    expect(form.locator("[name=columns]")).to_have_value("total, email")
+    console.open("topic", name=name, columns="totl")
+    console.sees("the nearest is total")
+    console.forgive("400")
+
+
+def test_keys_and_values_are_read_as_the_user_chooses(cluster, console):
+    name, form, value = topic(cluster), console.main.locator("form"), b"sixteen letters!"
+    produce(cluster.client, name, [{"key": LARGE.to_bytes(8, "big"), "value": value}])
+    console.open("topic", name=name, key_as="integer", search=LARGE, match="key")
+    expect(console.main.locator("td .clipped")).to_have_text(str(LARGE))
+    form.get_by_text("Options").click()
+    for reading, text in [("hex", value.hex()), ("text", value.decode()), ("uuid", str(uuid.UUID(bytes=value)))]:
+        console.fill({"value_as": reading}, form)
+        expect(console.main.locator("td.wide")).to_have_text(text)
+    console.main.locator("td .link").click()
+    console.dialog.get_by_role("button", name="Edit and send").click()
+    console.complete("Wrote offset 1")
+    assert [(one.key(), one.value()) for one in read_to_end(cluster.client, name)[0]] == [(LARGE.to_bytes(8, "big"), value)] * 2
+
+
+@pytest.mark.parametrize("kind", SCHEMAS)
+def test_produce_begins_with_examples_of_the_schemas_and_warns_of_plain_text(cluster, console, kind):
+    name = orders_topic(cluster, kind)
+    register(cluster, f"{name}-key", '"long"')
+    console.open("topic", name=name)
+    console.click("Produce")
+    for part in ("key", "value"):
+        expect(console.dialog.locator(f"[name={part}Schema]")).to_have_value(f"{name}-{part}")
+    console.complete(f"Wrote offset {len(ORDERS)}")
+    assert "id" in Serializers(cluster.url, kind, name).decode(read_to_end(cluster.client, name)[0][-1].value())
+    console.click("Produce")
+    console.complete("Wrote offset", warns="may fail on plain text", valueType="STRING")
+
+
+def test_a_record_and_its_topic_lead_to_the_fields_of_the_schema(cluster, console):
+    name = sales_topic(cluster)
+    register(cluster, f"{name}-other-value", SCHEMAS["avro"])
+    console.open("topic", name=name, tab="schemas")
+    expect(console.main.locator("tbody a")).to_have_text([f"{name}-value"])
+    console.open("topic", name=name)
+    console.row("ann@").click()
+    console.dialog.get_by_role("link", name=f"{name}-value, version 1").click()
+    expect(console.main.locator("td:first-child")).to_have_text(["total", "day", "email"])
+    expect(console.row("total").locator("td")).to_contain_text(["decimal", MARKUP])
+    expect(console.main.locator("pre")).to_be_hidden()
+    console.main.get_by_text("Schema", exact=True).click()
+    expect(console.main.locator("pre")).to_be_visible()
+
+
+def test_a_change_of_scale_gets_a_warning_and_unchanged_lines_are_folded(cluster, console):
+    register(cluster, "scaled-value", sale_schema())
+    console.open("subject", name="scaled-value")
+    console.click("New version")
+    console.complete("version 2", preview="is compatible", warns="scale", schema=sale_schema(scale=3))
+    expect(console.main.locator(".notice.warn")).to_contain_text("scale")
+    differences = console.main.get_by_label("Differences")
+    expect(differences.locator("del, ins")).to_contain_text(['"scale": 2', '"scale": 3'])
+    expect(differences).not_to_contain_text("email", use_inner_text=True)
+    differences.locator("summary").last.click()
+    expect(differences).to_contain_text("email", use_inner_text=True)
+
+
 @pytest.mark.parametrize("console", [("admin", {}), ("admin", {"color_scheme": "dark"}),
                                      ("admin", {"viewport": {"width": 390, "height": 800}})],
                          indirect=True, ids=["light", "dark", "narrow"])
@@ -231,7 +345,9 @@ def test_the_pages_and_their_dialogs_are_accessible(cluster, console):
     expect(console.dialog.locator(".notice.bad")).to_be_visible()
     check()
     console.open("topic", name=name, **{"from": "oldest"})
+    console.main.get_by_text("Options").click()
     check()
+    console.page.keyboard.press("Escape")
     console.row(str(LARGE)).click()
     check()
     console.dialog.get_by_role("button", name="Edit and send").click()

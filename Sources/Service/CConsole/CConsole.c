@@ -172,6 +172,9 @@ static const unsigned char pages_records_reader_js[] = {
 static const unsigned char pages_records_record_js[] = {
 #embed "../Console/Site/pages/records/record.js"
 };
+static const unsigned char pages_records_search_js[] = {
+#embed "../Console/Site/pages/records/search.js"
+};
 static const unsigned char pages_reference_js[] = {
 #embed "../Console/Site/pages/reference.js"
 };
@@ -186,6 +189,9 @@ static const unsigned char pages_schemas_actions_js[] = {
 };
 static const unsigned char pages_schemas_list_js[] = {
 #embed "../Console/Site/pages/schemas/list.js"
+};
+static const unsigned char pages_schemas_outline_js[] = {
+#embed "../Console/Site/pages/schemas/outline.js"
 };
 static const unsigned char pages_schemas_subject_js[] = {
 #embed "../Console/Site/pages/schemas/subject.js"
@@ -338,11 +344,13 @@ static const apus_console_file files[] = {
     {"pages/records/produce.js", pages_records_produce_js, sizeof pages_records_produce_js},
     {"pages/records/reader.js", pages_records_reader_js, sizeof pages_records_reader_js},
     {"pages/records/record.js", pages_records_record_js, sizeof pages_records_record_js},
+    {"pages/records/search.js", pages_records_search_js, sizeof pages_records_search_js},
     {"pages/reference.js", pages_reference_js, sizeof pages_reference_js},
     {"pages/reports/list.js", pages_reports_list_js, sizeof pages_reports_list_js},
     {"pages/reports/report.js", pages_reports_report_js, sizeof pages_reports_report_js},
     {"pages/schemas/actions.js", pages_schemas_actions_js, sizeof pages_schemas_actions_js},
     {"pages/schemas/list.js", pages_schemas_list_js, sizeof pages_schemas_list_js},
+    {"pages/schemas/outline.js", pages_schemas_outline_js, sizeof pages_schemas_outline_js},
     {"pages/schemas/subject.js", pages_schemas_subject_js, sizeof pages_schemas_subject_js},
     {"pages/schemas/text.js", pages_schemas_text_js, sizeof pages_schemas_text_js},
     {"pages/throughput.js", pages_throughput_js, sizeof pages_throughput_js},

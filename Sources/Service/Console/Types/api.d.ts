@@ -41,6 +41,7 @@ declare namespace API {
     "overview": Overview;
     "quorum": Quorum;
     "quotas": QuotaList;
+    "read-only-topics": ReadOnlyTopics;
     "reassignments": ReassignmentPage;
     "records": RecordPage;
     "reports": ReportList;
@@ -50,6 +51,7 @@ declare namespace API {
     "schemas/configs": ScopedConfigs;
     "session": Session;
     "subjects": SubjectPage;
+    "subjects/{subject}/versions/{version}/outline": SchemaOutline;
     "throughput": Throughput;
     "tokens": TokenList;
     "topics": TopicPage;
@@ -275,6 +277,7 @@ declare namespace API {
   interface Compatibility {
     is_compatible: boolean;
     messages?: string[];
+    warnings?: string[];
   }
 
   interface Config {
@@ -359,11 +362,15 @@ declare namespace API {
 
   interface DecodedData {
     schema_id?: number;
+    /** A subject with the schema, preferably the topic's. */
+    subject?: string;
+    /** Of the subject. */
+    version?: number;
     /** As a request that produces names it. */
     type?: "BINARY" | "STRING" | "JSON" | "AVRO" | "PROTOBUF" | "JSONSCHEMA";
     /** Of Protobuf. */
     message?: string;
-    /** The standard JSON of its format; as a string if it is truncated, or with decode=text. */
+    /** JSON in the requested style; as a string if it is truncated, or with decode=text. */
     data?: unknown;
     truncated?: boolean;
     /** Why it has no data. */
@@ -1087,6 +1094,16 @@ declare namespace API {
     data: Quota[];
   }
 
+  interface ReadOnlyTopic {
+    topic: string;
+    /** The mirror that writes it. Null without Describe on the cluster. */
+    mirror: string | null;
+  }
+
+  interface ReadOnlyTopics {
+    data: ReadOnlyTopic[];
+  }
+
   interface ReadProgress {
     partition: number;
     /** How far the read has come. */
@@ -1157,6 +1174,8 @@ declare namespace API {
     key: RecordBytes | null;
     value: RecordBytes | null;
     headers: RecordHeader[];
+    /** The text of each column; null if it is missing. */
+    columns?: (string | null)[];
     /** Headers beyond the first 10,000. */
     omitted_headers?: number;
   }
@@ -1168,7 +1187,7 @@ declare namespace API {
     /** In bytes, before truncation. */
     size: number;
     truncated?: boolean;
-    /** If it names a schema. */
+    /** If it has a schema or a type. */
     decoded?: DecodedData;
   }
 
@@ -1291,6 +1310,15 @@ declare namespace API {
     data: SchemaVersion[];
   }
 
+  interface SchemaField {
+    /** The names, with dots between them. */
+    path: string;
+    type: string;
+    /** JSON as text. */
+    default: string | null;
+    doc: string | null;
+  }
+
   interface SchemaImportResult {
     /** Those that are new, or whose deletion has changed. */
     versions: number;
@@ -1298,6 +1326,18 @@ declare namespace API {
     configs: number;
     /** Ids that may have had another schema here, which was deleted permanently. */
     reused_ids: number[];
+  }
+
+  interface SchemaOutline {
+    subject: string;
+    version: number;
+    id: number;
+    type: "AVRO" | "PROTOBUF" | "JSON";
+    record_name: string | null;
+    /** Each field comes before its parts. */
+    fields: SchemaField[];
+    /** JSON as text. Null for a Protobuf file without messages. */
+    example: string | null;
   }
 
   interface SchemaReference {
@@ -1388,6 +1428,8 @@ declare namespace API {
     latest_id: number | null;
     compatibility: "NONE" | "BACKWARD" | "BACKWARD_TRANSITIVE" | "FORWARD" | "FORWARD_TRANSITIVE" | "FULL" | "FULL_TRANSITIVE";
     mode: "READWRITE" | "READONLY" | "IMPORT";
+    /** By the end of the name. */
+    role: "key" | "value" | null;
   }
 
   interface Subtopology {
@@ -1456,6 +1498,10 @@ declare namespace API {
     id: string;
     internal: boolean;
     storage: "local" | "tiered" | "cloud";
+    /** Whether only a mirror writes to it. */
+    read_only: boolean;
+    /** The mirror that writes it. Null without Describe on the cluster. */
+    mirror: string | null;
     partition_count: number;
     replication_factor: number;
     under_replicated_partitions: number;

@@ -4,17 +4,17 @@ import { ApiError } from "../../core/api.js";
 import { decode, hex } from "../../core/bytes.js";
 import { curl } from "../../core/curl.js";
 import { download, h, patch } from "../../core/dom.js";
-import { bytes, dateTime, plural } from "../../core/format.js";
-import { go, noteProgress } from "../../core/router.js";
+import { bytes, dateTime, MISSING, plural } from "../../core/format.js";
+import { noteProgress } from "../../core/router.js";
 import { plainly } from "../../core/wording.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
-import { fields } from "../../ui/form.js";
 import { empty, failure, loading } from "../../ui/states.js";
 import { table } from "../../ui/table.js";
 import { badge, button, iconButton, mono, muted, notice, status } from "../../ui/widgets.js";
 import { exportMatches } from "./export.js";
-import { recordQuery, RecordReader, whole } from "./reader.js";
-import { SCHEMA_TYPES, showRecord } from "./record.js";
+import { columnPaths, recordQuery, RecordReader, standard } from "./reader.js";
+import { decodedText, SCHEMA_TYPES, showRecord } from "./record.js";
+import { changeSearch, searchForm } from "./search.js";
 
 /** More characters than a row of the table can show. */
 const PREVIEW_LENGTH = 300;
@@ -22,23 +22,31 @@ const PREVIEW_LENGTH = 300;
 /** @param {API.RecordBytes | null} content */
 function preview(content) {
   if (content === null || content.size === 0) return muted(content ? "empty" : "null");
-  const { type = "", data } = content.decoded ?? {};
-  if (typeof data === "string") return [badge(SCHEMA_TYPES[type], "info"), " ", mono(data.slice(0, PREVIEW_LENGTH))];
+  const text = decodedText(content);
+  const format = SCHEMA_TYPES[content.decoded?.type ?? ""];
+  if (text !== null) return [format && [badge(format, "info"), " "], mono(text.slice(0, PREVIEW_LENGTH))];
   if (content.type === "BINARY") return [badge("Binary"), " ", mono(hex(decode(content).subarray(0, 48)))];
   return mono(content.data.slice(0, PREVIEW_LENGTH).replace(/\r?\n\s*/g, " "));
 }
 
-/** @param {string} topic @returns {Column<API.Record>[]} */
-const columns = (topic) => [
+/** @param {string} path @param {number} index @returns {Column<API.Record>} */
+const fieldColumn = (path, index) => ({
+  title: path,
+  cell: (record) => h("span.clipped.mono", record.columns?.[index]?.slice(0, PREVIEW_LENGTH) ?? muted(MISSING)),
+});
+
+/** @param {View} view @param {string} topic @returns {(Column<API.Record> | false)[]} */
+const columns = (view, topic) => [
   {
     title: "Time",
     cell: (record) =>
-      h("button.link", { type: "button", onclick: () => showRecord(topic, record) }, dateTime(record.timestamp)),
+      h("button.link", { type: "button", onclick: () => showRecord(view, topic, record) }, dateTime(record.timestamp)),
   },
   { title: "Partition", kind: "number", minor: true, cell: (record) => record.partition },
   { title: "Offset", kind: "number", minor: true, cell: (record) => record.offset },
   { title: "Key", minor: true, cell: (record) => h("span.clipped", preview(record.key)) },
-  { title: "Value", kind: "wide", cell: (record) => preview(record.value) },
+  ...columnPaths(view).map(fieldColumn),
+  columnPaths(view).length === 0 && { title: "Value", kind: "wide", cell: (record) => preview(record.value) },
   { title: "Size", kind: "number", minor: true, cell: (record) => muted(bytes(record.value?.size)) },
 ];
 
@@ -46,7 +54,7 @@ const columns = (topic) => [
 async function save(topic, reader) {
   try {
     const lines = [];
-    for (const record of reader.records) lines.push(`${JSON.stringify(await whole(topic, record))}\n`);
+    for (const record of reader.records) lines.push(`${JSON.stringify(await standard(topic, record))}\n`);
     download(`${topic}.jsonl`, lines.join(""));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
@@ -59,10 +67,7 @@ async function save(topic, reader) {
 function controls(view, topic, reader) {
   const { isReading, isTail, records, scanned, query } = reader;
   const command = () => copyable(curl({ method: "GET", path: "records", query }), "the curl command");
-  const filter = Object.fromEntries(
-    ["search", "match", "in", "partitions"].map((name) => [name, view.get(name) || null]),
-  );
-  const follow = () => go("topic", { name: topic, ...filter, from: "tail" });
+  const follow = () => changeSearch(view, { from: "tail", at: null, since: null, until: null });
   const searched = view.get("search") !== "";
   return h(
     "header",
@@ -105,14 +110,14 @@ function results(view, topic, reader) {
   if (isReading && !reader.hasPosition && !error) return loading();
   const none = () => {
     const search = view.get("search");
-    if (isDone && (query.text ?? query.regex) && /^[\w.-]+\s*([=!<>]=|[<>])/.test(search)) {
-      const asField = button("Search as a field", () => go("topic", { name: topic, search, match: "field" }));
+    if (isDone && (query.text ?? query.regex) && /^(not\b|[(\s])*[\w.-]+\s*([=!<>]=|[<>])/.test(search)) {
+      const asField = button("Search as a field", () => changeSearch(view, { match: "field" }));
       return empty("No records have this text", "It looks like a condition on a field.", asField);
     }
     if (isTail) return empty("Waiting for records", "Records appear here as they are written.");
     if (!isDone) return empty(isReading ? "Searching" : "Nothing found so far");
     const isAll = Object.entries(query).every(([name, value]) =>
-      ["topic", "order"].includes(name) || value === undefined
+      ["topic", "order", "column", "key_as", "value_as"].includes(name) || value === undefined
     );
     const hint = "Follow it live to see new ones. An open transaction holds back all records from its start on.";
     return isAll ? empty("This topic has no records to read", hint) : empty("No records match");
@@ -133,65 +138,10 @@ function results(view, topic, reader) {
     h(
       "div.card.records",
       controls(view, topic, reader),
-      records.length > 0 ? table("Records", records, columns(topic)) : none(),
+      records.length > 0 ? table("Records", records, columns(view, topic)) : none(),
       !isTail && !isDone && h("footer", isReading ? "Reading…" : more),
     ),
   ];
-}
-
-/** @param {View} view */
-function filters(view) {
-  /** @type {Field[]} */
-  const all = [
-    { name: "search", label: "Search", placeholder: "Text, or a field such as customer.id == 42" },
-    {
-      name: "match",
-      label: "As",
-      short: true,
-      options: [["", "Text"], ["field", "Field"], ["key", "Exact key"], ["regex", "Regular expression"]],
-    },
-    {
-      name: "in",
-      label: "In",
-      short: true,
-      options: [["", "Everything"], ["key", "Keys"], ["value", "Values"], ["headers", "Headers"]],
-      when: ({ match }) => match !== "key",
-    },
-    {
-      name: "from",
-      label: "Start",
-      short: true,
-      options: [["", "Newest first"], ["oldest", "Oldest first"], ["offset", "At an offset"], ["time", "At a time"], [
-        "tail",
-        "Live tail",
-      ]],
-    },
-    {
-      name: "at",
-      label: "Offset",
-      type: "integer",
-      short: true,
-      required: true,
-      when: ({ from }) => from === "offset",
-    },
-    { name: "since", label: "Time", type: "datetime-local", required: true, when: ({ from }) => from === "time" },
-    { name: "until", label: "Before", type: "datetime-local", when: ({ from }) => from !== "tail" },
-    { name: "partitions", label: "Partitions", short: true, placeholder: "All" },
-  ];
-  const { element, read } = fields(all.map((field) => ({ ...field, value: view.get(field.name) })));
-  element.querySelector("input")?.setAttribute("type", "search");
-  const onsubmit = (/** @type {Event} */ event) => {
-    event.preventDefault();
-    view.set(read());
-  };
-  const onchange = (/** @type {Event} */ { target }) =>
-    target instanceof HTMLSelectElement && target.form?.checkValidity() && view.set(read());
-  return h(
-    "form.card.inline",
-    { onsubmit, onchange, oninput: read },
-    element,
-    h("button.button", { type: "submit" }, "Search"),
-  );
 }
 
 /** @param {View} view @param {string} topic */
@@ -217,5 +167,5 @@ export function recordsTab(view, topic) {
   view.onRefresh(restart);
   view.signal.addEventListener("abort", () => reader?.stop());
   restart();
-  return [filters(view), region];
+  return [searchForm(view), region];
 }

@@ -3,11 +3,17 @@
 import { ApiError } from "../../core/api.js";
 import { base64 } from "../../core/bytes.js";
 import { cluster } from "../../core/cluster.js";
+import { h } from "../../core/dom.js";
 import { plural } from "../../core/format.js";
 import { integer, pairs } from "../../core/input.js";
 import { tokens, Verbatim } from "../../core/json.js";
 import { change } from "../../ui/change.js";
 import { indented } from "../../ui/code.js";
+import { openDialog } from "../../ui/dialog.js";
+import { loading } from "../../ui/states.js";
+import { outlinesOfTopic } from "../schemas/outline.js";
+
+/** @typedef {{ type: string, text?: string, schema?: string, message?: string }} Draft What a key or value begins with. */
 
 /** JSON is sent as text, so that its numbers and spaces arrive as they were typed. @type {[string, string][]} */
 const TYPES = [["STRING", "Text or JSON"], ["SCHEMA", "JSON for a schema"], ["BINARY", "Base64"], ["", "Null"]];
@@ -33,14 +39,20 @@ const encoded = (bytes) => bytes && (bytes.type === "STRING" ? base64(bytes.data
 /** Text that a field does not change. @param {API.RecordBytes} bytes @param {RegExp} others */
 const isPlain = ({ type, data }, others) => type === "STRING" && !others.test(data);
 
-/** The fields of a key or a value. @param {"key" | "value"} name @param {API.RecordBytes | null} [given] @returns {Field[]} */
-function partFields(name, given) {
+/** @param {API.RecordBytes | null} given @param {RegExp} others What its field would change. @returns {Draft} */
+function draftOf(given, others) {
+  if (given === null) return { type: "" };
+  const { data, schema_id, message } = given.decoded ?? {};
+  if (typeof data === "string") return { type: "SCHEMA", text: data, schema: String(schema_id), message };
+  return isPlain(given, others) ? { type: "STRING", text: given.data } : { type: "BINARY", text: encoded(given) ?? "" };
+}
+
+/** @param {API.SchemaOutline} outline @returns {Draft} */
+const exampleOf = ({ subject, example }) => ({ type: "SCHEMA", text: example ?? "", schema: subject });
+
+/** The fields of a key or a value. @param {"key" | "value"} name @param {Draft} draft @returns {Field[]} */
+function partFields(name, { type, text = "", schema, message }) {
   const label = name === "key" ? "Key" : "Value";
-  const { data, schema_id, message } = given?.decoded ?? {};
-  const isText = given && isPlain(given, name === "key" ? /[\0\r\n]/ : /[\0\r]/);
-  const usual = given === undefined && name === "value" ? "STRING" : "";
-  const type = typeof data === "string" ? "SCHEMA" : isText ? "STRING" : given ? "BINARY" : usual;
-  const value = typeof data === "string" ? data : isText ? given.data : encoded(given ?? null) ?? "";
   const hasSchema = (/** @type {Values} */ values) => values[`${name}Type`] === "SCHEMA";
   return [
     { name: `${name}Type`, label: `${label} as`, options: TYPES, value: type, short: true },
@@ -50,7 +62,7 @@ function partFields(name, given) {
       short: true,
       placeholder: `The topic's -${name}`,
       hint: "An id, or a subject.",
-      value: type === "SCHEMA" ? String(schema_id) : "",
+      value: schema,
       when: hasSchema,
     },
     {
@@ -66,8 +78,8 @@ function partFields(name, given) {
       name,
       label,
       type: name === "key" ? "text" : "lines",
-      rows: 6,
-      value: name === "value" && type === "SCHEMA" ? indented(value) : value,
+      rows: type === "SCHEMA" ? 10 : 6,
+      value: name === "value" && type === "SCHEMA" ? indented(text) : text,
       when: (values) => values[`${name}Type`] !== "",
       // The text becomes a part of the body as it is.
       problem: (text, values) => hasSchema(values) && !tokens(text) ? "This is not JSON." : "",
@@ -85,26 +97,63 @@ function content(name, values) {
   return { ...choice, message: message.trim() || undefined, data: data ? new Verbatim(data) : undefined };
 }
 
-/** @param {string} topic @param {API.Record} [record] What the fields begin with. It may go to any topic. */
-export function produce(topic, record) {
-  // A record that is encoded again names its schema before its data.
-  const all = (record?.headers ?? []).filter(({ name }) => {
-    const part = /^__(key|value)_schema_id$/.exec(name.data)?.[1];
-    return !part || record?.[part === "key" ? "key" : "value"]?.decoded?.data === undefined;
+/** Begins with examples of the topic's schemas, if it has any. @param {string} topic */
+export async function produce(topic) {
+  const title = `Produce to ${topic}`;
+  const waiting = openDialog(title, "form", h("div.body", loading()));
+  let key, value, warning;
+  try {
+    ({ key, value } = await outlinesOfTopic(topic));
+    warning = value && `The topic has the schema ${value.subject}. Its consumers may fail on plain text.`;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    // A node without a registry answers 404.
+    if (error.status !== 404) warning = `The topic may have a schema, which could not be loaded: ${error.message}`;
+  }
+  if (!waiting.open) return;
+  waiting.close();
+  compose(topic, {
+    title,
+    key: key ? exampleOf(key) : { type: "" },
+    value: value ? exampleOf(value) : { type: "STRING" },
+    warning,
   });
-  const kept = all.filter(({ name, value }) =>
+}
+
+/** Begins with a record, which may go to any topic. @param {string} topic @param {API.Record} record */
+export function editAndSend(topic, record) {
+  compose(topic, {
+    title: "Edit and send",
+    asksForTopic: true,
+    key: draftOf(record.key, /[\0\r\n]/),
+    value: draftOf(record.value, /[\0\r]/),
+    // A record that is encoded again names its schema before its data.
+    headers: record.headers.filter(({ name }) => {
+      const part = /^__(key|value)_schema_id$/.exec(name.data)?.[1];
+      return !part || record[part === "key" ? "key" : "value"]?.decoded?.data === undefined;
+    }),
+  });
+}
+
+/**
+ * The dialog of a new record. It shows `warning` before it writes a value as plain text.
+ * @param {string} topic
+ * @param {{ title: string, key: Draft, value: Draft, headers?: API.RecordHeader[], asksForTopic?: boolean, warning?: string }} start
+ */
+function compose(topic, { title, key, value, headers = [], asksForTopic, warning }) {
+  const kept = headers.filter(({ name, value }) =>
     !isPlain(name, /^$|^\s|\s$|[=\0\r\n]/) || value && !isPlain(value, /^\s|\s$|[\0\r\n]/)
   );
-  const lines = all.filter((one) => !kept.includes(one)).map(({ name, value }) =>
+  const lines = headers.filter((one) => !kept.includes(one)).map(({ name, value }) =>
     name.data + (value ? `=${value.data}` : "")
   );
   change({
-    title: record ? "Edit and send" : `Produce to ${topic}`,
+    title,
     fields: [
-      ...record ? [{ name: "topic", label: "Topic", value: topic, required: true, half: true }] : [],
+      ...asksForTopic ? [{ name: "topic", label: "Topic", value: topic, required: true, half: true }] : [],
       { name: "partition", label: "Partition", type: "integer", placeholder: "By the key", half: true },
-      ...partFields("key", record?.key),
-      ...partFields("value", record?.value),
+      ...partFields("key", key),
+      ...partFields("value", value),
       {
         name: "headers",
         label: "Headers",
@@ -115,6 +164,7 @@ export function produce(topic, record) {
       },
     ],
     submit: "Produce",
+    warnings: ({ valueType }) => warning && valueType === "STRING" ? [warning] : [],
     call(given) {
       const values = { ...given, topic: given.topic?.trim() ?? topic };
       return produceCall(values.topic, {

@@ -20,15 +20,23 @@ const TAIL_PAUSE_MS = 400;
 const TAIL_IDLE_PAUSE_MS = 1000;
 
 /** The list needs only the beginning of large keys and values. As text, decoded data keeps the digits of its numbers. */
-const PREVIEW = { truncate: 2048, decode: "text" };
+const PREVIEW = { truncate: 2048, decode: "text", style: "readable" };
+
+/** The fields of the value that the list shows as columns. @param {View} view */
+export const columnPaths = (view) => view.get("columns").split(",").map((path) => path.trim()).filter(Boolean);
+
+/** How keys and values are read, in the URL and in a request. @param {View} view */
+export const readings = (view) => ({ key_as: view.get("key_as") || null, value_as: view.get("value_as") || null });
 
 /** @param {View} view @returns {Query} */
 function condition(view) {
   const [search, match, part] = ["search", "match", "in"].map(view.get);
   if (search === "") return {};
-  if (match === "key") return { key: search };
   if (match === "field") return { [part === "key" ? "key_where" : "where"]: search };
-  return { [match || "text"]: search, ignore_case: match === "", in: part || undefined };
+  // The style decides which text is searched, and an export must find the same records as the list.
+  const { style } = PREVIEW;
+  if (match === "key") return { key: search, style };
+  return { [match || "text"]: search, ignore_case: match === "", in: part || undefined, style };
 }
 
 /** The request for the first records of a view. @param {View} view @param {string} topic @returns {Query} */
@@ -42,25 +50,33 @@ export function recordQuery(view, topic) {
     offset: from === "offset" ? view.get("at").trim() : undefined,
     time: from === "time" ? instant(view.get("since")) : undefined,
     until: from !== "tail" && view.get("until") ? instant(view.get("until")) : undefined,
+    column: columnPaths(view),
+    ...readings(view),
     ...condition(view),
   };
 }
 
-/** A record with its whole key, value and headers. @param {string} topic @param {API.Record} record */
-export async function whole(topic, record) {
-  const parts = [record.key, record.value, ...record.headers.flatMap(({ name, value }) => [name, value])];
-  if (!parts.some((part) => part?.truncated || part?.decoded?.truncated)) return record;
-  const { records: [found] } = await get("records", {
-    topic,
-    partition: record.partition,
-    offset: record.offset,
-    limit: 1,
-    decode: "text",
-  });
-  if (found?.offset !== record.offset) {
-    throw new ApiError(404, `The record at offset ${record.offset} has been deleted.`);
-  }
+/** @param {API.Record} record */
+function isTruncated({ key, value, headers }) {
+  const parts = [key, value, ...headers.flatMap(({ name, value }) => [name, value])];
+  return parts.some((part) => part?.truncated || part?.decoded?.truncated);
+}
+
+/** @param {string} topic @param {API.Record} record @param {Query} [form] */
+async function readAgain(topic, { partition, offset }, form) {
+  const { records: [found] } = await get("records", { topic, partition, offset, limit: 1, decode: "text", ...form });
+  if (found?.offset !== offset) throw new ApiError(404, `The record at offset ${offset} has been deleted.`);
   return found;
+}
+
+/** A listed record with its whole key, value and headers. @param {View} view @param {string} topic @param {API.Record} record */
+export async function whole(view, topic, record) {
+  return isTruncated(record) ? await readAgain(topic, record, { style: "readable", ...readings(view) }) : record;
+}
+
+/** A whole record in its format's standard JSON. Readable JSON cannot be produced. @param {string} topic @param {API.Record} record */
+export async function standard(topic, record) {
+  return isTruncated(record) || record.key?.decoded || record.value?.decoded ? await readAgain(topic, record) : record;
 }
 
 export class RecordReader {

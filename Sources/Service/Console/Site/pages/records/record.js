@@ -1,6 +1,6 @@
 // One record in full.
 
-import { ApiError } from "../../core/api.js";
+import { ApiError, get, optional } from "../../core/api.js";
 import { decode, hex, hexDump } from "../../core/bytes.js";
 import { download, fill, h } from "../../core/dom.js";
 import { bytes, dateTime } from "../../core/format.js";
@@ -11,8 +11,8 @@ import { copyable, openDialog } from "../../ui/dialog.js";
 import { failure, loading } from "../../ui/states.js";
 import { table } from "../../ui/table.js";
 import { button, facts, iconButton, mono, muted, name } from "../../ui/widgets.js";
-import { produce, produceAgain } from "./produce.js";
-import { whole } from "./reader.js";
+import { editAndSend, produceAgain } from "./produce.js";
+import { readings, standard, whole } from "./reader.js";
 
 /** A browser lays out longer texts too slowly. The download has everything. */
 const SHOWN_BYTES = { STRING: 200_000, BINARY: 16_384 };
@@ -20,13 +20,25 @@ const SHOWN_BYTES = { STRING: 200_000, BINARY: 16_384 };
 /** @type {Record<string, string>} */
 export const SCHEMA_TYPES = { AVRO: "Avro", PROTOBUF: "Protobuf", JSONSCHEMA: "JSON Schema" };
 
+/** Text, hex and UUIDs without a schema lose their quotes. @param {API.RecordBytes} content @returns {string | null} */
+export function decodedText({ decoded: { data, schema_id, truncated } = {} }) {
+  if (typeof data !== "string") return null;
+  return schema_id === undefined && !truncated && data.startsWith('"') ? JSON.parse(data) : data;
+}
+
+/** @param {API.DecodedData} decoded */
+function schemaLink({ subject, version, message }) {
+  const url = href("subject", { name: subject, version, message });
+  return subject !== undefined && h("a", { href: url }, `${name(subject)}, version ${version}`);
+}
+
 /** @param {string} title @param {API.RecordBytes | null} content @param {string} file The name of its download. */
 function part(title, content, file) {
   if (content === null || content.size === 0) {
     return h("div.actions", h("h3", title), muted(content ? "empty" : "null"));
   }
-  const { type = "", schema_id, data, error } = content.decoded ?? {};
-  const text = typeof data === "string" ? data : content.type === "STRING" && !error ? content.data : null;
+  const { type = "", schema_id, error } = content.decoded ?? {};
+  const text = decodedText(content) ?? (content.type === "STRING" && !error ? content.data : null);
   const limit = SHOWN_BYTES[text === null ? "BINARY" : "STRING"];
   const isText = text !== null;
   const shown = isText ? highlighted(text.slice(0, limit)) : hexDump(decode(content).subarray(0, limit));
@@ -41,6 +53,7 @@ function part(title, content, file) {
         error ? `, not decoded: ${error}` : !isText && ", not UTF-8",
         (text?.length ?? content.size) > limit && "; only the beginning is shown",
       ),
+      content.decoded && schemaLink(content.decoded),
       iconButton("download", `Download the ${title.toLowerCase()}`, () => download(file, decode(content))),
     ),
     copyable(
@@ -78,24 +91,27 @@ function details(topic, record) {
   ];
 }
 
-/** @param {string} topic @param {API.Record} listed May be cut off. */
-export async function showRecord(topic, listed) {
+/** @param {View} view @param {string} topic @param {API.Record} listed May be cut off. */
+export async function showRecord(view, topic, listed) {
   const { partition, offset } = listed;
   const body = h("div.body", { tabindex: 0 }, loading());
-  const url = href("topic", { name: topic, partitions: partition, from: "offset", at: offset });
+  const display = { ...readings(view), columns: view.get("columns") || null };
+  const url = href("topic", { name: topic, partitions: partition, from: "offset", at: offset, ...display });
   const footer = h("footer", h("a.button", { href: url }, "Read from here"));
   const dialog = openDialog(`${topic}-${partition} at ${offset}`, "drawer", body, footer);
   try {
-    const record = await whole(topic, listed);
+    const record = await whole(view, topic, listed);
     fill(body, details(topic, record));
     if (record.headers.some(({ name }) => name.type === "BINARY")) return;
-    if (may.onSomeTopic("WRITE")) {
+    const editable = may.onSomeTopic("WRITE") && await optional(standard(topic, record));
+    if (editable) {
       footer.append(button("Edit and send", () => {
         dialog.close();
-        produce(topic, record);
+        editAndSend(topic, editable);
       }));
     }
     if (!(await rightsOn("TOPIC", topic))("WRITE")) return;
+    if ((await optional(get("topics/{topic}", { topic })))?.read_only) return;
     footer.append(button("Produce again", () => {
       dialog.close();
       produceAgain(topic, record);
@@ -106,7 +122,7 @@ export async function showRecord(topic, listed) {
       body,
       failure(error, () => {
         dialog.close();
-        showRecord(topic, listed);
+        showRecord(view, topic, listed);
       }),
     );
   }

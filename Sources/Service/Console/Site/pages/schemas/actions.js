@@ -21,11 +21,14 @@ export function subjectSegment(subject) {
   return queryString({ name: /^\.{1,2}$/.test(subject) ? `:.:${subject}` : subject }).slice("?name=".length);
 }
 
-/** Why a schema is incompatible. @param {API.Compatibility} answer */
-export function verdict({ is_compatible, messages = [] }) {
-  return is_compatible
-    ? notice("good", "The schema is compatible.")
-    : notice("bad", messages.map((text) => h("p", text)));
+/** The parameters of a check whose answer `verdict` shows. */
+export const EXPLAINED = { verbose: true, warnings: true };
+
+/** Why a schema is incompatible, and which changes alter the meaning of records. @param {API.Compatibility} answer */
+export function verdict({ is_compatible, messages = [], warnings = [] }) {
+  const tone = !is_compatible ? "bad" : warnings.length > 0 ? "warn" : "good";
+  const result = is_compatible ? ["The schema is compatible."] : messages;
+  return notice(tone, [...result, ...warnings].map((text) => h("p", text)));
 }
 
 /** @param {API.SchemaVersion} [latest] The version that the new one starts from. */
@@ -34,7 +37,7 @@ export function registerSchema(latest) {
   const call = (root, { subject = latest?.subject ?? "", schemaType, schema, references }) => ({
     method: "POST",
     path: `${root}/subjects/${subjectSegment(subject)}/versions`,
-    query: root ? { verbose: true } : {},
+    query: root ? EXPLAINED : {},
     body: {
       schemaType,
       schema,

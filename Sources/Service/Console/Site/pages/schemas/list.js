@@ -28,9 +28,19 @@ const columns = [
   { title: "Compatibility", minor: true, cell: ({ compatibility }) => words(compatibility) },
 ];
 
+const none = () => empty("No schemas yet", "A serializer registers its schema when it writes its first record.");
+
+/** @param {View} view @param {string} [topic] Only the subjects of this topic. */
+export function subjectList(view, topic) {
+  return live(
+    view,
+    () => get("subjects", { ...pageQuery(view, "search", "deleted"), topic }),
+    (page) => pagedTable(view, "subjects", page, columns, none()),
+  );
+}
+
 /** @param {View} view */
 export function subjectsPage(view) {
-  const none = () => empty("No schemas yet", "A serializer registers its schema when it writes its first record.");
   return [
     heading("Schemas", {
       actions: may.onSomeTopic("WRITE") &&
@@ -40,10 +50,6 @@ export function subjectsPage(view) {
       searchField(view, "Filter subjects"),
       choice(view, "deleted", "Deleted subjects", [["", "Without deleted"], ["true", "With deleted"]]),
     ),
-    live(
-      view,
-      () => get("subjects", pageQuery(view, "search", "deleted")),
-      (page) => pagedTable(view, "subjects", page, columns, none()),
-    ),
+    subjectList(view),
   ];
 }

@@ -10,7 +10,8 @@ import { copyable } from "../../ui/dialog.js";
 import { live } from "../../ui/live.js";
 import { table } from "../../ui/table.js";
 import { button, card, heading, menu, mono, name, stats } from "../../ui/widgets.js";
-import { deleteSchema, FORMATS, registerSchema, setLevel, subjectSegment, verdict } from "./actions.js";
+import { deleteSchema, EXPLAINED, FORMATS, registerSchema, setLevel, subjectSegment, verdict } from "./actions.js";
+import { fieldsCard, outlineOf } from "./outline.js";
 import { differences } from "./text.js";
 
 /** The most versions that are offered on each side of the shown one. */
@@ -41,11 +42,13 @@ async function load(view, subject) {
   /** @type {API.Compatibility | null | undefined} */
   const check = other && !other.deleted
     ? await optional(
-      send({ method: "POST", path: `/compatibility${path}/${against}`, query: { verbose: true }, body: shown }),
+      send({ method: "POST", path: `/compatibility${path}/${against}`, query: EXPLAINED, body: shown }),
     )
     : null;
   const allows = await rightsOn("TOPIC", subject.replace(/(?<=.)-(key|value)$/s, ""));
-  return { numbers, summary, shown, other, check, allows };
+  const message = view.get("message") || null;
+  const outline = await optional(outlineOf(subject, shown.version, { deleted: true, message }));
+  return { numbers, summary, shown, outline, other, check, allows };
 }
 
 /** @param {string} label @param {number[]} numbers @param {number} selected @param {(number: number) => string} url */
@@ -61,10 +64,11 @@ function versionLinks(label, numbers, selected, url) {
 }
 
 /** @param {string} subject @param {Awaited<ReturnType<typeof load>>} loaded */
-function content(subject, { numbers, summary, shown, other, check, allows }) {
+function content(subject, { numbers, summary, shown, outline, other, check, allows }) {
   const { version, references = [] } = shown;
   const isDeleted = shown.deleted === true;
   const isGone = summary?.versions === 0;
+  const fields = outline && fieldsCard(outline);
   const how = (/** @type {boolean} */ permanent) => permanent ? " permanently" : "";
   const link = (/** @type {Query} */ query) => href("subject", { name: subject, ...query });
   return [
@@ -91,7 +95,13 @@ function content(subject, { numbers, summary, shown, other, check, allows }) {
         note: summary.mode !== "READWRITE" && summary.mode,
       },
     ]),
-    card("Schema", null, h("div.body", copyable(shown.schema, "the schema", highlighted(shown.schema)))),
+    fields,
+    h(
+      "details.card",
+      { open: !fields },
+      h("summary", "Schema"),
+      h("div.body", copyable(shown.schema, "the schema", highlighted(shown.schema))),
+    ),
     references.length > 0 && card(
       "References",
       null,
@@ -116,7 +126,7 @@ function content(subject, { numbers, summary, shown, other, check, allows }) {
           other.version,
           (one) => link({ version, against: one }),
         ),
-        check && !check.is_compatible && verdict(check),
+        check && (!check.is_compatible || Boolean(check.warnings?.length)) && verdict(check),
         differences(other.schema, shown.schema),
       ),
     ),

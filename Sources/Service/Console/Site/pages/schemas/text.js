@@ -6,6 +6,9 @@ import { indented } from "../../ui/code.js";
 /** The comparison takes a step for each pair of lines. Beyond this, all between the first and last change differs. */
 const PAIRS_MAX = 4_000_000;
 
+/** The unchanged lines that stay in view on each side of a change. */
+const CONTEXT = 3;
+
 /** The lines of both texts, each after "-", "+" or a space. @param {string[]} old @param {string[]} next */
 function compare(old, next) {
   let start = 0;
@@ -36,12 +39,26 @@ function compare(old, next) {
   return lines.concat(old.slice(old.length - end).map((line) => ` ${line}`));
 }
 
+/** A run of unchanged lines, with all but its ends folded. @param {string[]} lines @param {number} head @param {number} tail */
+function folded(lines, head, tail) {
+  const end = lines.length - tail;
+  if (end - head < 2) return lines;
+  const fold = h("details", h("summary", `${end - head} unchanged lines`), lines.slice(head, end));
+  return [lines.slice(0, head), fold, lines.slice(end)];
+}
+
 /** @param {string} old @param {string} next */
 export function differences(old, next) {
-  const lines = compare(indented(old).split("\n"), indented(next).split("\n"));
-  return h(
-    "pre.differences",
-    { tabindex: 0, role: "group", "aria-label": "Differences" },
-    lines.map((line) => line[0] === " " ? `${line}\n` : h(line[0] === "+" ? "ins" : "del", `${line}\n`)),
-  );
+  const lines = compare(indented(old).split("\n"), indented(next).split("\n")).map((line) => `${line}\n`);
+  /** @type {Child[]} */
+  const parts = [];
+  let start = 0;
+  for (const [index, line] of lines.entries()) {
+    if (line[0] === " ") continue;
+    parts.push(folded(lines.slice(start, index), start > 0 ? CONTEXT : 0, CONTEXT));
+    parts.push(h(line[0] === "+" ? "ins" : "del", line));
+    start = index + 1;
+  }
+  parts.push(folded(lines.slice(start), start > 0 ? CONTEXT : 0, 0));
+  return h("div.differences.mono", { tabindex: 0, role: "group", "aria-label": "Differences" }, parts);
 }

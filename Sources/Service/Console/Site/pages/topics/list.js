@@ -32,6 +32,7 @@ const columns = (rows) => [
     cell: (topic) => [
       topicLink(topic.name),
       topic.internal && badge("Internal"),
+      topic.read_only && badge("Read-only"),
       topic.storage !== "local" && badge(words(topic.storage), "info"),
       topic.remark && muted(` · ${topic.remark}`),
     ],

@@ -4,12 +4,14 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { byteRate, bytes, count, plural, words } from "../../core/format.js";
 import { may, rightsOn } from "../../core/rights.js";
+import { href } from "../../core/router.js";
 import { live } from "../../ui/live.js";
-import { badge, button, heading, menu, stats, tabs } from "../../ui/widgets.js";
+import { badge, button, heading, menu, notice, stats, tabs } from "../../ui/widgets.js";
 import { configsTab } from "../configs.js";
 import { groupList } from "../groups/list.js";
 import { recordsTab } from "../records/browser.js";
 import { produce } from "../records/produce.js";
+import { subjectList } from "../schemas/list.js";
 import { addPartitions, deleteRecords, deleteTopic, editNote, electLeaders, reassign } from "./actions.js";
 import { figuresAge, topicHealth } from "./list.js";
 import { partitionsTab } from "./partitions.js";
@@ -18,17 +20,24 @@ import { partitionsTab } from "./partitions.js";
 function actions(topic, allows) {
   const mayChange = (/** @type {Parameters<typeof allows>[0]} */ right) => !topic.internal && allows(right);
   return [
-    mayChange("WRITE") && button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
+    !topic.read_only && mayChange("WRITE") &&
+    button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
     menu("More actions", [
       // Saving replaces the note, so it must be known.
       allows("ALTER_CONFIGS") && topic.tags !== null && ["Edit remark and tags", () => editNote(topic)],
-      mayChange("ALTER") && ["Add partitions", () => addPartitions(topic)],
+      !topic.read_only && mayChange("ALTER") && ["Add partitions", () => addPartitions(topic)],
       may.onCluster("ALTER") && ["Reassign partitions", () => reassign(topic)],
       may.onCluster("ALTER") && ["Elect preferred leaders", () => electLeaders(topic.name)],
       mayChange("DELETE") && ["Delete records", () => deleteRecords(topic.name), "danger"],
       mayChange("DELETE") && ["Delete topic", () => deleteTopic(topic), "danger"],
     ]),
   ];
+}
+
+/** Only a user who may describe the cluster learns the mirror's name. @param {API.Topic} topic */
+function readOnlyNotice({ mirror }) {
+  const owner = mirror ? ["The mirror ", h("a", { href: href("mirror", { name: mirror }) }, mirror)] : "A mirror";
+  return notice("info", "This topic is read-only. ", owner, " writes it until the topic is promoted.");
 }
 
 /** @param {[API.Topic, import("../../core/rights.js").Rights]} loaded */
@@ -41,6 +50,7 @@ function summary([topic, allows]) {
       text: (topic.remark || tags.length > 0) && [topic.remark, " ", tags],
       actions: actions(topic, allows),
     }),
+    h("div.slot", topic.read_only && readOnlyNotice(topic)),
     stats([
       { label: "Partitions", value: count(topic.partition_count), note: topicHealth(topic) },
       { label: "Storage", value: words(topic.storage), note: plural(topic.replication_factor, "replica") },
@@ -64,6 +74,7 @@ export function topicPage(view) {
       ["records", "Records", () => recordsTab(view, name)],
       ["partitions", "Partitions", () => partitionsTab(view, name)],
       ["groups", "Groups", () => groupList(view, name)],
+      ["schemas", "Schemas", () => subjectList(view, name)],
       ["configs", "Configs", () => configsTab(view, { type: "topic", name })],
     ]),
   );
