@@ -51,6 +51,13 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     expect(console.main.get_by_role("progressbar")).to_have_attribute("aria-valuenow", "100")
     console.check_accessibility()
 
+    console.open("topics")
+    expect(console.row("orders")).to_contain_text("Read-only")
+    console.open("topic", name="orders")
+    console.sees("This topic is read-only")
+    expect(console.main.get_by_role("button", name="Produce")).to_have_count(0)
+    console.main.get_by_role("link", name="old", exact=True).click()
+
     console.click("Pause")
     console.complete("Paused")
     expect(console.row("orders")).to_contain_text("Paused")
