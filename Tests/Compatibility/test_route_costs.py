@@ -53,9 +53,9 @@ def seconds_apart(process):
 
 
 @contextlib.contextmanager
-def measured(cluster):
-    """Yields a cost, which has the figures of node 0 when the block ends."""
-    pid = cluster.processes[0].pid
+def measured(cluster, node=0):
+    """Yields a cost, which has the figures of the node when the block ends."""
+    pid = cluster.processes[node].pid
     process = Path(f"/proc/{pid}")
     # This resets the peak of the resident memory.
     (process / "clear_refs").write_text("5")
@@ -124,12 +124,14 @@ def test_validation_does_not_parse_a_large_schema_for_each_record(cluster):
         "confluent.value.schema.validation": "true",
         "confluent.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy"})
     producer = Producer(cluster.settings("alice") | {"linger.ms": 60_000})
-    producer.list_topics(topic, 15 * PATIENCE)
+    leader = producer.list_topics(topic, 15 * PATIENCE).topics[topic].partitions[0].leader
     errors = []
-    for schema_id in ids * 100:
-        producer.produce(topic, framed(schema_id), on_delivery=lambda error, _: errors.append(error and error.name()))
-    producer.flush(30 * PATIENCE)
-    assert "INVALID_RECORD" in errors
+    with measured(cluster, leader) as cost:
+        for schema_id in ids * 100:
+            producer.produce(topic, framed(schema_id), on_delivery=lambda error, _: errors.append(error))
+        producer.flush(30 * PATIENCE)
+    assert errors == [None] * len(ids) * 100
+    assert cost.shared_seconds + cost.apart_seconds <= WITH_RIGHTS.apart_seconds
 
 
 def test_small_requests_that_name_large_schemas_stay_within_the_share(cluster):

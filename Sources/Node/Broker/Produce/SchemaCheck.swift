@@ -29,17 +29,22 @@ struct SchemaCheck {
     }
 
     private enum Verdict {
-        /// Every record with this schema is valid.
-        case validSchema
-        /// Only this record is known to be valid. A Protobuf schema has several messages, each with its own subject.
-        case validRecord
+        case valid
         case refused(String)
         case undecided
     }
 
+    /// A schema, or one message of a Protobuf schema.
+    private struct RecordType: Hashable {
+        let name: SchemaFrame.Name
+        let key: SchemaKey
+        let message: MessagePath
+        let isProtobuf: Bool
+    }
+
     /// The bytes of a key or value that are searched for the indexes of its Protobuf message.
     private static let frameBytesMax = 1024
-    /// Records that alternate between more schemas than the catalog keeps would each cost a parse.
+    /// Each new message of a Protobuf schema, and each refused record, costs a parse if the catalog has dropped the schema.
     private static let repeatedParsesMax = 16
 
     /// Returns false if only a later stage can decide. Throws `invalidRecord` with the reason for each refused record.
@@ -62,27 +67,32 @@ struct SchemaCheck {
         var isDecided = true
         // Most batches have one schema, which is then judged once.
         var lastValid: SchemaFrame.Name?
+        // Records may alternate between more schemas than the catalog keeps, so a valid type is judged once too.
+        var validTypes: Set<RecordType> = []
         var seen: Set<SchemaKey> = []
         var repeatedParses = 0
-        let mayParse = self.stage != .onLoop && strategy != .topicName
         RawRecord.forEach(in: records) { index, record in
             guard let bytes = field == .key ? record.key : record.value else { return true }
             let header = record.hasHeaders ? record.header(headerName) : nil
             let frame = header ?? bytes
             let name = SchemaFrame.Name(frame, isHeader: header != nil)
             if name != nil, name == lastValid { return true }
-            if mayParse, let name, let key = self.registry.key(of: name), !seen.insert(key).inserted,
-                !self.catalog.hasParsed(key, in: self.registry)
-            {
-                repeatedParses += 1
+            let type = strategy == .topicName ? nil : self.recordType(name, in: frame)
+            if let type, self.stage != .onLoop {
+                if validTypes.contains(type) { return true }
+                if !seen.insert(type.key).inserted, !self.catalog.hasParsed(type.key, in: self.registry) {
+                    repeatedParses += 1
+                }
             }
             guard repeatedParses <= Self.repeatedParsesMax else {
                 reasons[index] = "The batch alternates between too many large schemas; send fewer in a batch"
                 return false
             }
-            switch self.judge(name, in: frame, of: field, strategy) {
-            case .validSchema: lastValid = name
-            case .validRecord: lastValid = nil
+            switch self.judge(name, type, of: field, strategy) {
+            case .valid:
+                // A Protobuf schema has several messages, each with its own subject.
+                lastValid = type?.isProtobuf == true ? nil : name
+                if let type, self.stage != .onLoop { validTypes.insert(type) }
             case .refused(let reason): reasons[index] = "The \(field.rawValue) \(reason)"
             case .undecided: isDecided = false
             }
@@ -91,37 +101,39 @@ struct SchemaCheck {
         return isDecided
     }
 
-    /// - Parameter frame: the key, the value or the header that begins with `name`.
     private func judge(
-        _ name: SchemaFrame.Name?, in frame: UnsafeRawBufferPointer, of field: Field, _ strategy: SchemaRules.Strategy
+        _ name: SchemaFrame.Name?, _ type: RecordType?, of field: Field, _ strategy: SchemaRules.Strategy
     ) -> Verdict {
         guard let name else { return .refused("names no schema") }
         guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
         if strategy == .topicName {
             let subject = "\(self.topic)-\(field.rawValue)"
-            if self.isRegistered(name, under: subject) { return .validSchema }
+            if self.isRegistered(name, under: subject) { return .valid }
             return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
         }
 
         guard self.stage != .onLoop || self.catalog.hasParsed(key, in: self.registry) else { return .undecided }
-        if let record = self.recordType(in: frame, of: key),
-            self.isRegistered(name, under: strategy == .recordName ? record.name : "\(self.topic)-\(record.name)")
+        if let type, case .success(let schema) = Result(catching: { try self.catalog.schema(key, in: self.registry) }),
+            let record = schema.parsed.recordName(of: type.message),
+            self.isRegistered(name, under: strategy == .recordName ? record : "\(self.topic)-\(record)")
         {
-            return record.isProtobuf ? .validRecord : .validSchema
+            return .valid
         }
         let prefix = strategy == .recordName ? "" : "'\(self.topic)-' followed by "
         return self.missing(name, "which is not registered under \(prefix)the name of its record")
     }
 
-    /// The type of record that `frame` selects in its schema; nil if it has no name, or the schema or frame is malformed.
-    private func recordType(in frame: UnsafeRawBufferPointer, of key: SchemaKey) -> (name: String, isProtobuf: Bool)? {
+    /// Nil if the schema is unknown or the frame is malformed. It parses no schema.
+    ///
+    /// - Parameter frame: the key, the value or the header that begins with `name`.
+    private func recordType(_ name: SchemaFrame.Name?, in frame: UnsafeRawBufferPointer) -> RecordType? {
+        guard let name, let key = self.registry.key(of: name), let format = self.registry[key]?.format else {
+            return nil
+        }
         let start = ByteSlice(copying: UnsafeRawBufferPointer(rebasing: frame.prefix(Self.frameBytesMax)))
         do {
-            let schema = try self.catalog.schema(key, in: self.registry)
-            guard let content = try SchemaFrame(start, header: start)?.content(schema.format),
-                let name = schema.parsed.recordName(of: content.message)
-            else { return nil }
-            return (name, schema.format == .protobuf)
+            guard let content = try SchemaFrame(start, header: start)?.content(format) else { return nil }
+            return RecordType(name: name, key: key, message: content.message, isProtobuf: format == .protobuf)
         } catch {
             return nil
         }
