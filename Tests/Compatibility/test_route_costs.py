@@ -84,10 +84,10 @@ def cluster(apus, request):
 
 def test_the_dearest_requests_of_every_route_have_bounded_costs(cluster):
     alice = Registry(cluster, "alice")
-    alice.register("alice.t-value", avro("R"))
+    version = alice("POST", "/subjects/alice.t-value/versions", avro("R"))
     alice.produce("alice.t", [{"value": {"schema_version": 1, "data": {}}}] * 10_000)
     names = {"cluster_id": alice.v3.rsplit("/", 1)[1], "topic": "alice.t", "topic_name": "alice.t", "subject": "alice.t-value",
-             "version": 1, "group_name": "alice.g", "instance": "i"}
+             "version": 1, "group_name": "alice.g", "instance": "i", "schema": version["id"], "guid": version["guid"]}
     description = Description(alice.get("openapi.json"))
     excesses = []
 
@@ -103,7 +103,8 @@ def test_the_dearest_requests_of_every_route_have_bounded_costs(cluster):
     for method, template, operation in sorted(description.routes, key=lambda route: route[0] == "DELETE"):
         if "{instance}" in template:
             alice.request("POST", "/consumers/alice.g", {"name": "i", "consumer.request.timeout.ms": 0})
-        for path, query, body in description.requests(template, operation, names):
+        own_id = {"id": version["id"]} if template.startswith("/schemas/") else {}
+        for path, query, body in description.requests(template, operation, names | own_id):
             send("carol", WITHOUT_RIGHTS, method, path, query, body)
             status = send("alice", WITH_RIGHTS, method, path, query, body)
             # The small changes of an admin are cheap, and would take the cluster apart.
@@ -142,6 +143,9 @@ def test_small_requests_that_name_large_schemas_stay_within_the_share(cluster):
     referrer = avro("All", **{f"f{number}": f"alice.R{number}" for number in range(4)}) | {"references": references}
     requests = [(8, "POST", f"{alice.v3}/topics/alice.t/records:batch", {"entries": entries}),
                 (8, "GET", "records?topic=alice.t&where=f0+%3D%3D+1", None),
+                (8, "GET", "records?topic=alice.t&column=f0&style=readable", None),
+                (32, "GET", "subjects/alice.R0/versions/1/outline", None),
+                (32, "GET", "/subjects/alice.R0/versions/1?format=resolved", None),
                 (32, "POST", "/compatibility/subjects/alice.all/versions", referrer)]
     for count, *request in requests:
         with measured(cluster) as cost, concurrent.futures.ThreadPoolExecutor(count) as pool:
