@@ -81,7 +81,7 @@ class Description:
             match form.get("type"):
                 case None:
                     # A tree of small values takes the most memory. The smaller trees pass the limits on values.
-                    yield from ('{"a":' + repeated("[0]", count) + "}" for count in (9000, 490_000, BODY_BYTES))
+                    yield from ('{"a":' + repeated("[0]", count) + "}" for count in (49_000, 490_000, BODY_BYTES))
                 case "string" if not form.keys() & {"enum", "pattern"}:
                     yield '"' + "a" * min(form.get("maxLength", BODY_BYTES), BODY_BYTES) + '"'
                 case "array":

@@ -16,7 +16,7 @@ struct SchemaRequest: Sendable {
     }
 
     static let input = Input<ExactJSON>.document("SchemaRequest", Schema.ofSchema + Schema.numbers(isRequired: false))
-        .limited(toValues: 20_000)
+        .limited(toValues: 100_000)
         .map { json throws(APIError) in
             guard let schema = StoredSchema(json) else {
                 throw RegistryError(
