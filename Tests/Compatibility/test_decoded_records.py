@@ -125,7 +125,17 @@ def test_a_path_that_no_version_has_is_refused_with_the_nearest_path(cluster):
     for field, text in [("where", "id == 1 or nam == 1"), ("key_where", "nam == 1"), ("column", "nam")]:
         answer = call(cluster, "GET", "/apus/v1/records", topic=name, **{field: text})
         assert (refusal(answer), problem in answer[1]["message"]) == ((400, field), True)
-        assert problem in apus_tool(cluster, "consume", "--topic", name, "-e", "--" + field.replace("_", "-"), text, code=2)
+        options = ["--topic", name, "--from-beginning", "-e", "--" + field.replace("_", "-"), text]
+        assert problem in apus_tool(cluster, "consume", *options, code=2)
+
+
+@pytest.mark.parametrize("has_schema", [False, True])
+def test_a_path_is_found_in_plain_json_and_in_the_schema_of_another_subject(cluster, has_schema):
+    name, _ = orders_topic(cluster, "avro")
+    other = serializers(cluster, "avro", topic(cluster), schema=avro_record({"name": "refund", "type": "int"}))
+    produce(cluster.client, name, other.encode({"refund": 5}) if has_schema else ['{"refund":5}'])
+    assert [found(cluster, name, where=where) for where in ("refund != 1", "refund == 1")] == [[3], []]
+    assert consumed(cluster, name, "--where", "refund == 5") == ['{"refund":5}']
 
 
 def test_data_without_a_schema_is_read_as_the_given_type(cluster):
@@ -174,7 +184,8 @@ def test_a_path_passes_through_unions_arrays_and_quoted_names(cluster):
     produce(cluster.client, name, [{"key": key, "value": carts[0]}, {"key": "47110", "value": carts[1]},
                                    {"key": "4711", "value": '{"a.b": {"c": [1, 2.50]}}'}, "42", "not JSON", None])
     assert decoded(cluster, name)[0]["data"] == {"items": {"array": [{"sku": None}, {"sku": {"string": "A-7"}}]}}
-    cases = [('items.sku == "A-7"', [0]), ('items.array.sku.string == "A-7"', [0]), ("items == null", [1]), (". >= 42", [3])]
+    cases = [('items.sku == "A-7"', [0]), ("items == null", [1]), ('"a.b".c == 2.5', [2]), ("a.b.c == 1", []), (". >= 42", [3])]
+    cases.append(('items.array.sku.string == "A-7"', [0]))
     assert [(where, found(cluster, name, where=where)) for where, _ in cases] == cases
     assert [found(cluster, name, where=where, value_as="json") for where in ('"a.b".c == 2.5', "a.b.c == 1")] == [[2], []]
     assert found(cluster, name, key="4711") == [0, 2]

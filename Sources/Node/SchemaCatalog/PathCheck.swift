@@ -5,8 +5,8 @@ package import SchemaRegistry
 
 /// Finds a path of a search that no schema of a topic has, because such a search would silently find nothing.
 ///
-/// A caller adds schemas, the newest first, until the check is settled or the topic has no more. The check refuses a
-/// path only if it has seen all schemas, and at least one.
+/// A caller adds schemas, the newest first, until the check is settled or the topic has no more. The check reports a
+/// path only if it has seen all schemas, and at least one. A `PathDoubt` then lets the records decide.
 package struct PathCheck: Sendable {
     private var unknown: [FieldPath]
     private var fields: [FieldPath] = []
@@ -47,19 +47,25 @@ package struct PathCheck: Sendable {
         guard self.schemaCount <= Self.schemasMax, self.schemaBytes <= Self.schemaBytesMax,
             case .success(let schema) = Result(catching: { try catalog.schema(key, in: registry) })
         else {
-            self.unknown = []
+            self.acceptAll()
             return
         }
-        self.unknown.removeAll { schema.hasField(at: $0.names) }
+        self.acceptFields(of: schema)
         guard !self.isSettled, self.fields.count < SchemaLimits.fieldsMax else { return }
         for field in schema.fields(of: .first) where field.path.reduce(0, { $0 + $1.utf8.count }) <= Self.pathBytesMax {
             self.fields.append(FieldPath(names: field.path))
         }
     }
 
+    mutating func acceptFields(of schema: AnySchema) { self.unknown.removeAll { schema.hasField(at: $0.names) } }
+
+    mutating func acceptAll() { self.unknown = [] }
+
+    var hasProblem: Bool { self.schemaCount > 0 && !self.isSettled }
+
     /// The message about the first path that no schema has.
     package var problem: String? {
-        guard self.schemaCount > 0, let path = self.unknown.first else { return nil }
+        guard self.hasProblem, let path = self.unknown.first else { return nil }
         let advice = self.nearest(to: path).map { "; the nearest is \($0)" } ?? ""
         return "no schema of the topic has the field \(path.description.excerpt)\(advice)"
     }

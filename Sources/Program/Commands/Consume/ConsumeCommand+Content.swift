@@ -57,20 +57,23 @@ extension ConsumeCommand {
         return options
     }
 
-    /// Throws for a path that the schemas of each topic lack.
-    static func checkPaths(
-        of options: RecordContent.Options, topics: [String], _ parsed: ParsedCommand, _ registry: RegistryCall
-    ) throws {
-        func check(_ option: String, _ paths: [FieldPath]?, isKey: Bool) throws {
-            guard let paths, !paths.isEmpty, (isKey ? options.keyType : options.valueType) == .auto else { return }
+    /// The paths that the subjects of each topic lack. It warns of them at once, because the command may never end.
+    static func doubts(
+        about options: RecordContent.Options, topics: [String], _ registry: RegistryCall, _ terminal: Terminal
+    ) -> [PathDoubt] {
+        func doubt(_ option: String, _ paths: [FieldPath]?, isKey: Bool) -> PathDoubt? {
+            guard let paths, !paths.isEmpty, (isKey ? options.keyType : options.valueType) == .auto else { return nil }
             let outcome = Result { try OneShot.run { try await registry.check(paths, topics: topics, isKey: isKey) } }
             // Plain JSON is searched without a registry, and a record that needs its schema reports the failure.
-            guard case .success(let result) = outcome, let problem = result.problem else { return }
-            throw parsed.misuse("\(option): \(problem)")
+            guard case .success(let check) = outcome, let problem = check.problem else { return nil }
+            terminal.complain("warning: \(option): \(problem)")
+            return PathDoubt(check, origin: option, isKey: isKey)
         }
-        try check("--key-where", options.keyCondition?.paths, isKey: true)
-        try check("--where", options.valueCondition?.paths, isKey: false)
-        try check("--column", options.columns, isKey: false)
+        return [
+            doubt("--key-where", options.keyCondition?.paths, isKey: true),
+            doubt("--where", options.valueCondition?.paths, isKey: false),
+            doubt("--column", options.columns, isKey: false),
+        ].compactMap(\.self)
     }
 }
 

@@ -6,6 +6,7 @@ import KafkaAdmin
 import KafkaClient
 import RecordTools
 import RegistryClient
+import SchemaCatalog
 
 /// `apus consume`: like Kafka's `kafka-console-consumer`.
 enum ConsumeCommand {
@@ -75,7 +76,7 @@ enum ConsumeCommand {
             throw parsed.misuse("--topic NAME is required, or --include")
         }
         let format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
-        let options = try self.contentOptions(parsed)
+        var options = try self.contentOptions(parsed)
         let limit = try parsed.integer("--max-messages", least: 1)
         let quiet = try parsed.integer("--timeout-ms", least: 1)
         let connection = try ClusterConnection(parsed, role: "consumer")
@@ -103,8 +104,13 @@ enum ConsumeCommand {
             registryClient?.close()
             registry?.close()
         }
+        let call = registryClient.map { RegistryCall(admin: Admin($0)) }
+        if let call {
+            let topics = try self.topics(parsed, session).map(\.name)
+            options.doubts = self.doubts(about: options, topics: topics, call, terminal)
+        }
         let printer = RecordPrinter(
-            format: format, content: try self.content(options, parsed, session, registryClient), limit: limit,
+            format: format, content: RecordContent(options, schemas: call?.schemas), limit: limit,
             quiet: quiet.map { .milliseconds(Int64($0)) },
             endsAtEnd: parsed.has("--exit-at-end"), terminal: terminal, loop: session.runtime.loop)
         let cluster = session.makeCluster()
@@ -124,16 +130,10 @@ enum ConsumeCommand {
         if let code = printer.outputError { Terminal.end(code) }
         terminal.complain("Processed a total of \(printer.printedCount) messages")
         if let failure { throw failure }
+        for doubt in options.doubts {
+            if let problem = doubt.problem { throw parsed.misuse("\(doubt.origin): \(problem)") }
+        }
         return 0
-    }
-
-    private static func content(
-        _ options: RecordContent.Options, _ parsed: ParsedCommand, _ session: ClientSession, _ client: ClusterClient?
-    ) throws -> RecordContent {
-        guard let client else { return RecordContent(options) }
-        let registry = RegistryCall(admin: Admin(client))
-        try self.checkPaths(of: options, topics: try self.topics(parsed, session).map(\.name), parsed, registry)
-        return RecordContent(options, schemas: registry.schemas)
     }
 
     private static func print(

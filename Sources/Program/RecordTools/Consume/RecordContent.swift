@@ -25,6 +25,7 @@ package struct RecordContent {
         package var style = RecordStyle.standard
         /// The fields that are printed instead of the value.
         package var columns: [FieldPath] = []
+        package var doubts: [PathDoubt] = []
 
         package init() {}
     }
@@ -57,6 +58,7 @@ package struct RecordContent {
     {
         guard !self.isVerbatim else { return record }
         let (keys, values) = self.partSearches(of: topic)
+        for doubt in self.options.doubts { doubt.consider(record, keys: keys, values: values) }
         let hasKey = self.options.key.map { keys.equals($0, in: record, style: self.options.style) } ?? true
         let isWanted = hasKey && keys.accepts(record) && values.accepts(record)
         var shown = record

@@ -7,7 +7,7 @@ import ManagementAPI
 
 /// Looks for records in the batches of one read, and keeps account of the work.
 package struct BatchScan: Sendable {
-    let filter: RecordFilter
+    var filter: RecordFilter
     let form: FoundRecord.Form
     let isBackward: Bool
     let readsCommitted: Bool

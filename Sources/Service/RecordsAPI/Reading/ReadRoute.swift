@@ -131,7 +131,7 @@ struct ReadRoute: Sendable {
         var read = TopicRead(
             leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
             readers: cursor.positions.map { PartitionReader($0, isBackward: scan.isBackward, fetchBytes: fetchBytes) })
-        if call[self.cursor] == nil { try await self.checkPaths(of: read, topic: topic.name, call, schemas) }
+        read.scan.filter.doubts = try await self.doubts(about: read, topic: topic.name, call, schemas)
         try await read.seek(
             ReadBounds(
                 start: call[self.start], offset: call[self.offset], time: call[self.time],
@@ -139,6 +139,9 @@ struct ReadRoute: Sendable {
         let stop = try await read.run(waiting: .milliseconds(Int64(call[self.waitMs])))
         let failures = read.readers.compactMap(\.failure)
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
+        for doubt in read.scan.filter.doubts {
+            if let problem = doubt.problem { throw APIError.invalid(problem, field: doubt.origin) }
+        }
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
         let page = PageDecoder(
@@ -181,21 +184,24 @@ struct ReadRoute: Sendable {
         }
     }
 
-    /// Throws for a path that no schema of the topic has.
-    private func checkPaths(of read: TopicRead, topic: String, _ call: Call, _ schemas: RegistryAccess) async throws {
+    /// The paths that no subject of the topic has. Only the first page of a search is checked.
+    private func doubts(about read: TopicRead, topic: String, _ call: Call, _ schemas: RegistryAccess) async throws
+        -> [PathDoubt]
+    {
+        guard call[self.cursor] == nil else { return [] }
         let filter = read.scan.filter
         let checks: [(String, [FieldPath]?, PartSearch)] = [
             ("key_where", filter.keys.condition?.paths, filter.keys),
             ("where", filter.values.condition?.paths, filter.values),
             ("column", call[self.columns], filter.values),
         ]
+        var doubts: [PathDoubt] = []
         for (field, paths, search) in checks {
             guard let paths, !paths.isEmpty, search.decoder != nil else { continue }
-            let problem = try await read.compute {
-                schemas.problem(with: paths, topic: topic, isKey: search.isKey, call)
-            }
-            if let problem { throw APIError.invalid(problem, field: field) }
+            let check = try await read.compute { schemas.check(paths, topic: topic, isKey: search.isKey, call) }
+            if let doubt = PathDoubt(check, origin: field, isKey: search.isKey) { doubts.append(doubt) }
         }
+        return doubts
     }
 
     /// The given cursor with the partitions that were added since, or a new one.

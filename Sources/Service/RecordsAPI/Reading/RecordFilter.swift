@@ -28,6 +28,7 @@ package struct RecordFilter: Sendable {
     var keys = PartSearch(isKey: true)
     var values = PartSearch(isKey: false)
     var style = RecordStyle.standard
+    var doubts: [PathDoubt] = []
     private var pattern: Pattern?
     private var (inKey, inValue, inHeaders) = (true, true, true)
 
@@ -74,12 +75,12 @@ package struct RecordFilter: Sendable {
     /// Whether one record can take seconds.
     var mayBeSlow: Bool {
         if case .expression = self.pattern { return true }
-        return self.hasCondition || (self.usesSchemas || self.hasType) && self.isSelective
+        return self.hasCondition || !self.doubts.isEmpty || (self.usesSchemas || self.hasType) && self.isSelective
     }
 
     /// False if none of the decompressed records of a batch can match.
     func mayMatch(records: ByteSlice) -> Bool {
-        guard !self.hasType else { return true }
+        guard !self.hasType, self.doubts.isEmpty else { return true }
         guard case .literal = self.pattern, !records.withUnsafeBytes({ self.occurs(in: $0) }) else { return true }
         let hasEscapes = records.withUnsafeBytes { RegularExpression.literal([JSONEscapes.backslash], occursIn: $0) }
         let decodes = self.usesSchemas
@@ -99,6 +100,7 @@ package struct RecordFilter: Sendable {
         if record.offset < self.firstOffset { return false }
         if let since = self.since, record.timestamp < since { return false }
         if let until = self.until, record.timestamp >= until { return false }
+        for doubt in self.doubts { doubt.consider(record, keys: self.keys, values: self.values) }
         if let key = self.key, !self.keys.equals(key, in: record, style: self.style) { return false }
         guard self.keys.accepts(record), self.values.accepts(record) else { return false }
         guard self.pattern != nil else { return true }

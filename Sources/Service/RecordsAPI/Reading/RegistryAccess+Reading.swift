@@ -40,7 +40,7 @@ extension RegistryAccess {
     }
 
     /// Checks paths against the schemas of a topic that the caller may read. It may parse them, so it takes time.
-    func problem(with paths: [FieldPath], topic: String, isKey: Bool, _ call: Call) -> String? {
+    func check(_ paths: [FieldPath], topic: String, isKey: Bool, _ call: Call) -> PathCheck {
         let registry = self.copy
         let candidates = registry.subjects { $0.name.text.hasPrefix(topic) && call.allows(.describe, on: $0) }
         var check = PathCheck(paths)
@@ -49,7 +49,7 @@ extension RegistryAccess {
                 check.add(SchemaKey(version.id, in: subject.context), in: registry, self.catalog)
             }
         }
-        return check.problem
+        return check
     }
 
     /// A version with the schema that the caller can open, preferably of `subject`.
