@@ -12,13 +12,18 @@ import ApusCore
 /// string. No word is reserved, so a field may have the name `not`.
 struct ConditionParser {
     private var rest: ArraySlice<UInt8>
+    private let testsMax: Int
 
     /// Each test may read the whole record.
-    private static let testsMax = 32
+    private static let joinedTestsMax = 32
     /// Of parentheses and negations, which take a frame of the stack each.
     private static let depthMax = 16
 
-    init(_ text: String) { self.rest = Array(text.utf8)[...] }
+    /// - Parameter expressionCount: how many expressions share the limit on tests. Each may have at least one test.
+    init(_ text: String, expressionCount: Int = 1) {
+        self.rest = Array(text.utf8)[...]
+        self.testsMax = max(Self.joinedTestsMax, expressionCount)
+    }
 
     static func invalid(_ cause: String) -> SchemaError {
         SchemaError(.invalidData, "\(cause), as in customer.id == 42 or name == \"Ann\"")
@@ -68,8 +73,8 @@ struct ConditionParser {
         guard depth <= Self.depthMax else {
             throw SchemaError(.tooLarge, "a condition may be nested \(Self.depthMax) levels deep at most")
         }
-        guard tests.count < Self.testsMax else {
-            throw SchemaError(.tooLarge, "the conditions may have \(Self.testsMax) comparisons at most")
+        guard tests.count < self.testsMax else {
+            throw SchemaError(.tooLarge, "the conditions may have \(self.testsMax) comparisons at most")
         }
         self.skipSpace()
         if self.take("(") {

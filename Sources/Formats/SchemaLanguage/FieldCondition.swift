@@ -27,7 +27,7 @@ package struct FieldCondition: Sendable {
         var tests: [FieldTest] = []
         var operands: [Node] = []
         for expression in expressions {
-            var parser = ConditionParser(expression)
+            var parser = ConditionParser(expression, expressionCount: expressions.count)
             operands.append(try parser.condition(addingTo: &tests))
             try parser.finish()
         }

@@ -124,7 +124,8 @@ package struct FieldTest: Sendable {
             if let integer = Int128(String(decoding: text, as: UTF8.self)) { return self.order(of: .integer(integer)) }
             return Self.compare(ExactNumber.parsing(text), exact)
         case .text(let literal, let point, let isUUID):
-            if let point, let own = TimePoint(text), own.hasDate == point.hasDate {
+            // A literal without a zone means the date and the time that the text shows.
+            if let point, let own = TimePoint(text, ignoringZone: !point.hasZone), own.hasDate == point.hasDate {
                 return Self.compare(own.nanoseconds, point.nanoseconds)
             }
             if isUUID, text.elementsEqual(literal, by: { $0.lowercased == $1.lowercased }) { return 0 }
@@ -142,10 +143,17 @@ package struct FieldTest: Sendable {
             return self.order(of: .integer(Int128(count)))
         case (.decimal, .number(_, _, let exact)):
             return value.text.flatMap { Self.compare(ExactNumber.parsing($0.utf8), exact) }
-        case (.decimal, .text(let literal, _, _)):
-            return value.text.flatMap { Self.compare(ExactNumber.parsing($0.utf8), ExactNumber.parsing(literal)) }
+        case (.decimal(let bytes, _), .text(let literal, _, _)):
+            guard let number = ExactNumber.parsing(literal) else { return Self.spells(literal, bytes) ? 0 : nil }
+            return value.text.flatMap { Self.compare(ExactNumber.parsing($0.utf8), number) }
+        case (.uuid(let bytes), .text(let literal, _, false)) where Self.spells(literal, bytes): return 0
         default: return value.text.flatMap { text in Array(text.utf8).withUnsafeBytes { self.order(ofText: $0) } }
         }
+    }
+
+    /// Whether the text has the bytes as its code points, as Avro's standard JSON shows them.
+    private static func spells(_ text: [UInt8], _ bytes: UnsafeRawBufferPointer) -> Bool {
+        String(decoding: text, as: UTF8.self).unicodeScalars.elementsEqual(bytes) { $0.value == UInt32($1) }
     }
 
     private static func compare<Number: Comparable>(_ left: Number?, _ right: Number?) -> Int? {

@@ -5,6 +5,8 @@ struct TimePoint: Sendable {
     /// Since 1970 in UTC, or since midnight if the point has no date.
     let nanoseconds: Int128
     let hasDate: Bool
+    /// Whether the point was read from text with a zone.
+    var hasZone = false
 
     static let nanosecondsPerDay: Int128 = 86_400_000_000_000
     /// The days of the years 0 to 9999.
@@ -36,7 +38,7 @@ struct TimePoint: Sendable {
 extension TimePoint {
     /// Reads a date, a time, or both with `T` or a space between them. The seconds are optional. A date alone means
     /// midnight, and a time without a zone is in UTC.
-    init?(_ text: some Collection<UInt8>) {
+    init?(_ text: some Collection<UInt8>, ignoringZone: Bool = false) {
         guard Self.textSizes.contains(text.count) else { return nil }
         var rest = Array(text)[...]
         let date = CivilDate(String(decoding: rest.prefix(10), as: UTF8.self))
@@ -49,12 +51,14 @@ extension TimePoint {
         var complete = Array("1970-01-01T".utf8)
         complete += clock
         if clock.count == 5 { complete += ":00".utf8 }
-        complete += zone.isEmpty ? [UInt8(ascii: "Z")] : zone
+        let inUTC = complete + [UInt8(ascii: "Z")]
+        guard zone.isEmpty || InternetTime.milliseconds(of: complete + Array(zone)) != nil else { return nil }
+        complete = zone.isEmpty || ignoringZone ? inUTC : complete + Array(zone)
         let finerDigits = Array(clock.dropFirst("10:00:00.000".count)) + Array("000000".utf8)
         guard let milliseconds = InternetTime.milliseconds(of: complete), let finer = Int(digits: finerDigits.prefix(6))
         else { return nil }
         let midnight = Int128(date?.days ?? 0) * Self.nanosecondsPerDay
         let time = Int128(milliseconds * 1_000_000 + Int64(finer))
-        self.init(nanoseconds: midnight + time, hasDate: date != nil)
+        self.init(nanoseconds: midnight + time, hasDate: date != nil, hasZone: !zone.isEmpty)
     }
 }

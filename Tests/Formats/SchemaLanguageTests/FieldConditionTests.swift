@@ -30,6 +30,18 @@ import Testing
         #expect(throws: SchemaError(.tooLarge, "")) { try FieldCondition(String(repeating: part, count: 32) + "a == 1") }
     }
 
+    @Test("Any number of expressions may have one comparison each, on fields with any name", arguments: ["and", "or"])
+    func repeated(name: String) throws {
+        let condition = try FieldCondition(allOf: (1...100).map { "\(name) != \($0)" })
+        #expect(condition.holds(inJSON: Array(#"{"and":0,"or":0}"#.utf8)))
+    }
+
+    @Test("A literal without a zone is in the zone of the text")
+    func zones() throws {
+        let condition = try FieldCondition(#". >= "2027-01-04" and . < "2027-01-04T00:00Z""#)
+        #expect(condition.holds(inJSON: Array(#""2027-01-04T00:30:00+01:00""#.utf8)))
+    }
+
     @Test("A column has all values at its path")
     func columns() throws {
         let cells = try ["s", "l.b", "a.b"].map { try FieldPath($0).text(inJSON: self.record) }

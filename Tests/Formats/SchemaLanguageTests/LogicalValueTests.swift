@@ -50,9 +50,9 @@ import Testing
         let time = try self.verdicts(.time(1, .nanoseconds), #"== "00:00:00.000000001""#, #"<= "00:00""#)
         #expect(time == [true, false])
         let total = try ([0x01, 0xF4] as [UInt8]).withUnsafeBytes {
-            try self.verdicts(.decimal($0, scale: 2), "== 5", "< 5.00000000000000000001", #"> "100""#)
+            try self.verdicts(.decimal($0, scale: 2), "== 5", "< 5.00000000000000000001", #"> "100""#, #"== "\u0001ô""#)
         }
-        #expect(total == [true, true, false])
+        #expect(total == [true, true, false, true])
         let uuid = try [UInt8](repeating: 0xAB, count: 16).withUnsafeBytes {
             try self.verdicts(.uuid($0), #"== "ABABABAB-ABAB-ABAB-ABAB-ABABABABABAB""#, #"contains "b-a""#, "== 1")
         }
