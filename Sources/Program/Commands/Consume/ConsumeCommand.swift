@@ -75,7 +75,10 @@ enum ConsumeCommand {
         guard parsed.isGiven("--topic") || parsed.isGiven("--include") else {
             throw parsed.misuse("--topic NAME is required, or --include")
         }
-        let format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
+        var format = try RecordFormat(properties: parsed.values("--property") + parsed.values("--formatter-property"))
+        // A script gets the exact bytes of headers, and of data that does not decode.
+        format.escapes = self.needsSchemas(parsed) && terminal.showsResults
+        format.hasColumns = parsed.isGiven("--column")
         var options = try self.contentOptions(parsed)
         let limit = try parsed.integer("--max-messages", least: 1)
         let quiet = try parsed.integer("--timeout-ms", least: 1)

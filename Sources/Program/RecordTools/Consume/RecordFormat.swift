@@ -15,6 +15,10 @@ package struct RecordFormat: Hashable, Sendable {
     var lineSeparator = "\n"
     var headerSeparator = ","
     var nullLiteral = "null"
+    /// Whether keys, values and headers are written as `printable` text instead of their bytes.
+    package var escapes = false
+    /// Whether each value is a `row`, whose separators must not be escaped.
+    package var hasColumns = false
 
     package init(properties: [String]) throws(CommandFailure) {
         for property in properties {
@@ -73,7 +77,7 @@ package struct RecordFormat: Hashable, Sendable {
         }
         if self.printsValue {
             begin()
-            self.append(record.value, to: &output)
+            self.append(record.value, isRow: self.hasColumns, to: &output)
         }
         output += self.lineSeparator.utf8
     }
@@ -97,8 +101,10 @@ package struct RecordFormat: Hashable, Sendable {
         }
     }
 
-    private func append(_ field: ByteSlice?, to output: inout [UInt8]) {
-        if let field {
+    private func append(_ field: ByteSlice?, isRow: Bool = false, to output: inout [UInt8]) {
+        if let field, self.escapes, !isRow {
+            output += String(decoding: field.array, as: UTF8.self).printable.utf8
+        } else if let field {
             field.withUnsafeBytes { output.append(contentsOf: $0) }
         } else {
             output += self.nullLiteral.utf8

@@ -14,6 +14,9 @@ extension Terminal {
             _ = Self.write(Array(text.utf8), to: STDERR_FILENO)
         })
 
+    /// Whether results go to a terminal, and not to a file or a pipe.
+    package var showsResults: Bool { self.descriptor.map { isatty($0) == 1 } ?? false }
+
     /// Writes results for a command that must clean up before it calls `end`. Returns the code of the error, if any.
     package func tryWriting(_ bytes: [UInt8]) -> CInt? {
         if let descriptor = self.descriptor { return Self.write(bytes, to: descriptor) }
