@@ -68,9 +68,7 @@ package struct RegistryAccess: Sendable {
         key: SchemaKey, registry: Registry
     ) {
         try self.requireEnabled()
-        func key(in registry: Registry) -> SchemaKey? {
-            registry.key(of: name, near: hint) { call.mayRead($0, near: hint, in: registry) }
-        }
+        func key(in registry: Registry) -> SchemaKey? { call.key(of: name, near: hint, in: registry) }
         let copy = self.copy
         if let key = key(in: copy), call.mayRead(key, near: hint, in: copy) { return (key, copy) }
         var registry = try await self.current(call)
@@ -277,6 +275,17 @@ extension Call {
         try self.require(operation, on: .topic, subject.resource)
     }
 
+    /// The schema that a record of a subject names. The caller may still lack the right to read the schema.
+    ///
+    /// An id of another context counts only with Describe on the subject there. A reference is not enough, because any
+    /// account that shares a topic with the caller could add a reference.
+    package func key(of name: SchemaFrame.Name, near hint: Subject, in registry: Registry) -> SchemaKey? {
+        registry.key(of: name, near: hint) { key in
+            if case .id = name { return self.allows(.describe, on: hint.in(key.context)) }
+            return self.mayRead(key, near: hint, in: registry)
+        }
+    }
+
     package func mayRead(_ key: SchemaKey, near hint: Subject, in registry: Registry) -> Bool {
         let subject = hint.in(key.context)
         return registry.has(id: key.id, under: subject) && self.allows(.describe, on: subject)
@@ -293,7 +302,7 @@ extension Call {
                 self.mayRead($0, near: subject, in: registry)
             }
         }
-        let subject = registry.resolve(given) { self.allows(.describe, on: $0) || isReferenced($0) }
+        let subject = registry.resolve(given) { self.allows(.describe, on: $0) || $0 == given && isReferenced($0) }
         if self.allows(.describe, on: subject) || !isReferenced(subject) { try self.require(.describe, on: subject) }
         let version = try registry.version(number, of: subject, orDeleted: orDeleted)
         guard let document = registry.document(version, of: subject) else { throw RegistryError.missing(subject) }
