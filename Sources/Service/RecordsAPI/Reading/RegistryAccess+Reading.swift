@@ -27,11 +27,10 @@ extension RegistryAccess {
         let claim = SchemaClaim(on: self.catalog, for: call.caller.account)
         return RecordDecoder(self.catalog, topic: topic, claim: claim) { name, subject throws(SchemaError) in
             let registry = self.copy
-            func mayRead(_ key: SchemaKey) -> Bool { call.mayRead(key, near: subject.in(key.context), in: registry) }
-            guard let key = registry.key(of: name, near: subject, preferring: mayRead) else {
+            guard let key = call.key(of: name, near: subject, in: registry) else {
                 throw SchemaError(.invalidData, "the registry has no schema with \(name)")
             }
-            guard mayRead(key) else {
+            guard call.mayRead(key, near: subject, in: registry) else {
                 throw SchemaError(.invalidData, "you may describe no topic of the schema with \(name)")
             }
             return RecordDecoder.Source(
