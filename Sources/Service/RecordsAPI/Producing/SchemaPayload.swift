@@ -197,7 +197,11 @@ final class PayloadEncoder: Sendable {
             try self.call.require(.describe, on: usual)
             id = try await self.access.current(self.call).version(choice.version, of: usual).id
         }
-        let found = try await self.access.find(.id(id), near: usual, self.call)
+        var found = try await self.access.find(.id(id), near: usual, self.call)
+        if choice.id == nil, found.key.context != usual.context {
+            // The id comes from the context of `usual`, and means another schema elsewhere.
+            found = try await self.access.find(.id(id), near: usual.wholeContext, self.call)
+        }
         // This broker may know the schema, but not yet the version that the request has registered.
         let mayLag = choice.text != nil && (choice.usesRecordName || !found.registry.has(id: id, under: usual))
         guard mayLag else { return found }
