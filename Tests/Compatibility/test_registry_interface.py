@@ -157,7 +157,7 @@ def test_errors_have_the_words_that_clients_match(client):
 
 
 def test_an_id_has_the_meaning_of_the_context_that_has_its_subject(node, client):
-    topic, paid = new_topic(node, replicas=1), avro(fresh(), paid="int")
+    topic, paid = new_topic(node, {"confluent.value.schema.validation": "true"}, replicas=1), avro(fresh(), paid="int")
     schema_id = node.registry.register(f"{topic}-key", paid)
     take(node.registry, [(f":.eu:{topic}-value", 1, schema_id, avro("Refund", refunded="int"), False)])
     data = framed(schema_id, b"\x64")

@@ -33,6 +33,8 @@ package struct Registry: Sendable {
     private var referrers = Index<VersionKey, SchemaKey>()
     /// By the name of a subject, the contexts in which the name has versions. The default context is left out.
     private var contexts = Index<ExactText, ExactText>()
+    /// By the name of a subject and an id, the contexts in which the name has the id. The default context is left out.
+    private var holders = Index<Membership, ExactText>()
 
     private struct Membership: Hashable {
         let subject: Subject
@@ -72,6 +74,12 @@ package struct Registry: Sendable {
     /// Whether a version of the subject has the id, even a deleted one.
     package func has(id: Int32, under subject: Subject) -> Bool {
         self.memberships[Membership(subject: subject, id: id)] != nil
+    }
+
+    /// Whether a subject of the default context has no versions, and its name has the id in another context.
+    /// The cost does not depend on the number of contexts.
+    package func hasElsewhere(id: Int32, under subject: Subject) -> Bool {
+        self.states[subject] == nil && self.holders[Membership(subject: subject, id: id)].contains { _ in true }
     }
 
     /// The schemas that refer to a version, in no order.
@@ -207,6 +215,10 @@ package struct Registry: Sendable {
                 precondition(sum >= 0, "a version is missing in the index of ids")
                 count = sum > 0 ? sum : nil
             }
+            guard key.subject.context != Subject.defaultContext else { continue }
+            let isHeld = self.has(id: id, under: key.subject)
+            let membership = Membership(subject: key.subject.in(Subject.defaultContext), id: id)
+            self.holders.set(key.subject.context, for: membership, isHeld)
         }
         var state = self.states.removeValue(forKey: key.subject) ?? SubjectState()
         let index = state.versions.partitioningIndex { $0.number >= key.number }

@@ -96,13 +96,16 @@ struct SchemaCheck {
         _ name: SchemaFrame.Name?, in frame: UnsafeRawBufferPointer, of field: Field, _ strategy: SchemaRules.Strategy
     ) -> Verdict {
         guard let name else { return .refused("names no schema") }
-        guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
         if strategy == .topicName {
             let subject = "\(self.topic)-\(field.rawValue)"
             if self.isRegistered(name, under: subject) { return .validSchema }
+            if case .id(let id) = name, self.registry.hasElsewhere(id: id, under: Subject(name: subject)) {
+                return .validSchema
+            }
             return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
         }
 
+        guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
         guard self.stage != .onLoop || self.catalog.hasParsed(key, in: self.registry) else { return .undecided }
         if let record = self.recordType(in: frame, of: key),
             self.isRegistered(name, under: strategy == .recordName ? record.name : "\(self.topic)-\(record.name)")
