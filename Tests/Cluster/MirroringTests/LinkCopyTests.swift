@@ -5,7 +5,6 @@ import KafkaProtocol
 import KafkaRecords
 import Mirroring
 import Replication
-import SchemaFormats
 import SchemaRegistry
 import Testing
 
@@ -211,7 +210,8 @@ struct LinkCopyTests {
         driver.machine.follow(link, driver)
         driver.findLeader()
         #expect(driver.receive(response).contains("import"))
-        driver.machine.schemasCopied([.id(7): .failure(MirrorProblem("down"))], ours: Registry(), driver)
+        let need = try #require(SchemaWatch().needs(of: framed, in: "t", scratch: driver.scratch).first)
+        driver.machine.schemasCopied([need: .failure(MirrorProblem("down"))], ours: Registry(), driver)
         try #require(driver.advance(milliseconds: 999).contains("fetch 0"))
         #expect(driver.receive(response) == ["wake in 1"])
         #expect(driver.advance(milliseconds: 1).contains("import"))

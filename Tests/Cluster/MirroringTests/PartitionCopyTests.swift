@@ -250,6 +250,8 @@ struct PartitionCopyTests {
         #expect(watch.needs(of: bytes, in: "t", connection: 1, scratch: scratch) == needs)
         for need in needs { watch.settle(need, isCopied: true, connection: 2, now: now) }
         #expect(watch.needs(of: bytes, in: "t", connection: 1, scratch: scratch) == [])
+        // The subject of another topic may be in another context.
+        #expect(watch.needs(of: bytes, in: "u", scratch: scratch).count == 2)
     }
 
     @Test("a first copy takes old holes at any retention, but no new ones", arguments: ["none", "copied", "ahead"])

@@ -17,10 +17,13 @@ package struct SchemaWatch: Sendable {
         package let name: SchemaFrame.Name
         fileprivate let field: Field
 
+        /// The subject that chooses the context of an id.
+        package var subject: String { self.field.topic + (self.field.isKey ? "-key" : "-value") }
+
         /// Whether more than a leading zero shows that it is a schema. A long of 2^24 or more looks like an id too.
         package func isCredible(in registry: Registry) -> Bool {
             if case .guid = self.name { return true }
-            let subject = Subject(self.field.topic + (self.field.isKey ? "-key" : "-value"))
+            let subject = registry.resolve(Subject(self.subject)) { _ in true }
             return !registry.versions(of: subject).isEmpty
         }
     }
@@ -30,13 +33,16 @@ package struct SchemaWatch: Sendable {
         let isKey: Bool
     }
 
-    /// Those that mean the same on both sides, with the last connection for which that holds. The size of our registry limits them.
-    private var copied: [SchemaFrame.Name: Int] = [:]
+    /// The schemas that mean the same on both sides, with the last connection for which that holds. Each context counts its
+    /// own ids, so an id is compared again for each field.
+    private var copied: [Need: Int] = [:]
     private var absent: [Field: (names: Set<SchemaFrame.Name>, until: Instant)] = [:]
 
     /// Limits the questions to the source for a field: at a time, and in vain within `absence`.
     private static let namesMax = 8
     private static let absence = Interval.seconds(60)
+    /// More than the keys and values of one topic can name in a full registry.
+    private static let copiedMax = 1 << 19
 
     package init() {}
 
@@ -73,10 +79,9 @@ package struct SchemaWatch: Sendable {
             }
             last = name
             if case .id(let id) = name, id <= 0 { return true }
-            if let compared = self.copied[name], compared >= connection { return true }
-            if !absent.contains(name), !needs.contains(where: { $0.name == name }) {
-                needs.append(Need(name: name, field: field))
-            }
+            let need = Need(name: name, field: field)
+            if let compared = self.copied[need], compared >= connection { return true }
+            if !absent.contains(name), !needs.contains(need) { needs.append(need) }
             return true
         }
     }
@@ -86,7 +91,8 @@ package struct SchemaWatch: Sendable {
     /// - Parameter connection: the newest one when the source was asked.
     package mutating func settle(_ need: Need, isCopied: Bool, connection: Int = 0, now: Instant) {
         if isCopied {
-            self.copied[need.name] = connection
+            if self.copied.count >= Self.copiedMax { self.copied = [:] }
+            self.copied[need] = connection
         } else {
             self.absent[need.field] = ((self.absent[need.field]?.names ?? []).union([need.name]), now + Self.absence)
         }

@@ -1,7 +1,6 @@
 package import ApusCore
 package import ClusterMetadata
 package import KafkaProtocol
-package import SchemaFormats
 
 /// What the driver of a `LinkCopy` does, with the input that takes the result.
 package enum CopyEffect: Equatable {
@@ -20,7 +19,7 @@ package enum CopyEffect: Equatable {
     /// Delete the committed records of our log below this offset.
     case followStart(Offset, of: CopyID)
     /// Import these schemas: `schemasCopied`. With `rereads`, forget what was read of the source's registry.
-    case copySchemas([SchemaFrame.Name], rereads: Bool)
+    case copySchemas([SchemaWatch.Need], rereads: Bool)
     /// Send these changes to the controller: `gapsSent`.
     case storeGaps([MirrorChange])
     /// Fail the topics whose verdicts the source confirms: `verdictsChecked`.

@@ -1,11 +1,11 @@
 import ApusCore
 import KafkaPrimitives
 import KafkaRecords
-package import SchemaFormats
+import SchemaFormats
 import SchemaRegistry
 
 /// For each schema of an import: true if it is here now, and false if the source does not have it.
-package typealias SchemaOutcomes = [SchemaFrame.Name: Result<Bool, MirrorProblem>]
+package typealias SchemaOutcomes = [SchemaWatch.Need: Result<Bool, MirrorProblem>]
 
 /// Holds partitions back until their schemas are imported, so that no record is here before its schema.
 struct SchemaWaits {
@@ -59,9 +59,9 @@ struct SchemaWaits {
         guard !self.pending.isEmpty, self.inFlight.isEmpty else { return nil }
         guard now >= self.pausedUntil else { return self.pausedUntil }
         self.inFlight = self.pending.sorted { $0.key < $1.key }
-        let names = self.inFlight.flatMap(\.value).map(\.name)
+        let needs = self.inFlight.flatMap(\.value)
         // After a new connection, the source may have another `_schemas` than before.
-        effects.append(.copySchemas(names, rereads: self.askedConnection != self.connection))
+        effects.append(.copySchemas(needs, rereads: self.askedConnection != self.connection))
         self.askedConnection = self.connection
         return nil
     }
@@ -72,7 +72,7 @@ struct SchemaWaits {
             self.pending[partition] = nil
             self.problems[partition] = nil
             for need in needs {
-                switch outcomes[need.name] {
+                switch outcomes[need] {
                 case .success(let isCopied):
                     self.watch.settle(need, isCopied: isCopied, connection: self.askedConnection, now: now)
                     if !isCopied { self.noteAbsence(of: need, in: partition, ours, effects: &effects) }

@@ -10,7 +10,6 @@ import Mirroring
 import Replicas
 import Replication
 import RequestChannels
-import SchemaFormats
 import Telemetry
 
 /// What the copiers of a broker share.
@@ -127,7 +126,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
             self.readTail(of: id, endOffset: endOffset, deadline: deadline)
         case .append(let batches, let id, let endOffset): self.append(batches, to: id, after: endOffset)
         case .followStart(let start, let id): self.partitions[id.name]?.followSourceStart(start, in: id.leaderEpoch)
-        case .copySchemas(let names, let rereads): self.copySchemas(names, rereads: rereads)
+        case .copySchemas(let needs, let rereads): self.copySchemas(needs, rereads: rereads)
         case .storeGaps(let changes): self.storeGaps(changes)
         case .confirm(let verdicts): self.confirm(verdicts)
         case .wake(let instant): self.wake(at: instant)
@@ -257,13 +256,13 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
 
     // MARK: - Work outside of the loop
 
-    private func copySchemas(_ names: [SchemaFrame.Name], rereads: Bool) {
+    private func copySchemas(_ needs: [SchemaWatch.Need], rereads: Bool) {
         if rereads { self.schemas = nil }
         let before = self.schemas.take() ?? SchemaCopy()
         let link = self.link
         Task {
             var schemas = before
-            let outcomes = await self.services.mirrors.importSchemas(names, of: link, &schemas)
+            let outcomes = await self.services.mirrors.importSchemas(needs, of: link, &schemas)
             let ours = await self.services.mirrors.registry()
             self.post { [schemas] machine in
                 self.schemas = schemas

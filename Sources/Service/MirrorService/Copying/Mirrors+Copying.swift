@@ -31,22 +31,22 @@ extension Mirrors {
 
     /// Copies schemas into our registry.
     func importSchemas(
-        _ names: [SchemaFrame.Name], of link: MirrorLink, _ schemas: inout SchemaCopy
+        _ needs: [SchemaWatch.Need], of link: MirrorLink, _ schemas: inout SchemaCopy
     ) async -> SchemaOutcomes {
         var outcomes = SchemaOutcomes()
         do {
             try await self.withClients(of: link) { clients in
                 let source = try await clients.describeSource(nil, of: link)
-                for name in names where outcomes[name] == nil {
+                for need in needs where outcomes[need] == nil {
                     do {
-                        outcomes[name] = .success(try await schemas.copy(name, source, clients))
+                        outcomes[need] = .success(try await schemas.copy(need.name, near: need.subject, source, clients))
                     } catch  where !(error is ClientError) {
-                        outcomes[name] = .failure(MirrorProblem("\(error)"))
+                        outcomes[need] = .failure(MirrorProblem("\(error)"))
                     }
                 }
             }
         } catch {
-            for name in names where outcomes[name] == nil { outcomes[name] = .failure(MirrorProblem("\(error)")) }
+            for need in needs where outcomes[need] == nil { outcomes[need] = .failure(MirrorProblem("\(error)")) }
         }
         return outcomes
     }

@@ -70,12 +70,15 @@ struct SchemaCopy: Sendable {
     }
 
     /// Imports one schema with all that it refers to. Returns false if the source has none of this name for the mirror's user.
-    mutating func copy(_ name: SchemaFrame.Name, _ source: ClientMetadata, _ clients: LinkClients) async throws -> Bool
-    {
+    ///
+    /// - Parameter subject: chooses the context of an id; empty for the default context.
+    mutating func copy(
+        _ name: SchemaFrame.Name, near subject: String, _ source: ClientMetadata, _ clients: LinkClients
+    ) async throws -> Bool {
         var documents: [VersionDocument] = []
         var usesTopic = source.topics[ForeignLog.topic] != nil
         do {
-            documents = try await RegistryCall(admin: clients.source).versions(for: name)
+            documents = try await RegistryCall(admin: clients.source).versions(for: name, near: subject)
         } catch let refusal as RegistryCall.Refusal where [403, 404].contains(refusal.status) {
             if refusal.status == 403, case .id(let id) = name {
                 let ours = await clients.registry()
@@ -89,12 +92,17 @@ struct SchemaCopy: Sendable {
         } catch is CommandFailure {
             // The source is not Apus, or has no registry.
         }
-        if !documents.isEmpty {
+        if let found = documents.last {
+            // Readers without access to the other context take the id of the default context.
+            if case .id = name, !subject.isEmpty, found.key.subject.context != Subject.defaultContext {
+                _ = try await self.copy(name, near: "", source, clients)
+            }
             documents = try await Self.addingEarlierVersions(to: documents, clients)
         } else if usesTopic {
-            documents = try await self.readTopic(clients.source).history {
-                name == .guid($0.schema.guid)
-                    || name == .id($0.version.id) && $0.key.subject.context == Subject.defaultContext
+            documents = try await self.readTopic(clients.source).history { document in
+                let owner = document.key.subject
+                let isNear = owner.context == Subject.defaultContext || owner.name.text == subject
+                return name == .guid(document.schema.guid) || isNear && name == .id(document.version.id)
             }
         }
         guard !documents.isEmpty else { return false }
