@@ -10,14 +10,16 @@ package struct Candidate: Sendable {
     package private(set) var stored: StoredSchema
     /// What the checks parse. Many candidates can wait for a thread, so a candidate keeps no parsed schema.
     private let source: StoredSchema
-    /// The fingerprints without and with what it inherits.
+    /// The given or inherited metadata, before it gets the number of the new version.
+    private let metadata: String?
+    /// The fingerprints without and with what it inherits, and with the numbers of earlier versions.
     private var fingerprints: [KafkaUUID] = []
     private let subject: Subject
     private let registry: Registry
     private let catalog: SchemaCatalog
 
-    /// How many versions are written out in search of an Avro schema that has its references inline.
-    private static let inlinedMax = 20
+    /// How many versions are searched for the same schema with its references inline, or with a number in its metadata.
+    private static let comparedMax = 20
 
     /// A reference to version -1 gets the latest one.
     package init(
@@ -62,6 +64,22 @@ package struct Candidate: Sendable {
             stored.identify(printed: printed)
             self.fingerprints.append(stored.fingerprint)
         }
+        self.metadata = stored.metadata
+        if !isImport, !NumberedMetadata(given.metadata).hasNumber {
+            let metadata = NumberedMetadata(stored.metadata)
+            let versions = registry.versions(of: subject)
+            for version in versions.suffix(Self.comparedMax).reversed() {
+                var variant = stored
+                variant.metadata = registry[SchemaKey(version.id, in: subject.context)]?.metadata
+                guard let text = variant.metadata, text == metadata.text(number: Int64(version.number)) else { continue }
+                variant.identify(printed: printed)
+                self.fingerprints.append(variant.fingerprint)
+            }
+            if metadata.hasNumber {
+                stored.metadata = metadata.text(number: Int64(versions.last?.number ?? 0) + 1)
+                stored.identify(printed: printed)
+            }
+        }
         self.stored = stored
         self.subject = subject
         self.registry = registry
@@ -81,12 +99,12 @@ package struct Candidate: Sendable {
             }
         }
         guard self.stored.format == .avro, self.stored.references.isEmpty else { return nil }
-        let newest = self.registry.versions(of: self.subject).suffix(Self.inlinedMax)
+        let newest = self.registry.versions(of: self.subject).suffix(Self.comparedMax)
         var inlined: ExactText?
         return newest.last { version in
             let key = SchemaKey(version.id, in: self.subject.context)
             guard orDeleted || !version.isDeleted, let other = self.registry[key], !other.references.isEmpty,
-                other.metadata == self.stored.metadata, other.ruleSet == self.stored.ruleSet,
+                other.metadata == self.metadata, other.ruleSet == self.stored.ruleSet,
                 case .success(.avro(let schema)) = Result(catching: { try self.catalog.schema(key, in: self.registry) })
             else { return false }
             if inlined == nil, case .success(.avro(let own)) = Result(catching: { try self.parsed() }) {
@@ -174,4 +192,27 @@ package struct Candidate: Sendable {
 
 extension RegistryError {
     init(_ error: SchemaError) { self.init(.invalidSchema, "Invalid schema: \(error).") }
+}
+
+/// Metadata in which Confluent's registry may have noted the number of a version. Serializers send their schemas without
+/// the number, and a later version must not inherit the number.
+private struct NumberedMetadata {
+    private let json: ExactJSON?
+
+    private static let property = "confluent:version"
+
+    init(_ text: String?) { self.json = text.flatMap(ExactJSON.init(stored:)) }
+
+    var hasNumber: Bool { self.json?["properties"]?[Self.property] != nil }
+
+    /// The metadata as the version with this number stores it.
+    func text(number: Int64) -> String {
+        let properties = Self.setting(Self.property, to: .text("\(number)"), in: self.json?["properties"])
+        return Self.setting("properties", to: properties, in: self.json).sorted.compact
+    }
+
+    private static func setting(_ name: String, to value: ExactJSON, in object: ExactJSON?) -> ExactJSON {
+        let others = (object?.members ?? []).filter { $0.name.text != name }
+        return .object(others + [ExactJSON.Member(name, value)])
+    }
 }

@@ -60,6 +60,19 @@ struct CandidateTests {
         #expect([passes("old"), passes("new")] == [!validates, !validates])
     }
 
+    @Test("An inherited confluent:version counts on, and a schema without the property finds its version")
+    func numberedMetadata() throws {
+        var harness = Harness()
+        let schemas = [Self.record(""), Self.record(#"{"name":"a","type":"int","default":0}"#)]
+        var first = schemas[0]
+        first.metadata = #"{"properties":{"confluent:version":"1"}}"#
+        try harness.register(first)
+        try harness.register(schemas[1])
+        #expect(harness.registry[SchemaKey(2)]?.metadata == #"{"properties":{"confluent:version":"2"}}"#)
+        let numbers = try schemas.map { try harness.candidate($0).match()?.number }
+        #expect(numbers == [1, 2])
+    }
+
     @Test("The GUID is the MD5 of the stored text")
     func guid() throws {
         let stored = try Harness().candidate(StoredSchema(format: .avro, text: #"{"type":"string"}"#)).stored
