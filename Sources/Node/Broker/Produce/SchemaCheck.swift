@@ -105,13 +105,20 @@ struct SchemaCheck {
         _ name: SchemaFrame.Name?, _ type: RecordType?, of field: Field, _ strategy: SchemaRules.Strategy
     ) -> Verdict {
         guard let name else { return .refused("names no schema") }
-        guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
         if strategy == .topicName {
             let subject = "\(self.topic)-\(field.rawValue)"
+<<<<<<< HEAD
             if self.isRegistered(name, under: subject) { return .valid }
+=======
+            if self.isRegistered(name, under: subject) { return .valid }
+            if case .id(let id) = name, self.registry.hasElsewhere(id: id, under: Subject(name: subject)) {
+                return .valid
+            }
+>>>>>>> s-registry
             return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
         }
 
+        guard let key = self.registry.key(of: name) else { return self.missing(name, "which is not registered") }
         guard self.stage != .onLoop || self.catalog.hasParsed(key, in: self.registry) else { return .undecided }
         if let type, case .success(let schema) = Result(catching: { try self.catalog.schema(key, in: self.registry) }),
             let record = schema.parsed.recordName(of: type.message),
