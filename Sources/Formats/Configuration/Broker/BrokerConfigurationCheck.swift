@@ -158,7 +158,7 @@ struct BrokerConfigurationCheck {
         return warnings + self.meaningless()
     }
 
-    private static func isKnown(_ key: String) -> Bool {
+    static func isKnown(_ key: String) -> Bool {
         if ConfigTable.broker[key] != nil || AuthorizerConfiguration.ownKeys.contains(key) { return true }
         // The rates of throttles also take effect from the file.
         if ConfigTable.dynamicBroker[key] != nil { return !key.hasPrefix("apus.") }

@@ -13,10 +13,13 @@ extension Properties {
 }
 
 extension Property {
-    /// The ends of the names of secret configs. The first four cover the configs that only clients have.
-    private static let secretSuffixes: [String] =
-        [".password", ".client.secret", "ssl.key.pem", "basic.auth.user.info"]
+    /// The names of secret configs. Only clients have the first three.
+    private static let secretNames: [String] =
+        ["sasl.password", "ssl.key.pem", "basic.auth.user.info"]
         + ConfigTable.broker.keys.filter(\.isSensitive).map(\.name)
+
+    /// The configs that only clients have, and whose values reach errors or requests.
+    private static let shownClientKeys: Set<String> = ["bootstrap.servers", "client.id", "client.rack", "group.id"]
 
     /// Whether the key may be a piece of a secret that a line break has separated from its config.
     var mayBePieceOfSecret: Bool {
@@ -25,15 +28,24 @@ extension Property {
         return !isNamedLikeConfig || self.value.isEmpty
     }
 
+    /// The values of secret configs and of other programs' configs appear nowhere, so they may contain anything.
+    private var mayBeShown: Bool {
+        if Self.shownClientKeys.contains(self.key) { return true }
+        return BrokerConfigurationCheck.isKnown(self.key) && !Self.endsWithSecretName(self.key[...])
+    }
+
     fileprivate var enclosesSecret: Bool {
-        guard !Self.endsWithSecretName(self.key[...]) else { return false }
+        guard self.mayBeShown else { return false }
+        // The secrets of other programs count only before '=', because hosts and users can have such names too.
+        let compact: String = self.value.filter { !$0.isWhitespace }
+        if compact.contains(".password=") || compact.contains(".client.secret=") { return true }
         let words = self.value.split { $0 == "=" || $0 == ":" || $0.isWhitespace }
-        // The last word has no value. Java's options are in variables of images, and no config reads them.
-        return words.dropLast().contains { !$0.hasPrefix("-D") && Self.endsWithSecretName($0) }
+        // The last word has no value.
+        return words.dropLast().contains(where: Self.endsWithSecretName)
     }
 
     private static func endsWithSecretName(_ word: Substring) -> Bool {
-        if Self.secretSuffixes.contains(where: { word.hasSuffix($0) }) { return true }
+        if Self.secretNames.contains(where: { word.hasSuffix($0) }) { return true }
         // The configs of alert receivers have a variable part.
         guard let start = word.firstRange(of: "apus.alert.")?.lowerBound else { return false }
         return ConfigTable.broker[String(word[start...])]?.isSensitive == true

@@ -3,6 +3,12 @@ import Testing
 
 @Suite("Secrets in damaged files")
 struct MisplacedSecretTests {
+    @Test("the secret of another program is refused within a known value", arguments: ["client.id", "broker.rack"])
+    func foreign(key: String) throws {
+        let properties = try PropertyFile.parse("\(key)=a database.password = s3cret", file: "f")
+        #expect(throws: ConfigurationError.self) { try properties.requireSeparateSecrets() }
+    }
+
     @Test("every secret config is refused within another value", arguments: [" ", "", ",", "\\n", "\\\n", "\u{2028}"])
     func joined(separator: String) throws {
         let names = ConfigTable.broker.keys.filter(\.isSensitive).map { $0.name.replacing("*", with: "ops") }
@@ -23,6 +29,9 @@ struct MisplacedSecretTests {
             "ssl.keystore.location=/run/ssl.keystore.key ", "bootstrap.servers=kafka.secret:9092",
             "listener.name.a.oauthbearer.sasl.jaas.config=a.B required ssl.truststore.password=c;",
             "extra.args=-Dssl.key.password=a", "super.users=User:CN=a, OU=password;User:b",
+            "sasl.jaas.config=a.B required password=c ssl.truststore.password=d;",
+            "bootstrap.servers=kafka.password:9092", "super.users=User:reset.password ; User:b",
+            "exporter.args=--sasl.password=a", "database.url=jdbc:a://b?ssl.truststore.password=c",
         ])
     func accepted(line: String) throws {
         try PropertyFile.parse(line, file: "f").requireSeparateSecrets()
