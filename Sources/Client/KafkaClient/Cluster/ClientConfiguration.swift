@@ -56,15 +56,19 @@ package struct BootstrapServer: Hashable, Sendable, CustomStringConvertible {
     /// - Throws: `invalidArgument` if there is no entry or an invalid one.
     package static func list(_ text: String) throws(ClientError) -> [BootstrapServer] {
         var servers: [BootstrapServer] = []
+        var lack = ClientError(.invalidArgument, "no bootstrap server was specified")
         for entry in text.split(separator: ",") {
             var trimmed = entry.drop(while: \.isWhitespace)
             while trimmed.last?.isWhitespace == true { trimmed.removeLast() }
             if trimmed.isEmpty { continue }
             if let scheme = trimmed.firstRange(of: "://") { trimmed = trimmed[scheme.upperBound...] }
-            // Such an entry is not quoted, because it may contain a login or another config.
-            guard !trimmed.contains(where: { $0.isWhitespace || $0 == "@" || $0 == "=" }) else {
-                throw ClientError(
-                    .invalidArgument, "bootstrap server \(servers.count + 1) is not in the format host:port")
+            // Such an entry is no address. It is not quoted, because it may contain a login or another config.
+            if trimmed.contains(where: { $0.isWhitespace || $0 == "@" || $0 == "=" }) {
+                let error = ClientError(.invalidArgument, "a bootstrap server is not in the format host:port")
+                guard UInt16(trimmed.split(separator: ":").last ?? "") != nil else { throw error }
+                // Like any host that cannot be resolved, it leaves the other servers usable.
+                lack = error
+                continue
             }
             guard let colon = trimmed.lastIndex(of: ":"), let port = UInt16(trimmed[trimmed.index(after: colon)...]),
                 port > 0
@@ -74,7 +78,7 @@ package struct BootstrapServer: Hashable, Sendable, CustomStringConvertible {
             guard !host.isEmpty else { throw ClientError(.invalidArgument, "'\(entry)' has no host") }
             servers.append(BootstrapServer(host: String(host), port: port))
         }
-        guard !servers.isEmpty else { throw ClientError(.invalidArgument, "no bootstrap server was specified") }
+        guard !servers.isEmpty else { throw lack }
         return servers
     }
 }
