@@ -16,8 +16,8 @@ struct TopicDescription: Sendable {
     var zones: [NodeID: String]?
     /// The running reassignments of the cluster.
     var moves: [TopicPartition: RunningMove]
-    /// The mirror that makes the topic read-only.
-    var mirror: Mirror?
+    /// The mirrors of the read-only topics, by topic; nil if the broker does not list them.
+    var mirrors: [String: Mirror]?
 
     struct Mirror: Sendable {
         /// Nil if the user may not describe the cluster.
@@ -87,7 +87,7 @@ struct TopicDescription: Sendable {
             for topic in topics where !topic.isInternal || !parsed.has("--exclude-internal") {
                 var description = TopicDescription(
                     topic: topic, shown: [], settings: try await admin.settings(of: topic.name), offsets: [:],
-                    zones: zones, moves: moves, mirror: mirrors[topic.name])
+                    zones: zones, moves: moves, mirrors: mirrors)
                 if parsed.has("--topics-with-overrides"), !description.settings.contains(where: \.isOwn) { continue }
                 let shown = topic.partitions.indices.filter { index in
                     filters.allSatisfy { $0.fits(description, index) }
@@ -133,18 +133,18 @@ struct TopicDescription: Sendable {
         }
     }
 
-    /// The mirrors of the read-only topics, by topic.
-    private static func mirrors(_ admin: Admin, _ terminal: Terminal) async -> [String: Mirror] {
+    /// Nil if the broker does not list its read-only topics.
+    private static func mirrors(_ admin: Admin, _ terminal: Terminal) async -> [String: Mirror]? {
         do {
             let rows = try await RouteCall(admin: admin).json("GET", "/read-only-topics").rows
             let pairs = rows.map { ($0.shown("topic"), Mirror(name: $0["mirror"]?.string)) }
             return Dictionary(pairs, uniquingKeysWith: { $1 })
         } catch let error as ClientError {
             terminal.complain("warning: mirrors are not shown, because the broker did not list them: \(error.message)")
-            return [:]
+            return nil
         } catch {
             // Kafka, earlier releases and some brokers that cannot mirror lack the route.
-            return [:]
+            return nil
         }
     }
 
@@ -178,7 +178,7 @@ struct TopicDescription: Sendable {
         let replicas = self.topic.partitions.indices.map { self.replicationFactor($0) }.max() ?? 0
         var text = "Topic \(self.topic.name)  id \(self.topic.id)  partitions \(self.topic.partitions.count)"
         text += "  replicas \(replicas)"
-        if let mirror = self.mirror {
+        if let mirror = self.mirrors?[self.topic.name] {
             text += mirror.name.map { "  read-only (mirror \($0))" } ?? "  read-only (mirror)"
         }
         if !own.isEmpty { text += "  \(own.joined(separator: " "))" }
@@ -238,10 +238,11 @@ struct TopicDescription: Sendable {
             }
             return .object(members)
         }
-        let mirror = self.mirror?.name
+        let mirror = self.mirrors?[self.topic.name]?.name
+        let readOnly = self.mirrors.map { JSONValue.boolean($0[self.topic.name] != nil) }
         return .object([
             "name": .string(self.topic.name), "id": .string(self.topic.id.description),
-            "internal": .boolean(self.topic.isInternal), "readOnly": .boolean(self.mirror != nil),
+            "internal": .boolean(self.topic.isInternal), "readOnly": readOnly ?? .null,
             "mirror": mirror.map { JSONValue.string($0) } ?? .null,
             "configs": .object(
                 self.settings.filter(\.isOwn).map {
