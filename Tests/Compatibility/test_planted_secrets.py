@@ -1,11 +1,14 @@
 """A secret is planted in files, configs and the resources of another account. The files are damaged as editors and templates
 damage them. No response, output or log may show the secret."""
 
+import base64
 import re
+import struct
 import subprocess
 
+import kerberos
 import pytest
-from cluster import PATIENCE, wait_until
+from cluster import PATIENCE, ROOT, wait_until
 from confluent_kafka import KafkaError
 from managed import MANAGEMENT, Client
 from mirrors import Broker, Mirror, mirroring_broker
@@ -13,7 +16,7 @@ from proxy import make_certificate
 from registries import Registry, avro, framed, json_schema, new_topic, protobuf, registry_node
 from secured import AUTHORIZER, PLAIN, SECRETS, jaas
 from single_node import secured_node, serving
-from stores import sealed
+from stores import Gate, s3_error, sealed
 from wire import Wire, batch
 
 pytestmark = pytest.mark.http
@@ -26,7 +29,7 @@ PROVIDER = ["config.providers=f", "config.providers.f.class=org.apache.kafka.com
 
 
 def assert_hidden(told, cause=""):
-    shown = [line for line in str(told).splitlines() if re.search(f"{HEAD}|{TAIL}", line, re.IGNORECASE)]
+    shown = [line for line in str(told).splitlines() if re.search(f"{HEAD}|{TAIL}|{HEAD.encode().hex()}", line, re.IGNORECASE)]
     assert not shown, cause
 
 
@@ -39,6 +42,13 @@ def damaged(lines):
     texts += [text.replace(SECRET, broken) for broken in (f"\n{SECRET}", f"{HEAD}\n{TAIL}", f'{HEAD}"{TAIL}', f"{HEAD}\\u{TAIL}")]
     texts += [text.replace(f'"{SECRET}"', f"{HEAD} {TAIL}"), text.replace('"', "\u201d")]
     return list(dict.fromkeys(texts))
+
+
+def damaged_bytes(data):
+    """The contents of a binary file that was cut off, changed, treated as text, or confused with the file of its password."""
+    places = range(0, len(data), len(data) // 12)
+    return [*(data[:place] for place in places), *(data[:place] + b"\x7f" + data[place + 1:] for place in places),
+            data.decode("latin-1").encode(), base64.b64encode(data), SECRET.encode(), SECRET.encode() + data, data + SECRET.encode()]
 
 
 def output(*words, **variables):
@@ -179,3 +189,54 @@ def test_a_validating_topic_refuses_all_foreign_schemas_alike(apus, tmp_path):
             assert {answer.error_code for answer in answers} == {KafkaError.INVALID_RECORD}
             assert len({re.sub(r"\d+", "", answer.error_message) for answer in answers}) == 1
             assert_hidden([answer.error_message for answer in answers])
+
+
+def assert_checks_hide(apus, node, path, intact, **variables):
+    """Checks the configuration of `node` with each damage of a binary file."""
+    told = []
+    for data in intact, *damaged_bytes(intact):
+        path.write_bytes(data)
+        told.append(output(apus, "server", "--check", node.folder / "server.properties", **variables))
+        assert_hidden(told[-1], data)
+    assert len(set(told)) > 1, f"no damage of the file was noticed: {told[0]}"
+
+
+@pytest.mark.parametrize("name", ["key.p12", "key.jks", "key.jceks"])
+def test_a_damaged_key_store_shows_no_secret(apus, tmp_path, name):
+    if name == "key.p12":
+        password, intact = SECRET, subprocess.check_output([
+            "openssl", "pkcs12", "-export", "-in", make_certificate(tmp_path), "-inkey", tmp_path / "proxy.key",
+            "-passout", f"pass:{SECRET}"])
+    else:
+        # For the stores of keytool, the planted secret is a wrong password of the key.
+        password, intact = "secret", base64.b64decode((ROOT / f"Tests/Compatibility/Stores/{name}.base64").read_text())
+    lines = [f"ssl.keystore.location={tmp_path / name}", f"ssl.keystore.password={password}", f"ssl.key.password={SECRET}"]
+    assert_checks_hide(apus, secured_node(apus, tmp_path, "SSL", lines), tmp_path / name, intact)
+
+
+def test_a_damaged_keytab_shows_no_secret(apus, tmp_path):
+    """A service reads its keytab without a KDC."""
+    def counted(*texts):
+        return b"".join(struct.pack(">H", len(text)) + text.encode() for text in texts)
+
+    keytab, realm = tmp_path / "keytab", tmp_path / "krb5.conf"
+    realm.write_text(f"[libdefaults]\n default_realm = {kerberos.NAME}\n dns_lookup_kdc = false\n dns_lookup_realm = false\n"
+                     " dns_canonicalize_hostname = false\n")
+    # MIT's format: a principal of two parts, its type, the key's time, version and type (AES-256), and the key.
+    entry = b"\0\2" + counted(kerberos.NAME, "kafka", "localhost") + struct.pack(">IIBH", 1, 0, 1, 18) + counted(SECRET.ljust(32))
+    login = jaas(kerberos.MODULE, useKeyTab="true", keyTab=keytab, principal=f"kafka/localhost@{kerberos.NAME}", serviceName="kafka")
+    node = secured_node(apus, tmp_path, "SASL_PLAINTEXT", [
+        "sasl.enabled.mechanisms=GSSAPI", f"listener.name.sasl_plaintext.gssapi.sasl.jaas.config={login}"])
+    assert_checks_hide(apus, node, keytab, struct.pack(">HI", 0x0502, len(entry)) + entry, KRB5_CONFIG=str(realm))
+
+
+@pytest.mark.parametrize("variable", ["AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"])
+def test_a_damaged_profile_of_aws_shows_no_secret(apus, tmp_path, variable):
+    lines = ["[default]", "aws_access_key_id=a", f"aws_secret_access_key={SECRET}", "region=eu-west-1", f"aws_session_token={SECRET}"]
+    path = tmp_path / "profiles"
+    with Gate() as mock:
+        mock.rule = lambda request: s3_error(403, "AccessDenied")
+        for text in damaged(lines):
+            path.write_text(text)
+            assert_hidden(output(apus, "cloud", "status", "--store", "s3://bucket/apus", endpoint=mock.url, **{variable: str(path)}), text)
+        assert mock.seen, "the profile was never used"
