@@ -40,6 +40,7 @@ struct InstancePoll: Sendable {
         try await self.instance.rejoinIfNeeded(self.call)
         var claimedSize = 0
         while true {
+            try await self.placePartitions()
             let copy = self.instance.positions
             let next = self.now + Self.pause(for: copy)
             let records = try await self.gather(from: copy, until: deadline, claimedSize: &claimedSize)
@@ -67,7 +68,8 @@ struct InstancePoll: Sendable {
         var polled = PolledRecords(bytesMin: self.instance.settings.bytesMin, bytesMax: self.bytesMax)
         while self.instance.positions.revision == start.revision {
             let next = self.now + Self.pause(for: copy)
-            var progress = InstancePositions.Progress(revision: copy.revision, positions: try await self.resolved(copy))
+            let positions = copy.valid(in: self.call.node.image)
+            var progress = InstancePositions.Progress(revision: copy.revision, positions: positions)
             let failure = try await self.round(of: copy, &progress, into: &polled, until: deadline)
             // After the positions have moved, nothing may keep the response from the client.
             if polled.responseSize > max(claimedSize, Call.pieceSize) {
@@ -124,14 +126,17 @@ struct InstancePoll: Sendable {
         return failure
     }
 
-    /// The positions with the committed offsets, or the ends that `auto.offset.reset` names, for partitions without one.
-    private func resolved(_ copy: InstancePositions) async throws -> Positions {
+    /// Moves each partition without a position to its committed offset, or to the end that `auto.offset.reset` names.
+    ///
+    /// The instance keeps these positions even if the poll fails, because a later end would skip records.
+    private func placePartitions() async throws {
+        let copy = self.instance.positions
         let image = self.call.node.image
         var positions = copy.valid(in: image)
         let unplaced = copy.partitions.filter {
             positions[$0] == nil && image.topic(named: $0.topic)?[$0.partition]?.hasLeader == true
         }
-        guard !unplaced.isEmpty else { return positions }
+        guard !unplaced.isEmpty else { return }
         let settings = self.instance.settings
         let committed = try await self.call.admin.committedOffsets(of: self.instance.group)
         var starts: [TopicPartition: StartPosition] = [:]
@@ -152,7 +157,7 @@ struct InstancePoll: Sendable {
             guard let topic = image.topicIDs[partition.topic] else { continue }
             positions[partition] = .init(offset: found.offset, topic: topic)
         }
-        return positions
+        _ = self.instance.advance(InstancePositions.Progress(revision: copy.revision, positions: positions))
     }
 
     /// - Returns: a failure that will not pass, and the partitions whose position stays before a record that was read.
