@@ -191,8 +191,13 @@ struct InstancePoll: Sendable {
         let work: @Sendable () -> Converted = { [records = read.records, before = polled] in
             self.convert(records, of: topic.name, after: before)
         }
-        // The positions move only afterwards, because the threads may refuse the work.
-        let converted = form.decodes && !read.records.isEmpty ? try await read.compute(work) : work()
+        let converted: Converted
+        do {
+            converted = form.decodes && !read.records.isEmpty ? try await read.compute(work) : work()
+        } catch let error as APIError where error.status == 429 {
+            // The threads are busy. The positions have not moved, so a later round reads the records again.
+            return (nil, [])
+        }
         polled = converted.polled
         for cursor in read.readers.map(\.cursor) {
             positions[name(cursor.partition)] = .init(offset: cursor.offset, epoch: cursor.epoch, topic: topic.id)
