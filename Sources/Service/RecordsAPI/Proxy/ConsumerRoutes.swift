@@ -43,7 +43,8 @@ struct ConsumerRoutes: Sendable {
         let topic = o.field("topic", .topic)
         let partition = o.field("partition", .partition)
         let offset = o.field("offset", .int64(0...Int64.max - 1))
-        let metadata = o.field("metadata", optional: .string, "A commit stores it. As in Kafka, a seek does not.")
+        let metadata = o.field(
+            "metadata", optional: .text(0...Int(Int16.max)), "A commit stores it. As in Kafka, a seek does not.")
         return { v in
             let commit = Commit(offset: Offset(v[offset]), metadata: v[metadata])
             return (TopicPartition(topic: v[topic], partition: v[partition]), commit)
