@@ -330,14 +330,15 @@ def check_choices_of_schemas(api, send, part):
         (by_id, f"{name}-{part}", 1),
         (new | {"subject": f"{name}-own"}, f"{name}-own", 1),
         (by_id | {"subject": f"{name}-own"}, None, None),
+        (new | {"schema_version": 1}, f"{name}-{part}", 2),
+        (by_record | {"subject": f"{name}-own"}, f"{name}-own", 1),
         (old | by_record, f"{name}-Order", 1),
         (by_id | by_record, f"{name}-Order", 1),
         (old | {"subject_name_strategy": "RECORD_NAME"}, "Order", 1),
     ]:
         receipt = send(api, name, {part: choice | {"data": ORDER}})[part]
         assert (receipt.get("subject"), receipt.get("schema_version")) == (subject, version), choice
-    for choice, member in [(old | {"schema_version": 1}, "schema_version"), (old | by_id, "schema_id"),
-                           (old | by_record | {"subject": "own"}, "subject_name_strategy"),
+    for choice, member in [(old | by_id, "schema_id"),
                            (by_record, "subject_name_strategy"), (by_id | {"type": "JSON"}, "type")]:
         receipt = send(api, name, {part: choice | {"data": ORDER}})
         assert (receipt["error_code"], receipt["message"].partition(":")[0]) == (400, f"{part}.{member}")

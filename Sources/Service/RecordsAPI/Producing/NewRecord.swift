@@ -175,12 +175,9 @@ extension NewRecord {
         guard seen.contains(1) || !namesSchema && format?.schemaFormat == nil else {
             throw .invalid("is required with a schema", field: "data")
         }
-        guard choice.text == nil || choice.version == nil else {
-            throw .invalid("cannot be combined with schema", field: "schema_version")
-        }
-        guard choice.subject == nil || choice.strategy == nil else {
-            throw .invalid("cannot be combined with subject", field: "subject_name_strategy")
-        }
+        // The text of a schema overrides a version, and a subject overrides a strategy.
+        if choice.text != nil { choice.version = nil }
+        if choice.subject != nil { choice.strategy = nil }
         if let early {
             var again = BodyReader(early)
             do { payload = try Self.data(&again, format ?? (namesSchema ? .json : .binary)) } catch {

@@ -192,7 +192,7 @@ final class PayloadEncoder: Sendable {
             id = try await self.register(text.text, choice, usually: usual)
         } else {
             guard !choice.usesRecordName else {
-                throw APIError.invalid("needs schema or schema_id", field: "subject_name_strategy")
+                throw APIError.invalid("needs schema, schema_id or subject", field: "subject_name_strategy")
             }
             try self.call.require(.describe, on: usual)
             id = try await self.access.current(self.call).version(choice.version, of: usual).id
