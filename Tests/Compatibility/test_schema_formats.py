@@ -157,8 +157,9 @@ def is_same_json(got, expected):
 def test_the_first_schema_of_a_registry_decodes_records_at_once(apus, tmp_path):
     with started(apus, tmp_path) as port, connection_to(port, timeout=120) as connection:
         registry = Registry(connection)
-        _, schema_id = registry.register("AVRO", '"int"')
-        assert registry.decode([frame(schema_id) + b"\x02"]) == [{"schema_id": schema_id, "type": "AVRO", "data": 1}]
+        subject, schema_id = registry.register("AVRO", '"int"')
+        assert registry.decode([frame(schema_id) + b"\x02"]) == [
+            {"schema_id": schema_id, "type": "AVRO", "data": 1, "subject": subject, "version": 1}]
 
 
 # Avro
