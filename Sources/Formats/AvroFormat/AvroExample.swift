@@ -21,7 +21,7 @@ struct AvroExample {
             self.enclosing.insert(index).inserted
         else { return nil }
         defer { self.enclosing.remove(index) }
-        self.size += type.size + type.properties.count
+        self.size += type.size
         switch type.kind {
         case .null: return ExactJSON.null
         case .boolean: return .boolean(false)

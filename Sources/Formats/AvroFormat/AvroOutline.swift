@@ -39,7 +39,7 @@ struct AvroOutline {
         if type.kind == .union { return type.children.map { self.name(of: $0) }.joined(separator: " or ") }
         if let element = type.children.first { return "\(type.label)<\(self.name(of: element))>" }
         if case .decimal(let scale)? = type.logical {
-            guard let precision = type.property("precision")?.integer else { return "decimal(scale \(scale))" }
+            guard let precision = type.precision else { return "decimal(scale \(scale))" }
             return "decimal(\(precision), \(scale))"
         }
         return type.name == nil || type.logical != nil ? type.logicalName ?? type.label : type.label

@@ -105,11 +105,11 @@ struct AvroParser {
             // The fields may refer to the record.
             let index = self.table.add(type)
             try self.readFields(json, into: &type, record: index, depth: depth)
-            type.logical = LogicalType(of: type, in: self.table.types)
+            type.readLogicalType(in: self.table.types)
             self.table.types[index] = type
             return index
         }
-        type.logical = LogicalType(of: type, in: self.table.types)
+        type.readLogicalType(in: self.table.types)
         return self.table.add(type)
     }
 

@@ -77,6 +77,10 @@ struct AvroType: Sendable {
     /// The members that Avro does not define, and those of a logical type.
     var properties: [ExactJSON.Member] = []
     var logical: LogicalType?
+    /// The name of the logical type, also of an unknown logical type.
+    var logicalName: String?
+    /// The most digits of a decimal.
+    var precision: Int64?
 
     /// Whether an enum has a default that a reader can use. That of a stored schema may be invalid.
     var hasDefaultSymbol: Bool { self.defaultSymbol.map { self.positions[ExactText($0)] != nil } ?? false }

@@ -82,10 +82,14 @@ enum LogicalType: Equatable, Sendable {
 }
 
 extension AvroType {
-    /// The name of the logical type, also of an unknown logical type.
-    var logicalName: String? { (self.property("logicalType") ?? self.property("connect.name"))?.string }
+    /// Searches the properties once, because a type can have many properties and many uses.
+    mutating func readLogicalType(in types: [AvroType]) {
+        self.logicalName = (self.property("logicalType") ?? self.property("connect.name"))?.string
+        self.precision = self.property("precision")?.integer
+        self.logical = LogicalType(of: self, in: types)
+    }
 
-    func property(_ name: String) -> ExactJSON? { ExactJSON.object(self.properties)[name] }
+    fileprivate func property(_ name: String) -> ExactJSON? { ExactJSON.object(self.properties)[name] }
 
     /// Nil unless the older type has a logical type that this type changes or drops.
     func changeOfMeaning(from older: AvroType) -> String? {

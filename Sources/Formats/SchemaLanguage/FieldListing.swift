@@ -14,6 +14,9 @@ package struct FieldListing {
             && depth < SchemaLimits.depthMax
     }
 
+    /// Counts the work that a large type causes at each of its uses.
+    package mutating func spend(visits: Int) { self.visitsLeft -= visits }
+
     /// Adds the field of the last visit.
     package mutating func append(_ field: SchemaField) {
         let details: [String] = [field.type, field.doc ?? "", field.defaultValue?.compact ?? ""]

@@ -23,11 +23,16 @@ struct PropertyOutline {
         let depth = self.enclosing.count
         guard self.listing.visit(depth: depth), self.enclosing.insert(schema).inserted else { return }
         defer { self.enclosing.remove(schema) }
+        self.spend(onKeywordsOf: schema)
         for (name, property) in schema.properties {
             guard self.listing.visit(depth: depth) else { return }
             guard !property.isFalse else { continue }
             let inner = path + [name]
-            if self.listed.insert(inner).inserted { self.listing.append(Self.field(property, at: inner)) }
+            for step in inner { self.listing.spend(visits: step.steps - 1) }
+            if self.listed.insert(inner).inserted {
+                let field = self.field(property, at: inner)
+                self.listing.append(field)
+            }
             self.list(property, at: inner)
         }
         let conditional = schema.rules.plain.conditional.dropFirst().map { schema[$0] }
@@ -37,31 +42,38 @@ struct PropertyOutline {
         if let slot = schema.rules.plain.objects.additional { self.list(schema[slot], at: path + [ExactText("*")]) }
     }
 
-    private static func field(_ schema: Subschema, at path: [ExactText]) -> SchemaField {
+    private mutating func field(_ schema: Subschema, at path: [ExactText]) -> SchemaField {
         func annotation(_ keyword: String) -> ExactJSON? { schema.json[keyword] ?? schema.references.first?.json[keyword] }
+        if let target = schema.references.first { self.spend(onKeywordsOf: target) }
         var partsLeft = Self.namedPartsMax
         return SchemaField(
-            path: path.map(\.text), type: Self.typeName(of: schema, &partsLeft), defaultValue: annotation("default"),
+            path: path.map(\.text), type: self.typeName(of: schema, &partsLeft), defaultValue: annotation("default"),
             doc: (annotation("description") ?? annotation("title"))?.string)
     }
 
-    private static func typeName(of schema: Subschema, _ partsLeft: inout Int) -> String {
+    private mutating func typeName(of schema: Subschema, _ partsLeft: inout Int) -> String {
         guard partsLeft > 0 else { return "..." }
         partsLeft -= 1
+        self.spend(onKeywordsOf: schema)
         let rules = schema.rules
         if rules.plain.enumeration != nil { return "enum" }
         if let types = rules.plain.types {
             if types == .array, let slot = rules.plain.arrays.rest {
-                return "array<\(Self.typeName(of: schema[slot], &partsLeft))>"
+                return "array<\(self.typeName(of: schema[slot], &partsLeft))>"
             }
             guard let format = schema.json["format"]?.string else { return types.text }
             return "\(types.text) (\(format.excerpt))"
         }
         if let part = schema.references.first ?? rules.allOf.first.map({ schema[$0] }) {
-            return Self.typeName(of: part, &partsLeft)
+            return self.typeName(of: part, &partsLeft)
         }
         let slots = (rules.oneOf.isEmpty ? rules.anyOf : rules.oneOf).prefix(partsLeft + 1)
         guard !slots.isEmpty else { return (schema.impliedTypes ?? .all).text }
-        return slots.map { Self.typeName(of: schema[$0], &partsLeft) }.joined(separator: " or ")
+        return slots.map { self.typeName(of: schema[$0], &partsLeft) }.joined(separator: " or ")
+    }
+
+    /// Looking up an annotation searches all keywords, and a schema may have any number of unknown keywords.
+    private mutating func spend(onKeywordsOf schema: Subschema) {
+        self.listing.spend(visits: (schema.json.members?.count ?? 0) / 64)
     }
 }
