@@ -30,6 +30,27 @@ package struct JSONSchema: ParsedSchema {
         return try comparison.conflicts(reader: self.document.root, writer: writer.document.root)
     }
 
+    /// The patterns with which no value can be validated. They are not refused, because clients validate with other
+    /// engines.
+    package func warnings(after older: JSONSchema) -> [String] {
+        var patterns: Set<ExactText> = []
+        for node in self.document.nodes {
+            if let pattern = node.rules.plain.pattern { patterns.insert(pattern) }
+            patterns.formUnion(node.rules.plain.objects.patterns.entries.map(\.name))
+        }
+        var budget = Budget.steps
+        var warnings: [String] = []
+        for pattern in patterns.sorted() where warnings.count < SchemaLimits.conflictsMax {
+            do {
+                if try PatternCache.isUsable(pattern, &budget) { continue }
+            } catch {
+                return warnings + ["not all patterns were checked: \(error.message)"]
+            }
+            warnings.append("the pattern '\(pattern.text.excerpt)' is invalid or not supported, so validation fails")
+        }
+        return warnings
+    }
+
     /// The `title`.
     package func recordName(of message: MessagePath) -> String? { self.document.index.root["title"]?.string }
 
@@ -53,7 +74,7 @@ package struct JSONSchema: ParsedSchema {
     /// Validates the value and returns it as JSON without space.
     ///
     /// - Throws: `invalidData` with the path and the keyword; `tooLarge`; `invalidSchema` if validation reaches a cycle
-    ///   of references or an unusable pattern of a stored schema.
+    ///   of references or an unusable pattern.
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
         let bytes = try Payload.bytes(of: value)
         try Validator().validate(value, against: self.document.root)

@@ -31,7 +31,6 @@ struct ParsingTests {
     func aRefusalNamesItsLine() {
         #expect(failure { try schema("\u{FEFF}{\r\n'title':1}") }?.message == "line 2, at #/title: expected a string")
         #expect(failure { try schema("{\n\n// no\n}") }?.message == "line 3: invalid JSON")
-        #expect(failure { try schema("{'patternProperties':\n{'(':{}}}") }?.message.hasPrefix("line 2, ") == true)
     }
 
     @Test(

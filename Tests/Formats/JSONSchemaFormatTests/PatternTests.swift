@@ -14,8 +14,8 @@ struct PatternTests {
         ("^.{0,2000}$", String(repeating: "é", count: 2000), String(repeating: "a", count: 2001)),
     ]
 
-    private func parse(_ pattern: String, isNew: Bool = true) throws -> JSONSchema {
-        try JSONSchema(ExactJSON.object([.init("pattern", .text(pattern))]).compact, imports: [], isNew: isNew)
+    private func parse(_ pattern: String) throws -> JSONSchema {
+        try JSONSchema(ExactJSON.object([.init("pattern", .text(pattern))]).compact, imports: [], isNew: true)
     }
 
     private func refusal(of text: String, by schema: JSONSchema) -> SchemaError.Code? {
@@ -37,11 +37,12 @@ struct PatternTests {
     }
 
     @Test(
-        "Refuses an unusable pattern only in a new schema",
+        "An unusable pattern gives a warning, and fails only validation",
         arguments: ["(", "[b-a]", "a{2,1}", "a{99999999999}", "(*ACCEPT)", #"\2"#, #"\p{Nothing}"#, "(?<=a+)b", "\\"])
     func unusable(pattern: String) throws {
-        #expect(failure { try self.parse(pattern) }?.code == .invalidSchema)
-        #expect(self.refusal(of: "a", by: try self.parse(pattern, isNew: false)) == .invalidSchema)
+        let parsed = try self.parse(pattern)
+        #expect(parsed.warnings(after: parsed).count == 1)
+        #expect(self.refusal(of: "a", by: parsed) == .invalidSchema)
     }
 
     @Test("Backtracking ends with the budget", arguments: ["^(?=(a+)+$)", "(?=a*)b"])

@@ -8,7 +8,6 @@ final class DocumentParser {
     private let ownIndex: DocumentIndex
     private let source: JSONSource
     private let isNew: Bool
-    private var checkedPatterns: Set<ExactText> = []
     private var nodes: [Node]
     private var nodesByLocation: [Location: Int] = [:]
     private var queue: [(location: Location, node: Int)] = []
@@ -89,15 +88,6 @@ final class DocumentParser {
         let pointer = (["#"] + path.map { ExactText($0).pointerToken }).joined(separator: "/")
         guard location.document == nil else { return SchemaError(.invalidSchema, "\(pointer) of a reference: \(cause)") }
         return SchemaError(.invalidSchema, "line \(self.source.line(of: path)), at \(pointer): \(cause)")
-    }
-
-    /// Refuses a pattern with which no value could be validated.
-    func check(pattern: ExactText, at location: Location) throws(SchemaError) {
-        guard self.checkedPatterns.insert(pattern).inserted else { return }
-        guard try PatternCache.isUsable(pattern, &self.budget) else {
-            let cause = "is not valid in ECMA-262, is too large, or has a lookbehind of varying length"
-            throw self.invalid(location, "the pattern '\(pattern.text.excerpt)' \(cause)")
-        }
     }
 
     /// A node takes some 500 bytes, and its text may have 7.

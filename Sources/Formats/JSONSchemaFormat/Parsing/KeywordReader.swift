@@ -22,10 +22,7 @@ struct KeywordReader {
     }
 
     mutating func read() throws(SchemaError) -> Node {
-        if self.isStrict {
-            try self.checkAnnotations()
-            try self.checkPatterns()
-        }
+        if self.isStrict { try self.checkAnnotations() }
         let references = try self.references()
         let hidesSiblings = self.draft <= .v7 && !references.isEmpty
         if self.isStrict || !hidesSiblings { try self.readRules() }
@@ -60,15 +57,6 @@ struct KeywordReader {
         _ = try self.take(self.find("examples", since: .v6), "an array") { $0.elements }
         for definitions in [self.find("definitions"), self.find("$defs", since: .v2019)] {
             for member in try self.members(definitions) { _ = try self.subschema(member.location) }
-        }
-    }
-
-    private func checkPatterns() throws(SchemaError) {
-        if let location = self.find("pattern"), let pattern = try self.string(location) {
-            try self.parser.check(pattern: ExactText(pattern), at: location)
-        }
-        for member in try self.members(self.find("patternProperties")) {
-            try self.parser.check(pattern: member.name, at: member.location)
         }
     }
 
