@@ -7,6 +7,8 @@ import SchemaLanguage
 /// Source: Avro 1.12 specification, "JSON Encoding", and "Complex Types" for defaults.
 struct AvroEncoder: ~Copyable {
     private let types: [AvroType]
+    /// Whether values of logical types may also be in the readable style. A default never is.
+    private let takesReadable: Bool
     private var output = ByteWriter()
     /// Values in branches that do not fit count too, which bounds the search for a branch.
     private var values = Budget.values
@@ -20,13 +22,17 @@ struct AvroEncoder: ~Copyable {
     /// A text costs a step for this many bytes, because each branch of a union may read it again.
     private static let textBytesPerStep = 64
 
-    init(types: [AvroType]) { self.types = types }
+    init(types: [AvroType], takesReadable: Bool = false) {
+        self.types = types
+        self.takesReadable = takesReadable
+    }
 
     mutating func payload(of value: ExactJSON, root: Int) throws(SchemaError) -> [UInt8] {
         do {
             try self.values.spend()
             if self.types[root].kind == .bytes {
-                try self.append(self.bytes(of: value, for: root))
+                let standard = try self.standard(value, as: root)
+                try self.append(self.bytes(of: standard, for: root))
             } else {
                 try self.write(value, as: root, depth: 0)
             }
@@ -51,6 +57,7 @@ struct AvroEncoder: ~Copyable {
     }
 
     private mutating func write(_ value: ExactJSON, as type: Int, depth: Int) throws(SchemaError) {
+        let value = try self.standard(value, as: type)
         switch (self.types[type].kind, value) {
         case (.union, _): try self.writeUnion(value, as: type, depth: depth)
         case (.record, .object(let members)): try self.writeRecord(members, as: type, depth: depth)
@@ -71,6 +78,12 @@ struct AvroEncoder: ~Copyable {
         default: try self.writeScalar(value, as: type)
         }
         try self.checkRoom(for: 0)
+    }
+
+    private mutating func standard(_ value: ExactJSON, as type: Int) throws(SchemaError) -> ExactJSON {
+        guard self.takesReadable, !self.isDefault else { return value }
+        let converted = try self.types[type].standardValue(of: value, &self.steps)
+        return converted ?? value
     }
 
     /// Writes a part of a value at `depth`.
@@ -126,7 +139,7 @@ struct AvroEncoder: ~Copyable {
         let path: AvroPath
     }
 
-    /// Takes the branch that the wrapper names, or else the first one that fits.
+    /// Takes the branch that the wrapper names, or else the first one that fits. Readable values are tried last.
     private mutating func writeUnion(_ value: ExactJSON, as type: Int, depth: Int) throws(SchemaError) {
         let branches = self.types[type].children
         // The first failure says more than "no branch fits", above all for an optional record.
@@ -141,12 +154,21 @@ struct AvroEncoder: ~Copyable {
         if value == .null, let position = self.types[type].positions[ExactText("null")] {
             return self.output.writeVarlong(Int64(position))
         }
+        var readable: [(position: Int, branch: Int)] = []
         for (position, branch) in branches.enumerated() {
             let kind = self.types[branch].kind
             if self.types[branch].name != nil { try self.steps.spend() }
+            if self.takesReadable, !self.isDefault, self.types[branch].isReadable(value) {
+                readable.append((position, branch))
+                continue
+            }
             guard kind.hasShape(of: value) else { continue }
             // A float would round a number that the union can hold with more digits.
             if kind == .float, !self.isDefault, self.types[type].positions[ExactText("double")] != nil { continue }
+            guard let misfit = try self.attempt(value, as: branch, position: position, depth: depth) else { return }
+            first = first ?? misfit
+        }
+        for (position, branch) in readable {
             guard let misfit = try self.attempt(value, as: branch, position: position, depth: depth) else { return }
             first = first ?? misfit
         }

@@ -1,6 +1,6 @@
 import SchemaLanguage
 
-/// Makes up a value in Avro's JSON encoding. Optional parts are filled in while the value is small.
+/// Makes up a value with readable logical types. Optional parts are filled in while the value is small.
 struct AvroExample {
     private let types: [AvroType]
     private var enclosing: Set<Int> = []
@@ -22,14 +22,14 @@ struct AvroExample {
         else { return nil }
         defer { self.enclosing.remove(index) }
         self.size += type.size
+        if let readable = type.readableExample { return readable }
         switch type.kind {
         case .null: return ExactJSON.null
         case .boolean: return .boolean(false)
         case .int, .long: return .number("0")
         case .float, .double: return .number("0.0")
         case .string: return .text(Self.text(for: type))
-        // Java cannot read a decimal without bytes.
-        case .bytes: return .text(type.logical == .bigDecimal ? "\u{2}\0\0" : "\0")
+        case .bytes: return .text("")
         case .fixed: return .text(String(repeating: "\0", count: type.size))
         case .enum: return type.symbols.first.map(ExactJSON.text)
         case .array: return .array(self.element(of: type).map { [$0] } ?? [])
@@ -48,7 +48,10 @@ struct AvroExample {
         let branches = union.children.filter { self.types[$0].kind != .null }
         let isOptional = branches.count < union.children.count
         for branch in branches where !isOptional || self.size < Self.detailedSizeMax {
-            if let value = self.value(of: branch) { return .object([ExactJSON.Member(self.types[branch].label, value)]) }
+            guard let value = self.value(of: branch) else { continue }
+            // The wrapper of a decimal would call the number "bytes".
+            if branches.count == 1, self.types[branch].isReadable(value) { return value }
+            return .object([ExactJSON.Member(self.types[branch].label, value)])
         }
         return isOptional ? ExactJSON.null : nil
     }

@@ -96,11 +96,18 @@ package struct AvroSchema: ParsedSchema {
     }
 
     /// The payload for a value in Avro's JSON encoding. The value of a union may lack its wrapper, and a field with a
-    /// default may be missing.
+    /// default may be missing. A decimal may be a number, and a date, a time or a UUID may be text.
     ///
     /// - Throws: `invalidData` or `tooLarge`.
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
-        var encoder = AvroEncoder(types: self.table.types)
+        // Readable values come second, so that they never change which branch of a union standard JSON takes.
+        do {
+            var encoder = AvroEncoder(types: self.table.types)
+            return try encoder.payload(of: value, root: self.root)
+        } catch {
+            guard error.code == .invalidData else { throw error }
+        }
+        var encoder = AvroEncoder(types: self.table.types, takesReadable: true)
         return try encoder.payload(of: value, root: self.root)
     }
 

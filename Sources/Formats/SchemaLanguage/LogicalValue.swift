@@ -26,7 +26,7 @@ package enum LogicalValue {
             }
         }
 
-        fileprivate var inNanoseconds: Int128 {
+        var inNanoseconds: Int128 {
             switch self {
             case .milliseconds: 1_000_000
             case .microseconds: 1000
@@ -36,9 +36,9 @@ package enum LogicalValue {
     }
 
     /// About 300 digits. The conversion takes quadratic time.
-    private static let decimalBytesMax = 128
+    package static let decimalBytesMax = 128
     /// Other scales are written as an exponent, so that a schema cannot ask for millions of zeros.
-    private static let plainScales = 0...100
+    package static let plainScales = 0...100
 
     /// Writes a decimal as a number, and all else as a string. A value outside the range of its type is written as
     /// the stored number, or as the stored bytes in hexadecimal.

@@ -31,11 +31,48 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         #expect(try schema(type).decoded(schema(type).encoded(standard)) == json(standard))
         for parsed in [try schema(type), try schema("['null',\(type)]")] {
             let payload = try parsed.encoded(standard)
+            #expect(try parsed.encoded(readable) == payload)
             #expect(try parsed.decoded(payload, style: .readable) == json(readable))
             #expect(try parsed.finds(". == \(readable)", in: payload))
             #expect(try !parsed.finds(". < \(readable)", in: payload))
             _ = try parsed.decoded(parsed.encode(parsed.example(of: .first), as: .first), style: .readable)
         }
+    }
+
+    @Test(
+        "Encodes a number as the shortest bytes of a decimal",
+        arguments: [
+            ("-0.000", [0]), ("1.270", [0x7F]), ("1.28", [0, 0x80]), ("-1.28", [0x80]), ("-1.29", [0xFF, 0x7F]),
+            ("1e3", [1, 0x86, 0xA0]), ("-655.36", [0xFF, 0, 0]),
+        ] as [(String, [UInt8])])
+    func encodesDecimals(number: String, bytes: [UInt8]) throws {
+        #expect(try schema(decimal(scale: 2)).encoded(number) == bytes)
+    }
+
+    @Test("Refuses a decimal that does not fit", arguments: ["0.001", "10000000", "1e999999999999", "1e-999999999999"])
+    func refusesDecimals(number: String) {
+        #expect(throws: invalidData) { try schema(decimal(scale: 2)).encoded(number) }
+    }
+
+    @Test(
+        "Refuses a time that it would have to round or guess",
+        arguments: [
+            ("time-micros", "10:00:00.0000001"), ("time-micros", "10:00:00.0000000001"), ("time-micros", "23:59:60"),
+            ("timestamp-millis", "2027-01-04T10:00:00"), ("local-timestamp-millis", "2027-01-04T10:00:00+01:00"),
+            ("timestamp-nanos", "9999-01-01T00:00:00Z"),
+        ])
+    func refusesTimes(name: String, text: String) {
+        #expect(throws: invalidData) { try schema("{'type':'long','logicalType':'\(name)'}").encoded("'\(text)'") }
+    }
+
+    @Test("Readable values change neither the branches of standard JSON nor the valid defaults")
+    func standardComesFirst() throws {
+        let money = decimal(scale: 2)
+        let records = try schema("[\(record("A", "x:\(money)")),\(record("B", "x:'int'"))]")
+        #expect(try records.encoded("{'x':1}") == [2, 2])
+        let mixed = try schema(record("R", "a:\(money)", "b:[\(money),'int']"))
+        #expect(try mixed.encoded("{'a':1,'b':1}") == [2, 100, 2, 2])
+        #expect(throws: invalidSchema) { try schema(record("R", "a:\(money),'default':1")) }
     }
 
     @Test("Warns when a scale or a unit changes")
