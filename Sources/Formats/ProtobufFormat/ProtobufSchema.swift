@@ -22,27 +22,21 @@ package struct ProtobufSchema: ParsedSchema {
             throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
         }
         let files = Dictionary(imports.map { (ExactText($0.name), $0.schema.linked) }) { first, _ in first }
-        self.linked = try Linker.link(try Self.read(text, isNew: isNew), isNew: isNew) { path in
+        self.linked = try Linker.link(try Self.read(text), isNew: isNew) { path in
             files[ExactText(path)] ?? BuiltInImports.file(at: path)
         }
     }
 
     /// Every statement has a semicolon or a brace, so only a comment can be both text and Base64.
-    private static func read(_ text: String, isNew: Bool) throws(SchemaError) -> ProtoFile {
+    private static func read(_ text: String) throws(SchemaError) -> ProtoFile {
         let byteOrderMark = "\u{FEFF}".utf8
         let bytes = Array(text.utf8.dropFirst(text.utf8.starts(with: byteOrderMark) ? byteOrderMark.count : 0))
         var letters = bytes.filter { !$0.isLineEnd }.drop(while: \.isSpace)
         while letters.last?.isSpace == true { letters.removeLast() }
-        if letters.first != UInt8(ascii: "/"), let descriptor = Base64.decode(letters) {
-            return try DescriptorReader.file(descriptor)
-        }
-        do {
+        guard letters.first != UInt8(ascii: "/"), let descriptor = Base64.decode(letters) else {
             return try Parser.file(bytes)
-        } catch {
-            // protoc takes a CR for a space, so a schema from another registry may have a CR inside a comment.
-            guard !isNew, bytes.contains(0x0D), bytes.dropLast().contains(0x0A) else { throw error }
-            return try Parser.file(bytes.map { $0 == 0x0D ? 0x20 : $0 })
         }
+        return try DescriptorReader.file(descriptor)
     }
 
     package func text(normalized: Bool) -> String { Printer.text(of: self.linked.file, normalized: normalized) }

@@ -129,11 +129,13 @@ import Testing
     func otherLineEnds(end: String) throws {
         let refusal = failure { try ProtobufSchema("// A licence.\(end)message A {}") }
         #expect(refusal?.message == "line 1, column 1: lines must end with LF, CR LF or CR")
+        #expect(try ProtobufSchema("message A {} // A\(end)note.").recordName(of: .first) == "A")
         #expect(try ProtobufSchema("// A\(end)licence.\nmessage A {}").recordName(of: .first) == "A")
     }
 
     @Test("A stored schema may have a CR inside a comment")
     func aStoredSchemaMayHaveACRInsideAComment() throws {
         #expect(try ProtobufSchema("// A\rlicence.\nmessage A {}", isNew: false).recordName(of: .first) == "A")
+        #expect(try ProtobufSchema("// Gone:\rmessage B {}\nmessage A {}", isNew: false).recordName(of: .first) == "A")
     }
 }

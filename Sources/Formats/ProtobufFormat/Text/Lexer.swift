@@ -5,6 +5,8 @@ import SchemaLanguage
 /// Source: protobuf.dev, "Protocol Buffers Language Specification (Proto2)", lexical elements.
 struct Lexer {
     private let bytes: [UInt8]
+    /// False if LF separates lines of the file. A CR is then a space, as in protoc, and does not end a comment.
+    private let endsLinesWithCR: Bool
     private var index = 0
     private var position = Position(line: 1, column: 1)
 
@@ -25,7 +27,10 @@ struct Lexer {
     private static let escapes = Dictionary(
         uniqueKeysWithValues: zip("abfnrtv\\'\"?".utf8, [7, 8, 12, 10, 13, 9, 11, 0x5C, 0x27, 0x22, 0x3F] as [UInt8]))
 
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
+    init(_ bytes: [UInt8]) {
+        self.bytes = bytes
+        self.endsLinesWithCR = bytes.drop(while: { $0 != 0x0A }).allSatisfy(\.isSpace)
+    }
 
     mutating func next() throws(SchemaError) -> Token {
         try self.skipSpace()
@@ -60,7 +65,7 @@ struct Lexer {
         guard self.index < self.bytes.count else { return }
         let byte = self.bytes[self.index]
         self.index += 1
-        if byte == 0x0A || byte == 0x0D && self.peek() != 0x0A {
+        if self.endsLine(byte, before: self.peek()) {
             self.position = Position(line: self.position.line + 1, column: 1)
         } else if byte & 0xC0 != 0x80 {
             self.position.column += 1
@@ -96,14 +101,19 @@ struct Lexer {
         }
     }
 
+    private func endsLine(_ byte: UInt8, before next: UInt8) -> Bool {
+        byte == 0x0A || self.endsLinesWithCR && byte == 0x0D && next != 0x0A
+    }
+
     private mutating func skipLineComment() throws(SchemaError) {
         let position = self.position
         let start = self.index
-        while self.index < self.bytes.count, !self.peek().isLineEnd { self.advance() }
-        // If the lines end with the separators of Unicode, the first comment would hide the rest of the file.
+        while self.index < self.bytes.count, !self.endsLine(self.peek(), before: self.peek(1)) { self.advance() }
+        // If the lines end with the separators of Unicode, the first comment would hide all later statements.
         guard position.line == 1, self.bytes[self.index...].allSatisfy(\.isSpace) else { return }
         let comment = String(decoding: self.bytes[start...], as: UTF8.self)
-        guard !comment.unicodeScalars.contains(where: { Self.unicodeLineEnds.contains($0) }) else {
+        let hidden = comment.unicodeScalars.drop(while: { !Self.unicodeLineEnds.contains($0) })
+        guard !hidden.contains(where: { $0 == ";" || $0 == "}" }) else {
             throw position.error("lines must end with LF, CR LF or CR")
         }
     }
