@@ -124,6 +124,15 @@ import Testing
         #expect(failure { try schema.json((0..<100).flatMap { _ in hex("0a 00") }, style: .complete) }?.code == .tooLarge)
     }
 
+    @Test("The values that a search compares share the limit on the size of the JSON")
+    func comparedValuesShareTheLimit() throws {
+        let name = String(repeating: "N", count: 1000)
+        let schema = try ProtobufSchema(proto3: "message A { repeated E e = 1; } enum E { \(name) = 0; }")
+        let payload = ByteSlice(hex("0a 90 4e") + [UInt8](repeating: 0, count: 10_000))
+        let condition = try FieldCondition("e == null")
+        #expect(failure { try schema.holds(condition, in: payload, as: .first) }?.code == .tooLarge)
+    }
+
     @Test("Types that double at each level have a bounded table and example")
     func typesThatDouble() throws {
         let messages = (0..<40).map { "message M\($0) { M\($0 + 1) a = 1; M\($0 + 1) b = 2; }" }

@@ -30,7 +30,11 @@ struct RecordDecoder {
     }
 
     private func checkOutput(_ writer: JSONWriter, adding count: Int = 0) throws(SchemaError) {
-        guard writer.bytes.count - self.outputStart + count <= SchemaLimits.outputBytesMax else {
+        try Self.checkOutput(size: writer.bytes.count - self.outputStart + count)
+    }
+
+    static func checkOutput(size: Int) throws(SchemaError) {
+        guard size <= SchemaLimits.outputBytesMax else {
             throw SchemaError(.tooLarge, "the JSON has more than \(SchemaLimits.outputBytesMax) bytes")
         }
     }

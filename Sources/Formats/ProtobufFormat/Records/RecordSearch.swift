@@ -14,6 +14,8 @@ struct RecordSearch {
     private var decoder: RecordDecoder
     private var budget = Budget.values
     private var depth = 0
+    /// The bytes of JSON of all compared values. Each byte of a packed list can stand for a long name of an enum.
+    private var outputSize = 0
 
     init(for test: FieldTest, pool: TypePool) {
         self.test = test
@@ -81,17 +83,19 @@ struct RecordSearch {
         if field.kind.scalar == nil { return try self.message(values, as: try self.pool.message(of: field), at: path) }
         var writer = JSONWriter()
         try self.decoder.element(values, of: field, &writer)
-        return self.json(writer.bytes, at: path)
+        return try self.json(writer.bytes, at: path)
     }
 
     /// Searches a message that has a JSON form of its own.
     private mutating func whole(_ parts: [Value], as type: MessageType, at path: Path) throws(SchemaError) -> Bool {
         var writer = JSONWriter()
         try self.decoder.decode(parts, as: type, into: &writer)
-        return self.json(writer.bytes, at: path)
+        return try self.json(writer.bytes, at: path)
     }
 
-    private func json(_ bytes: [UInt8], at path: Path) -> Bool {
+    private mutating func json(_ bytes: [UInt8], at path: Path) throws(SchemaError) -> Bool {
+        self.outputSize += bytes.count
+        try RecordDecoder.checkOutput(size: self.outputSize)
         var test = self.test
         test.path = Array(path)
         return test.holds(inJSON: bytes)
