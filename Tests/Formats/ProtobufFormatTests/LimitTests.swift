@@ -133,6 +133,14 @@ import Testing
         #expect(failure { try schema.holds(condition, in: payload, as: .first) }?.code == .tooLarge)
     }
 
+    @Test("Unset fields that are not shown do not count as values")
+    func hiddenFieldsDoNotCount() throws {
+        let fields = (1...500).map { "B f\($0) = \($0);" }.joined()
+        let schema = try ProtobufSchema(proto3: "message A { repeated B b = 1; } message B { \(fields) }")
+        let payload = (0..<2001).flatMap { _ in hex("0a 00") }
+        #expect(try schema.json(payload, style: .complete) == schema.json(payload))
+    }
+
     @Test("Types that double at each level have a bounded table and example")
     func typesThatDouble() throws {
         let messages = (0..<40).map { "message M\($0) { M\($0 + 1) a = 1; M\($0 + 1) b = 2; }" }

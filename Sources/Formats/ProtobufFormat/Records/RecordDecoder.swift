@@ -16,6 +16,8 @@ struct RecordDecoder {
     private let outputStart: Int
     private var budget = Budget.values
     private var depth = 0
+    /// The fields that the style shows even if they are unset, by the identity of their `MessageType`.
+    private var alwaysShown: [ObjectIdentifier: [LinkedField]] = [:]
 
     init(pool: TypePool, style: RecordStyle, outputStart: Int = 0) {
         self.pool = pool
@@ -76,10 +78,12 @@ struct RecordDecoder {
     private mutating func addingDefaults(to slots: [Slot], of type: MessageType) throws(SchemaError) -> [Slot] {
         guard self.style != .standard else { return slots }
         let present = Set(slots.map(\.field.number))
-        let absent = type.fields.filter { !present.contains($0.number) }
+        let shown = self.alwaysShown[ObjectIdentifier(type)] ?? type.fields.filter { self.showsDefault(of: $0) }
+        self.alwaysShown[ObjectIdentifier(type)] = shown
+        let absent = shown.filter { !present.contains($0.number) }
         try self.budget.spend(absent.count)
         var slots = slots
-        for field in absent where self.showsDefault(of: field) {
+        for field in absent {
             slots.append(Slot(field: field, values: field.isRepeated ? [] : [self.pool.defaultValue(of: field)]))
         }
         return slots.sorted { $0.field.number < $1.field.number }
