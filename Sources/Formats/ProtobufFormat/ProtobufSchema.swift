@@ -125,7 +125,7 @@ package struct ProtobufSchema: ParsedSchema {
     }
 
     package func fields(of message: MessagePath) -> [SchemaField] {
-        self.message(at: message).map { FieldTable(of: $0, pool: self.makeRecordPool()).rows } ?? []
+        self.message(at: message).map { FieldTable(of: $0, pool: self.makeRecordPool()).listing.fields } ?? []
     }
 
     /// Whether any message of this file has the path, because each record chooses its message.

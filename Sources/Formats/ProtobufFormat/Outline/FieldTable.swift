@@ -5,11 +5,9 @@ import SchemaLanguage
 /// Lists the fields of a message by their declared names, each before the fields of its type. It does not open maps,
 /// types that are shown as one value, or a type inside itself.
 struct FieldTable {
-    private(set) var rows: [SchemaField] = []
+    private(set) var listing = FieldListing()
     private let pool: TypePool
     private var ancestors: Set<ObjectIdentifier> = []
-    /// Many rows can repeat one long name, doc or default.
-    private var bytesLeft = SchemaLimits.textBytesMax
 
     init(of type: MessageType, pool: TypePool) {
         self.pool = pool
@@ -18,17 +16,15 @@ struct FieldTable {
 
     private mutating func addFields(of type: MessageType, below parent: [String]) {
         guard type.wellKnown == nil, type.logical == nil || type.logical == .money, !type.isMapEntry,
-            parent.count < SchemaLimits.depthMax, self.ancestors.insert(ObjectIdentifier(type)).inserted
+            self.ancestors.insert(ObjectIdentifier(type)).inserted
         else { return }
         defer { self.ancestors.remove(ObjectIdentifier(type)) }
         for field in type.fields {
-            guard self.rows.count < SchemaLimits.fieldsMax, self.bytesLeft > 0 else { return }
+            guard self.listing.visit(depth: parent.count) else { return }
             let row = SchemaField(
                 path: parent + [field.name], type: self.typeText(of: field),
                 defaultValue: self.declaredDefault(of: field), doc: self.pool.annotations(of: field)?.doc)
-            self.rows.append(row)
-            let texts: [String] = [row.type, row.doc ?? "", row.defaultValue?.string ?? ""]
-            for text in row.path + texts { self.bytesLeft -= text.utf8.count }
+            self.listing.append(row)
             if field.kind.scalar == nil, let inner = self.pool.message(named: field.typeName) {
                 self.addFields(of: inner, below: row.path)
             }
