@@ -16,6 +16,8 @@ struct RecordDecoder {
     private let outputStart: Int
     private var budget = Budget.values
     private var depth = 0
+    /// The fields that the style shows even if they are unset, by the identity of their `MessageType`.
+    private var alwaysShown: [ObjectIdentifier: [LinkedField]] = [:]
 
     init(pool: TypePool, style: RecordStyle, outputStart: Int = 0) {
         self.pool = pool
@@ -30,7 +32,11 @@ struct RecordDecoder {
     }
 
     private func checkOutput(_ writer: JSONWriter, adding count: Int = 0) throws(SchemaError) {
-        guard writer.bytes.count - self.outputStart + count <= SchemaLimits.outputBytesMax else {
+        try Self.checkOutput(size: writer.bytes.count - self.outputStart + count)
+    }
+
+    static func checkOutput(size: Int) throws(SchemaError) {
+        guard size <= SchemaLimits.outputBytesMax else {
             throw SchemaError(.tooLarge, "the JSON has more than \(SchemaLimits.outputBytesMax) bytes")
         }
     }
@@ -72,10 +78,12 @@ struct RecordDecoder {
     private mutating func addingDefaults(to slots: [Slot], of type: MessageType) throws(SchemaError) -> [Slot] {
         guard self.style != .standard else { return slots }
         let present = Set(slots.map(\.field.number))
-        let absent = type.fields.filter { !present.contains($0.number) }
+        let shown = self.alwaysShown[ObjectIdentifier(type)] ?? type.fields.filter { self.showsDefault(of: $0) }
+        self.alwaysShown[ObjectIdentifier(type)] = shown
+        let absent = shown.filter { !present.contains($0.number) }
         try self.budget.spend(absent.count)
         var slots = slots
-        for field in absent where self.showsDefault(of: field) {
+        for field in absent {
             slots.append(Slot(field: field, values: field.isRepeated ? [] : [self.pool.defaultValue(of: field)]))
         }
         return slots.sorted { $0.field.number < $1.field.number }
