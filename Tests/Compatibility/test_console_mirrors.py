@@ -51,6 +51,13 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     expect(console.main.get_by_role("progressbar")).to_have_attribute("aria-valuenow", "100")
     console.check_accessibility()
 
+    console.open("topics")
+    expect(console.row("orders")).to_contain_text("Read-only")
+    console.open("topic", name="orders")
+    console.sees("This topic is read-only")
+    expect(console.main.get_by_role("button", name="Produce")).to_have_count(0)
+    console.main.get_by_role("link", name="old", exact=True).click()
+
     console.click("Pause")
     console.complete("Paused")
     expect(console.row("orders")).to_contain_text("Paused")
@@ -75,6 +82,19 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     console.choose("Delete mirror")
     console.complete("Deleted")
     console.sees("No mirrors yet")
+
+
+def test_a_mirror_is_edited(console):
+    console.open("mirrors")
+    console.click("Create mirror")
+    console.complete("Created", preview="It copies 2 topics", name="old", source="old.properties", exclude="private",
+                     throttle="1048576")
+    console.sees("200 records copied", " a broker")
+    console.click("Edit")
+    expect(console.dialog.locator("[name=exclude]")).to_have_value("private")
+    console.complete("Saved", exclude="", throttle="")
+    expect(console.row("private")).to_be_visible(timeout=6 * TIMEOUT_MS)
+    expect(console.main).not_to_contain_text(" a broker")
 
 
 def test_late_writes_are_named_directly_after_their_producer(console):

@@ -31,6 +31,10 @@ package struct Registry: Sendable {
     /// The subjects of `uses`, each with the number of its versions that have the id.
     private var memberships = PersistentDictionary<Membership, Int>()
     private var referrers = Index<VersionKey, SchemaKey>()
+    /// By the name of a subject, the contexts in which the name has versions. The default context is left out.
+    private var contexts = Index<ExactText, ExactText>()
+    /// By the name of a subject and an id, the contexts in which the name has the id. The default context is left out.
+    private var holders = Index<Membership, ExactText>()
 
     private struct Membership: Hashable {
         let subject: Subject
@@ -42,6 +46,19 @@ package struct Registry: Sendable {
     // MARK: - Schemas
 
     package subscript(key: SchemaKey) -> StoredSchema? { self.schemas[key] }
+
+    /// The schema that an id means to the readers of a subject. Each context counts its own ids, so the context in which the
+    /// subject has the id wins. If the subject has the id nowhere, the context of `hint` counts.
+    ///
+    /// - Parameter isUsable: limits the search of other contexts, so that a context cannot disturb readers who have no access.
+    package func key(ofID id: Int32, near hint: Subject, preferring isUsable: (SchemaKey) -> Bool = { _ in true })
+        -> SchemaKey?
+    {
+        let others = self.has(id: id, under: hint) ? [] : self.namesakes(of: hint)
+        let owner = others.first { self.has(id: id, under: $0) && isUsable(SchemaKey(id, in: $0.context)) }
+        let key = SchemaKey(id, in: (owner ?? hint).context)
+        return self[key] == nil ? nil : key
+    }
 
     /// The schemas with a GUID, in ascending order. They have the same content.
     package func keys(withGUID guid: KafkaUUID) -> [SchemaKey] { self.byGUID[guid].sorted() }
@@ -57,6 +74,12 @@ package struct Registry: Sendable {
     /// Whether a version of the subject has the id, even a deleted one.
     package func has(id: Int32, under subject: Subject) -> Bool {
         self.memberships[Membership(subject: subject, id: id)] != nil
+    }
+
+    /// Whether a subject of the default context has no versions, and its name has the id in another context.
+    /// The cost does not depend on the number of contexts.
+    package func hasElsewhere(id: Int32, under subject: Subject) -> Bool {
+        self.states[subject] == nil && self.holders[Membership(subject: subject, id: id)].contains { _ in true }
     }
 
     /// The schemas that refer to a version, in no order.
@@ -85,6 +108,19 @@ package struct Registry: Sendable {
 
     /// In ascending order, including deleted ones.
     package func versions(of subject: Subject) -> [SubjectVersion] { self.states[subject]?.versions ?? [] }
+
+    /// The subject that a read means: `subject` if it has versions and is readable, or else the first such subject of the same
+    /// name in another context. Without either, it is `subject`.
+    package func resolve(_ subject: Subject, isReadable: (Subject) -> Bool) -> Subject {
+        if self.states[subject] != nil, isReadable(subject) { return subject }
+        return self.namesakes(of: subject).first(where: isReadable) ?? subject
+    }
+
+    /// The subjects of other contexts for which a name without a context can stand, in ascending order.
+    private func namesakes(of subject: Subject) -> [Subject] {
+        guard subject.context == Subject.defaultContext else { return [] }
+        return self.contexts[subject.name].sorted().map { subject.in($0) }
+    }
 
     package subscript(key: VersionKey) -> SubjectVersion? {
         let versions = self.versions(of: key.subject)
@@ -134,6 +170,9 @@ package struct Registry: Sendable {
 
     package func normalizes(_ subject: Subject) -> Bool { self.setting(\.normalizes, of: subject) ?? false }
 
+    /// The config `validateNewSchemas`; nil if neither the subject nor its context sets the config.
+    package func validates(_ subject: Subject) -> Bool? { self.setting(\.validates, of: subject) }
+
     package func mode(of subject: Subject) -> RegistrySettings.Mode { self.setting(\.mode, of: subject) ?? .readWrite }
 
     private func setting<Value>(_ field: KeyPath<RegistrySettings, Value?>, of subject: Subject) -> Value? {
@@ -176,6 +215,10 @@ package struct Registry: Sendable {
                 precondition(sum >= 0, "a version is missing in the index of ids")
                 count = sum > 0 ? sum : nil
             }
+            guard key.subject.context != Subject.defaultContext else { continue }
+            let isHeld = self.has(id: id, under: key.subject)
+            let membership = Membership(subject: key.subject.in(Subject.defaultContext), id: id)
+            self.holders.set(key.subject.context, for: membership, isHeld)
         }
         var state = self.states.removeValue(forKey: key.subject) ?? SubjectState()
         let index = state.versions.partitioningIndex { $0.number >= key.number }
@@ -183,6 +226,9 @@ package struct Registry: Sendable {
         state.versions.replaceSubrange(index..<index + (old == nil ? 0 : 1), with: version.map { [$0] } ?? [])
         state.revision = offset
         if !state.versions.isEmpty { self.states[key.subject] = state }
+        if key.subject.context != Subject.defaultContext {
+            self.contexts.set(key.subject.context, for: key.subject.name, !state.versions.isEmpty)
+        }
     }
 
     /// Records that make the same registry. Their floor makes the next leader leap, because this one may go on after them.

@@ -14,11 +14,8 @@ package struct JSONSchema: ParsedSchema {
         guard imports.count <= SchemaLimits.referencesMax else {
             throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
         }
-        var budget = Budget.steps
-        let json = try ExactJSON(Array(text.utf8), else: .invalidSchema)
         let documents = imports.map { SchemaImport(name: $0.name, schema: $0.schema.document) }
-        let index = try DocumentIndex(json, imports: documents, &budget)
-        self.document = try DocumentParser(index, isNew: isNew, budget: budget).parse()
+        self.document = try DocumentParser.parse(text, imports: documents, isNew: isNew)
     }
 
     /// JSON without space. Normalizing sorts the members of all objects.
@@ -33,11 +30,41 @@ package struct JSONSchema: ParsedSchema {
         return try comparison.conflicts(reader: self.document.root, writer: writer.document.root)
     }
 
+    /// The patterns with which no value can be validated. They are not refused, because clients validate with other
+    /// engines.
+    package func warnings(after older: JSONSchema) -> [String] {
+        var patterns: Set<ExactText> = []
+        for node in self.document.nodes {
+            if let pattern = node.rules.plain.pattern { patterns.insert(pattern) }
+            patterns.formUnion(node.rules.plain.objects.patterns.entries.map(\.name))
+        }
+        var budget = Budget.steps
+        var warnings: [String] = []
+        for pattern in patterns.sorted() where warnings.count < SchemaLimits.conflictsMax {
+            do {
+                if try PatternCache.isUsable(pattern, &budget) { continue }
+            } catch {
+                return warnings + ["not all patterns were checked: \(error.message)"]
+            }
+            warnings.append("the pattern '\(pattern.text.excerpt)' is invalid or not supported, so validation fails")
+        }
+        return warnings
+    }
+
     /// The `title`.
     package func recordName(of message: MessagePath) -> String? { self.document.index.root["title"]?.string }
 
+    /// The properties, also those of references and branches.
+    package func fields(of message: MessagePath) -> [SchemaField] { PropertyOutline.fields(of: self.document.root) }
+
+    /// An open object has every name.
+    package func hasField(at path: [String]) -> Bool { PathCheck.allows(path, in: self.document.root) }
+
+    /// It prefers the `examples` and defaults of the schema. Null if no valid value is found.
+    package func example(of message: MessagePath) -> ExactJSON { ExampleSearch.example(of: self.document.root) ?? .null }
+
     /// Copies one JSON value without its space. It does not validate the value.
-    package func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter)
+    package func decode(_ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter)
         throws(SchemaError)
     {
         try Payload.checkSize(payload.count)
@@ -47,7 +74,7 @@ package struct JSONSchema: ParsedSchema {
     /// Validates the value and returns it as JSON without space.
     ///
     /// - Throws: `invalidData` with the path and the keyword; `tooLarge`; `invalidSchema` if validation reaches a cycle
-    ///   of references or a pattern that RE2 cannot compile.
+    ///   of references or an unusable pattern.
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
         let bytes = try Payload.bytes(of: value)
         try Validator().validate(value, against: self.document.root)

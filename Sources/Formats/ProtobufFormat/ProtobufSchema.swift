@@ -1,5 +1,6 @@
 package import ApusCore
 package import KafkaPrimitives
+import Protobuf
 package import SchemaLanguage
 
 /// A Protobuf file in the syntax proto2 or proto3, with all that it imports.
@@ -21,16 +22,18 @@ package struct ProtobufSchema: ParsedSchema {
             throw SchemaError(.tooLarge, "the schema has more than \(SchemaLimits.referencesMax) references")
         }
         let files = Dictionary(imports.map { (ExactText($0.name), $0.schema.linked) }) { first, _ in first }
-        self.linked = try Linker.link(try Self.read(Array(text.utf8)), isNew: isNew) { path in
+        self.linked = try Linker.link(try Self.read(text), isNew: isNew) { path in
             files[ExactText(path)] ?? BuiltInImports.file(at: path)
         }
     }
 
     /// Every statement has a semicolon or a brace, so only a comment can be both text and Base64.
-    private static func read(_ bytes: [UInt8]) throws(SchemaError) -> ProtoFile {
-        var trimmed = bytes.drop(while: \.isSpace)
-        while trimmed.last?.isSpace == true { trimmed.removeLast() }
-        guard trimmed.first != UInt8(ascii: "/"), let descriptor = Base64.decode(trimmed) else {
+    private static func read(_ text: String) throws(SchemaError) -> ProtoFile {
+        let byteOrderMark = "\u{FEFF}".utf8
+        let bytes = Array(text.utf8.dropFirst(text.utf8.starts(with: byteOrderMark) ? byteOrderMark.count : 0))
+        var letters = bytes.filter { !$0.isLineEnd }.drop(while: \.isSpace)
+        while letters.last?.isSpace == true { letters.removeLast() }
+        guard letters.first != UInt8(ascii: "/"), let descriptor = Base64.decode(letters) else {
             return try Parser.file(bytes)
         }
         return try DescriptorReader.file(descriptor)
@@ -44,7 +47,16 @@ package struct ProtobufSchema: ParsedSchema {
     }
 
     package func conflicts(reading writer: ProtobufSchema, _ budget: inout Budget) throws(SchemaError) -> [String] {
-        try Compatibility.conflicts(reader: self.linked, writer: writer.linked, &budget)
+        try Compatibility(reader: self.linked, writer: writer.linked, &budget).reasons
+    }
+
+    package func warnings(after older: ProtobufSchema) -> [String] {
+        var budget = Budget.steps
+        do {
+            return try Compatibility(reader: self.linked, writer: older.linked, &budget).warnings
+        } catch {
+            return [error.message]
+        }
     }
 
     /// The indexes of a message of this file, by its full name or by its name within the package.
@@ -79,21 +91,32 @@ package struct ProtobufSchema: ParsedSchema {
         return message.indexes.isEmpty ? nil : name
     }
 
-    package func decode(_ payload: ByteSlice, as message: MessagePath, into writer: inout JSONWriter)
+    package func decode(_ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter)
         throws(SchemaError)
     {
-        var decoder = RecordDecoder(pool: self.makeRecordPool(), outputStart: writer.bytes.count)
-        try decoder.decode(payload, as: try self.type(at: message), into: &writer)
+        var decoder = RecordDecoder(pool: self.makeRecordPool(), style: style, outputStart: writer.bytes.count)
+        try decoder.decode([.bytes(payload)], as: try self.type(at: message), into: &writer)
     }
 
-    /// Whether all conditions hold for a payload. A field of proto3 that it lacks has its default value.
-    package func holds(_ tests: [FieldTest], in payload: ByteSlice, as message: MessagePath) throws(SchemaError) -> Bool
+    /// Whether a payload fulfils a condition. A path may have declared names and JSON names. An unset field of proto3 has
+    /// its default value, unless the field is optional.
+    ///
+    /// - Throws: the errors of `decode`. A payload that does not decode never fulfils a condition.
+    package func holds(_ condition: FieldCondition, in payload: ByteSlice, as message: MessagePath) throws(SchemaError)
+        -> Bool
     {
+        let pool = self.makeRecordPool()
+        let type = try self.type(at: message)
+        var results: [Bool] = []
+        for test in condition.tests {
+            var search = RecordSearch(for: test, pool: pool)
+            results.append(try search.holds(in: payload, as: type))
+        }
+        guard condition.holds({ results[$0] }) else { return false }
+        // The searches have read only the fields on their paths.
         var writer = JSONWriter()
-        var decoder = RecordDecoder(pool: self.makeRecordPool(), outputStart: 0)
-        decoder.shownWithDefault = tests.compactMap { $0.path.last.map { ExactText($0) } }
-        try decoder.decode(payload, as: try self.type(at: message), into: &writer)
-        return tests.allSatisfy { $0.holds(inJSON: writer.bytes) }
+        try self.decode(payload, as: message, style: .standard, into: &writer)
+        return true
     }
 
     package func encode(_ value: ExactJSON, as message: MessagePath) throws(SchemaError) -> [UInt8] {
@@ -101,10 +124,34 @@ package struct ProtobufSchema: ParsedSchema {
         return try encoder.message(value, as: try self.type(at: message))
     }
 
+    package func fields(of message: MessagePath) -> [SchemaField] {
+        self.message(at: message).map { FieldTable(of: $0, pool: self.makeRecordPool()).listing.fields } ?? []
+    }
+
+    /// Whether any message of this file has the path, because each record chooses its message.
+    package func hasField(at path: [String]) -> Bool {
+        let pool = self.makeRecordPool()
+        return self.linked.types.messages.values.contains { !$0.isMapEntry && pool.jsonPath(path, in: $0) != nil }
+    }
+
+    package func readablePath(_ path: [String], in message: MessagePath) -> [String] {
+        self.message(at: message).flatMap { self.makeRecordPool().jsonPath(path, in: $0) } ?? path
+    }
+
+    /// An empty object if the message does not exist, or if its required fields are endless or exceed the limits.
+    package func example(of message: MessagePath) -> ExactJSON {
+        var example = ExampleRecord(pool: self.makeRecordPool())
+        return self.message(at: message).flatMap { example.message($0) } ?? .object([])
+    }
+
+    private func message(at path: MessagePath) -> MessageType? {
+        self.recordName(of: path).flatMap { self.linked.types.messages[$0] }
+    }
+
     private func makeRecordPool() -> TypePool { self.linked.makePool(adding: BuiltInImports.wellKnownTypes) }
 
     private func type(at path: MessagePath) throws(SchemaError) -> MessageType {
-        guard let type = self.recordName(of: path).flatMap({ self.linked.types.messages[$0] }) else {
+        guard let type = self.message(at: path) else {
             throw SchemaError(
                 .invalidData, "the schema has no message at the indexes \(path.indexes.description.excerpt)")
         }

@@ -8,15 +8,18 @@ package import SchemaRegistry
 package struct Candidate: Sendable {
     /// As it would be stored, with the metadata and rules that it inherits.
     package private(set) var stored: StoredSchema
-    private let parsed: AnySchema
-    /// The fingerprints without and with what it inherits.
+    /// What the checks parse. Many candidates can wait for a thread, so a candidate keeps no parsed schema.
+    private let source: StoredSchema
+    /// The given or inherited metadata, before it gets the number of the new version.
+    private let metadata: String?
+    /// The fingerprints without and with what it inherits, and with the numbers of earlier versions.
     private var fingerprints: [KafkaUUID] = []
     private let subject: Subject
     private let registry: Registry
     private let catalog: SchemaCatalog
 
-    /// How many versions are written out in search of an Avro schema that has its references inline.
-    private static let inlinedMax = 20
+    /// How many versions are searched for the same schema with its references inline, or with a number in its metadata.
+    private static let comparedMax = 20
 
     /// A reference to version -1 gets the latest one.
     package init(
@@ -37,7 +40,8 @@ package struct Candidate: Sendable {
                 throw RegistryError(error)
             }
         }
-        let parsed = try parse(stored)
+        let original = stored
+        let parsed = try parse(original)
         let isImport = registry.mode(of: subject) == .importing
         let isNormalized = !isImport && (normalizes || registry.normalizes(subject))
         let printed = parsed.parsed.text(normalized: isNormalized)
@@ -47,7 +51,8 @@ package struct Candidate: Sendable {
             stored.text = printed
         }
         // Of two equal names in a JSON Schema the first counts, so sorting can change what it means.
-        self.parsed = isNormalized ? try parse(stored) : parsed
+        if isNormalized { _ = try parse(stored) }
+        self.source = isNormalized ? stored : original
         stored.identify(printed: printed)
         self.fingerprints = [stored.fingerprint]
         let latest = registry.versions(of: subject).last { !$0.isDeleted }
@@ -59,10 +64,30 @@ package struct Candidate: Sendable {
             stored.identify(printed: printed)
             self.fingerprints.append(stored.fingerprint)
         }
+        self.metadata = stored.metadata
+        if !isImport, !NumberedMetadata(given.metadata).hasNumber {
+            let metadata = NumberedMetadata(stored.metadata)
+            let versions = registry.versions(of: subject)
+            for version in versions.suffix(Self.comparedMax).reversed() {
+                var variant = stored
+                variant.metadata = registry[SchemaKey(version.id, in: subject.context)]?.metadata
+                guard let text = variant.metadata, text == metadata.text(number: Int64(version.number)) else { continue }
+                variant.identify(printed: printed)
+                self.fingerprints.append(variant.fingerprint)
+            }
+            if metadata.hasNumber {
+                stored.metadata = metadata.text(number: Int64(versions.last?.number ?? 0) + 1)
+                stored.identify(printed: printed)
+            }
+        }
         self.stored = stored
         self.subject = subject
         self.registry = registry
         self.catalog = catalog
+    }
+
+    private func parsed() throws(SchemaError) -> AnySchema {
+        try self.catalog.parse(self.source, in: self.subject.context, self.registry, isNew: false)
     }
 
     /// The version of the subject that has the same schema.
@@ -73,16 +98,18 @@ package struct Candidate: Sendable {
                 return version
             }
         }
-        guard case .avro(let own) = self.parsed, self.stored.references.isEmpty else { return nil }
-        let newest = self.registry.versions(of: self.subject).suffix(Self.inlinedMax)
+        guard self.stored.format == .avro, self.stored.references.isEmpty else { return nil }
+        let newest = self.registry.versions(of: self.subject).suffix(Self.comparedMax)
         var inlined: ExactText?
         return newest.last { version in
             let key = SchemaKey(version.id, in: self.subject.context)
             guard orDeleted || !version.isDeleted, let other = self.registry[key], !other.references.isEmpty,
-                other.metadata == self.stored.metadata, other.ruleSet == self.stored.ruleSet,
+                other.metadata == self.metadata, other.ruleSet == self.stored.ruleSet,
                 case .success(.avro(let schema)) = Result(catching: { try self.catalog.schema(key, in: self.registry) })
             else { return false }
-            inlined = inlined ?? ExactText(own.inlinedText)
+            if inlined == nil, case .success(.avro(let own)) = Result(catching: { try self.parsed() }) {
+                inlined = ExactText(own.inlinedText)
+            }
             return ExactText(schema.inlinedText) == inlined
         }
     }
@@ -92,10 +119,41 @@ package struct Candidate: Sendable {
         guard self.stored.size <= 3 * SchemaLimits.textBytesMax else {
             throw RegistryError(.tooLarge, "A schema may have \(SchemaLimits.textBytesMax) bytes at most.")
         }
+        guard let fault = self.fault(of: self.stored, isNew: true) else { return }
+        let context = self.subject.context
+        let refersToDeleted = self.stored.references.contains { self.registry[$0.target(in: context)]?.isDeleted == true }
+        guard !refersToDeleted, self.takesInvalidAvro, self.fault(of: self.stored, isNew: false) == nil else {
+            throw RegistryError(fault)
+        }
+    }
+
+    /// Unless the config decides, invalid names and defaults pass if the latest version has such faults too. Otherwise an
+    /// imported schema could not evolve.
+    private var takesInvalidAvro: Bool {
+        guard self.stored.format == .avro else { return false }
+        if let validates = self.registry.validates(self.subject) { return !validates }
+        guard let version = self.latest, let old = self.registry[SchemaKey(version.id, in: self.subject.context)] else {
+            return false
+        }
+        return old.format == .avro && self.fault(of: old, isNew: true) != nil && self.fault(of: old, isNew: false) == nil
+    }
+
+    private var latest: SubjectVersion? { self.registry.versions(of: self.subject).last { !$0.isDeleted } }
+
+    private func fault(of schema: StoredSchema, isNew: Bool) -> SchemaError? {
+        self.catalog.fault(of: schema, in: self.subject.context, self.registry, isNew: isNew)
+    }
+
+    /// The changes that no level refuses, but that give old records another meaning.
+    ///
+    /// - Parameter only: the version to compare with; nil for the latest version.
+    package func warnings(after only: SubjectVersion? = nil) -> [String] {
+        guard let version = only ?? self.latest else { return [] }
         do {
-            _ = try self.catalog.parse(self.stored, in: self.subject.context, self.registry, isNew: true)
+            let old = try self.catalog.schema(SchemaKey(version.id, in: self.subject.context), in: self.registry)
+            return try self.parsed().warnings(after: old).map { "Compared with version \(version.number): \($0)" }
         } catch {
-            throw RegistryError(error)
+            return ["The schema cannot be compared with version \(version.number): \(error)"]
         }
     }
 
@@ -107,17 +165,19 @@ package struct Candidate: Sendable {
         let versions = self.registry.versions(of: self.subject)
         let others =
             only.map { [$0] }
-            ?? (level.isTransitive
-                ? versions.filter { !$0.isDeleted } : versions.last { !$0.isDeleted }.map { [$0] } ?? [])
+            ?? (level.isTransitive ? versions.filter { !$0.isDeleted } : self.latest.map { [$0] } ?? [])
+        guard level != .none, !others.isEmpty else { return [] }
+        let new: AnySchema
+        do { new = try self.parsed() } catch { throw RegistryError(error) }
         var budget = Budget.steps
-        for version in others.reversed() where level != .none {
+        for version in others.reversed() {
             let key = SchemaKey(version.id, in: self.subject.context)
             do throws(SchemaError) {
                 // Parsing counts too, or a long history would have no limit.
                 try budget.spend((self.registry[key]?.size ?? 0) / 64)
                 let old = try self.catalog.schema(key, in: self.registry)
-                let backward = level.isBackward ? try self.parsed.conflicts(reading: old, &budget) : []
-                let forward = level.isForward ? try old.conflicts(reading: self.parsed, &budget) : []
+                let backward = level.isBackward ? try new.conflicts(reading: old, &budget) : []
+                let forward = level.isForward ? try old.conflicts(reading: new, &budget) : []
                 guard !backward.isEmpty || !forward.isEmpty else { continue }
                 return backward.map { "The new schema cannot read the data of version \(version.number): \($0)" }
                     + forward.map { "Version \(version.number) cannot read the data of the new schema: \($0)" }
@@ -132,4 +192,27 @@ package struct Candidate: Sendable {
 
 extension RegistryError {
     init(_ error: SchemaError) { self.init(.invalidSchema, "Invalid schema: \(error).") }
+}
+
+/// Metadata in which Confluent's registry may have noted the number of a version. Serializers send their schemas without
+/// the number, and a later version must not inherit the number.
+private struct NumberedMetadata {
+    private let json: ExactJSON?
+
+    private static let property = "confluent:version"
+
+    init(_ text: String?) { self.json = text.flatMap(ExactJSON.init(stored:)) }
+
+    var hasNumber: Bool { self.json?["properties"]?[Self.property] != nil }
+
+    /// The metadata as the version with this number stores it.
+    func text(number: Int64) -> String {
+        let properties = Self.setting(Self.property, to: .text("\(number)"), in: self.json?["properties"])
+        return Self.setting("properties", to: properties, in: self.json).sorted.compact
+    }
+
+    private static func setting(_ name: String, to value: ExactJSON, in object: ExactJSON?) -> ExactJSON {
+        let others = (object?.members ?? []).filter { $0.name.text != name }
+        return .object(others + [ExactJSON.Member(name, value)])
+    }
 }

@@ -116,4 +116,36 @@ import Testing
             _ = try schema.json(payload)
         }
     }
+
+    @Test("Empty lists count toward the size of the JSON")
+    func emptyListsCountTowardTheSize() throws {
+        let name = String(repeating: "n", count: 100_000)
+        let schema = try ProtobufSchema(proto3: "message A { repeated A r = 1 [json_name = '\(name)']; }")
+        #expect(failure { try schema.json((0..<100).flatMap { _ in hex("0a 00") }, style: .complete) }?.code == .tooLarge)
+    }
+
+    @Test("The values that a search compares share the limit on the size of the JSON")
+    func comparedValuesShareTheLimit() throws {
+        let name = String(repeating: "N", count: 1000)
+        let schema = try ProtobufSchema(proto3: "message A { repeated E e = 1; } enum E { \(name) = 0; }")
+        let payload = ByteSlice(hex("0a 90 4e") + [UInt8](repeating: 0, count: 10_000))
+        let condition = try FieldCondition("e == null")
+        #expect(failure { try schema.holds(condition, in: payload, as: .first) }?.code == .tooLarge)
+    }
+
+    @Test("Unset fields that are not shown do not count as values")
+    func hiddenFieldsDoNotCount() throws {
+        let fields = (1...500).map { "B f\($0) = \($0);" }.joined()
+        let schema = try ProtobufSchema(proto3: "message A { repeated B b = 1; } message B { \(fields) }")
+        let payload = (0..<2001).flatMap { _ in hex("0a 00") }
+        #expect(try schema.json(payload, style: .complete) == schema.json(payload))
+    }
+
+    @Test("Types that double at each level have a bounded table and example")
+    func typesThatDouble() throws {
+        let messages = (0..<40).map { "message M\($0) { M\($0 + 1) a = 1; M\($0 + 1) b = 2; }" }
+        let schema = try ProtobufSchema(proto3: messages.joined() + "message M40 {}")
+        #expect(schema.fields(of: .first).count == SchemaLimits.fieldsMax)
+        #expect(try schema.encode(schema.example(of: .first), as: .first).count < 16 << 10)
+    }
 }

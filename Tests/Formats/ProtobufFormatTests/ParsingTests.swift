@@ -98,4 +98,44 @@ import Testing
         let printed = try ProtobufSchema(text).text(normalized: normalized)
         #expect(try ProtobufSchema(printed).text(normalized: normalized) == printed)
     }
+
+    @Test("A record can hold a descriptor or a variant")
+    func aRecordCanHoldADescriptorOrAVariant() throws {
+        let schema = try ProtobufSchema(
+            proto3: """
+                import 'google/protobuf/descriptor.proto'; import 'confluent/type/variant.proto';
+                message A { google.protobuf.DescriptorProto d = 1; confluent.type.Variant v = 2; }
+                """)
+        let json = #"{"d":{"field":[{"type":"TYPE_BOOL"}],"options":{"mapEntry":true}},"v":{"value":"AA=="}}"#
+        let payload = hex("0a 08 12 02 28 08 3a 02 38 01 12 03 12 01 00")
+        #expect(try schema.json(payload) == json)
+        #expect(try schema.payload(json) == payload)
+    }
+
+    @Test("Line ends and a byte order mark change nothing", arguments: ["\n", "\r\n", "\r"], ["", "\u{FEFF}"])
+    func lineEnds(end: String, mark: String) throws {
+        func saved(_ lines: [String]) throws -> String {
+            try ProtobufSchema(mark + lines.joined(separator: end)).text(normalized: true)
+        }
+        let lines = ["// A licence.", "/* More", "*/ message A { // é", "optional int32 a = 1; } // The end."]
+        let plain = try ProtobufSchema("message A { optional int32 a = 1; }")
+        let wrapped = [String(plain.serialized.prefix(8)), String(plain.serialized.dropFirst(8)), ""]
+        #expect(try saved(lines) == plain.text(normalized: true))
+        #expect(try saved(wrapped) == plain.text(normalized: true))
+        #expect(failure { try saved(lines + ["é"]) }?.message == "line 5, column 1: unexpected character")
+    }
+
+    @Test("A comment does not hide a file with other line ends", arguments: ["\u{85}", "\u{2028}", "\u{2029}"])
+    func otherLineEnds(end: String) throws {
+        let refusal = failure { try ProtobufSchema("// A licence.\(end)message A {}") }
+        #expect(refusal?.message == "line 1, column 1: lines must end with LF, CR LF or CR")
+        #expect(try ProtobufSchema("message A {} // A\(end)note.").recordName(of: .first) == "A")
+        #expect(try ProtobufSchema("// A\(end)licence.\nmessage A {}").recordName(of: .first) == "A")
+    }
+
+    @Test("A stored schema may have a CR inside a comment")
+    func aStoredSchemaMayHaveACRInsideAComment() throws {
+        #expect(try ProtobufSchema("// A\rlicence.\nmessage A {}", isNew: false).recordName(of: .first) == "A")
+        #expect(try ProtobufSchema("// Gone:\rmessage B {}\nmessage A {}", isNew: false).recordName(of: .first) == "A")
+    }
 }

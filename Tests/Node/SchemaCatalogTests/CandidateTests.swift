@@ -44,6 +44,35 @@ struct CandidateTests {
         #expect(try harness.candidate(Self.record(#"{"name":"a","type":"int","doc":"x"}"#)).match() == nil)
     }
 
+    @Test("An invalid default passes after an invalid version, unless the config decides", arguments: [false, true])
+    func invalidDefault(validates: Bool) throws {
+        var harness = Harness()
+        let field = #"{"name":"a","type":"string","default":null}"#
+        let next = Self.record(field + #",{"name":"b","type":"int","default":0}"#)
+        func passes(_ subject: String) -> Bool {
+            do { try harness.candidate(next, subject).validate() } catch { return false }
+            return true
+        }
+        try harness.register(Self.record(field), "old")
+        #expect([passes("old"), passes("new")] == [true, false])
+        harness.apply(
+            try harness.registry.configure(Subject(""), level: nil, normalizes: nil, validates: validates, owner: ""))
+        #expect([passes("old"), passes("new")] == [!validates, !validates])
+    }
+
+    @Test("An inherited confluent:version counts on, and a schema without the property finds its version")
+    func numberedMetadata() throws {
+        var harness = Harness()
+        let schemas = [Self.record(""), Self.record(#"{"name":"a","type":"int","default":0}"#)]
+        var first = schemas[0]
+        first.metadata = #"{"properties":{"confluent:version":"1"}}"#
+        try harness.register(first)
+        try harness.register(schemas[1])
+        #expect(harness.registry[SchemaKey(2)]?.metadata == #"{"properties":{"confluent:version":"2"}}"#)
+        let numbers = try schemas.map { try harness.candidate($0).match()?.number }
+        #expect(numbers == [1, 2])
+    }
+
     @Test("The GUID is the MD5 of the stored text")
     func guid() throws {
         let stored = try Harness().candidate(StoredSchema(format: .avro, text: #"{"type":"string"}"#)).stored
@@ -124,7 +153,7 @@ struct CandidateTests {
     func protobufDefaults(condition: String, holds: Bool) throws {
         let text = #"syntax = "proto3"; message M { bool paid = 1; int32 n = 2; optional int32 o = 3; M m = 4; }"#
         let file = try ProtobufSchema(text, imports: [], isNew: true)
-        #expect(try file.holds([FieldTest(condition)], in: .empty, as: .first) == holds)
+        #expect(try file.holds(FieldCondition(condition), in: .empty, as: .first) == holds)
     }
 
     @Test("With normalize, a Protobuf file and its descriptor are one schema")

@@ -58,7 +58,7 @@ struct OptionLinker {
     private func link(_ options: inout Options, _ owner: String, in scope: Int) throws(SchemaError) {
         // The built-in files have no options, so they do not ask for themselves while they are linked.
         guard !options.written.isEmpty || !options.bytes.isEmpty,
-            let type = BuiltInImports.descriptorTypes.messages["google.protobuf.\(owner)Options"]
+            let type = BuiltInImports.optionTypes["\(owner)Options"]
         else { return }
         let isFromText = options.bytes.isEmpty
         var unknown: [Option] = []
@@ -132,7 +132,7 @@ struct OptionLinker {
         }
     }
 
-    private static func encode(_ value: OptionValue, as scalar: ScalarType) -> ProtobufField.Value? {
+    static func encode(_ value: OptionValue, as scalar: ScalarType) -> ProtobufField.Value? {
         switch (scalar, value) {
         case (.string, .string(let bytes)), (.bytes, .string(let bytes)): .bytes(ByteSlice(bytes))
         case (.bool, _): value.boolean.map { .varint($0 ? 1 : 0) }

@@ -29,6 +29,9 @@ struct Members: Sendable {
     var messages: [Message] = []
     var enums: [Enumeration] = []
     var extensions: [Field] = []
+
+    /// Without map entries.
+    var messageNames: [String] { self.messages.filter { !$0.isValidMapEntry }.map(\.name) }
 }
 
 struct Message: Sendable {
@@ -209,6 +212,8 @@ extension UInt8 {
 
     /// The grammar counts the underscore as a letter.
     var isLetter: Bool { self.isLowercase || self.isUppercase || self == 0x5F }
+
+    var isLineEnd: Bool { self == 0x0A || self == 0x0D }
 
     var isSpace: Bool { self == 0x20 || self &- 0x09 < 5 }
 }

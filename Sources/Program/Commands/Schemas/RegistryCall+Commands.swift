@@ -22,9 +22,10 @@ extension RegistryCall {
     }
 
     /// A registry with one schema and all that it refers to.
-    func bundle(_ name: SchemaFrame.Name, _ catalog: SchemaCatalog) async throws -> (key: SchemaKey, registry: Registry)
+    func bundle(_ name: SchemaFrame.Name, near subject: String = "", _ catalog: SchemaCatalog) async throws
+        -> (key: SchemaKey, registry: Registry)
     {
-        let documents = try await self.versions(for: name)
+        let documents = try await self.versions(for: name, near: subject)
         guard let last = documents.last else {
             throw Refusal(status: 404, description: "the schema with \(name) was not found")
         }
@@ -39,28 +40,36 @@ extension RegistryCall {
     var schemas: RecordContent.Schemas {
         let catalog = SchemaCatalog()
         let failures = Failures()
-        let decoder = RecordDecoder(catalog) { name throws(SchemaError) in
-            if let error = failures.byName.withLock({ $0[name] }) { throw error }
+        @Sendable func find(_ name: SchemaFrame.Name, near subject: Subject) throws(SchemaError) -> RecordDecoder.Source {
+            let lookup = Failures.Lookup(name: name, subject: subject)
+            if let error = failures.byLookup.withLock({ $0[lookup] }) { throw error }
             do {
-                return try OneShot.run { try await self.bundle(name, catalog) }
+                let bundle = try OneShot.run { try await self.bundle(name, near: subject.description, catalog) }
+                return RecordDecoder.Source(bundle.key, in: bundle.registry)
             } catch {
                 let failure = SchemaError(.invalidData, "\(error)")
                 let isFinal = (error as? Refusal).map { [403, 404].contains($0.status) } ?? false
                 if !isFinal { failures.outage.withLock { $0 = "cannot get the schema with \(name): \(error)" } }
-                failures.byName.withLock { known in
+                failures.byLookup.withLock { known in
                     if known.count >= Failures.countMax { known = [:] }
-                    known[name] = failure
+                    known[lookup] = failure
                 }
                 throw failure
             }
         }
-        return RecordContent.Schemas(decoder: decoder) { failures.outage.withLock { $0 } }
+        return RecordContent.Schemas(
+            decoder: { RecordDecoder(catalog, topic: $0, find: find) }, outage: { failures.outage.withLock { $0 } })
     }
 
     private final class Failures: Sendable {
+        struct Lookup: Hashable {
+            let name: SchemaFrame.Name
+            let subject: Subject
+        }
+
         static let countMax = 10_000
         /// Keys of 64 bits begin like a schema id, and would each cost a request.
-        let byName = Mutex<[SchemaFrame.Name: SchemaError]>([:])
+        let byLookup = Mutex<[Lookup: SchemaError]>([:])
         let outage = Mutex<String?>(nil)
     }
 }

@@ -23,6 +23,7 @@ struct NewRecord: Sendable {
         /// Set while the bytes are JSON that a schema has yet to encode.
         var choice: SchemaChoice?
         var schemaID: Int32?
+        var origin: SchemaOrigin?
     }
 
     enum Format: String, CaseIterable, Sendable {
@@ -174,6 +175,9 @@ extension NewRecord {
         guard seen.contains(1) || !namesSchema && format?.schemaFormat == nil else {
             throw .invalid("is required with a schema", field: "data")
         }
+        // The text of a schema overrides a version, and a subject overrides a strategy.
+        if choice.text != nil { choice.version = nil }
+        if choice.subject != nil { choice.strategy = nil }
         if let early {
             var again = BodyReader(early)
             do { payload = try Self.data(&again, format ?? (namesSchema ? .json : .binary)) } catch {

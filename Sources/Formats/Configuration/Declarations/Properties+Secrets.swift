@@ -1,0 +1,53 @@
+extension Properties {
+    /// Refuses a value that contains the assignment of a secret, as after the loss of a line break.
+    ///
+    /// Hosts, paths and ids appear in errors, logs and requests. This check keeps secrets out of all such values.
+    ///
+    /// - Throws: `invalidValue`, with the origin of the property and none of its text.
+    package func requireSeparateSecrets() throws(ConfigurationError) {
+        guard let joined = self.effective.first(where: \.enclosesSecret) else { return }
+        throw ConfigurationError(
+            .invalidValue,
+            "\(joined.origin): the value contains another config, which is secret; put each config on its own line")
+    }
+}
+
+extension Property {
+    /// The names of secret configs. Only clients have the first three.
+    private static let secretNames: [String] =
+        ["sasl.password", "ssl.key.pem", "basic.auth.user.info"]
+        + ConfigTable.broker.keys.filter(\.isSensitive).map(\.name)
+
+    /// The configs that only clients have, and whose values reach errors or requests.
+    private static let shownClientKeys: Set<String> = ["bootstrap.servers", "client.id", "client.rack", "group.id"]
+
+    /// Whether the key may be a piece of a secret that a line break has separated from its config.
+    var mayBePieceOfSecret: Bool {
+        guard case .file = self.origin else { return false }
+        let isNamedLikeConfig = self.key.drop(while: \.isLowercase).hasPrefix(".")
+        return !isNamedLikeConfig || self.value.isEmpty
+    }
+
+    /// The values of secret configs and of other programs' configs appear nowhere, so they may contain anything.
+    private var mayBeShown: Bool {
+        if Self.shownClientKeys.contains(self.key) { return true }
+        return BrokerConfigurationCheck.isKnown(self.key) && !Self.endsWithSecretName(self.key[...])
+    }
+
+    fileprivate var enclosesSecret: Bool {
+        guard self.mayBeShown else { return false }
+        // The secrets of other programs count only before '=', because hosts and users can have such names too.
+        let compact: String = self.value.filter { !$0.isWhitespace }
+        if compact.contains(".password=") || compact.contains(".client.secret=") { return true }
+        let words = self.value.split { $0 == "=" || $0 == ":" || $0.isWhitespace }
+        // The last word has no value.
+        return words.dropLast().contains(where: Self.endsWithSecretName)
+    }
+
+    private static func endsWithSecretName(_ word: Substring) -> Bool {
+        if Self.secretNames.contains(where: { word.hasSuffix($0) }) { return true }
+        // The configs of alert receivers have a variable part.
+        guard let start = word.firstRange(of: "apus.alert.")?.lowerBound else { return false }
+        return ConfigTable.broker[String(word[start...])]?.isSensitive == true
+    }
+}

@@ -1,0 +1,91 @@
+import AvroFormat
+import SchemaLanguage
+import Testing
+
+private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'decimal','precision':9,'scale':\(scale)}" }
+
+@Suite struct LogicalTypeTests {
+    /// A type, a value in the standard JSON, and the readable value.
+    static let values: [(String, String, String)] = [
+        (decimal(scale: 2), "'12'", "125.94"),
+        ("{'type':'fixed','name':'F','size':1,'logicalType':'decimal','precision':2}", "'ÿ'", "-1"),
+        ("{'type':'bytes','logicalType':'big-decimal'}", #"'\u000412\u0002'"#, "1259.4"),
+        (
+            "{'type':'bytes','connect.name':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'3'}}",
+            "'12'", "12.594"
+        ),
+        (record("io.debezium.data.VariableScaleDecimal", "scale:'int'", "value:'bytes'"), "{'scale':2,'value':'12'}", "125.94"),
+        ("{'type':'int','logicalType':'date'}", "1", "'1970-01-02'"),
+        ("{'type':'int','logicalType':'time-millis'}", "1001", "'00:00:01.001'"),
+        ("{'type':'long','logicalType':'timestamp-millis'}", "-1", "'1969-12-31T23:59:59.999Z'"),
+        ("{'type':'long','connect.name':'io.debezium.time.MicroTimestamp'}", "1", "'1970-01-01T00:00:00.000001'"),
+        (
+            "{'type':'fixed','name':'U','size':16,'logicalType':'uuid'}", "'0000111122223333'",
+            "'30303030-3131-3131-3232-323233333333'"
+        ),
+        ("{'type':'long','logicalType':'date'}", "1", "1"),
+    ]
+
+    @Test("Shows and finds a value as what it stands for", arguments: Self.values)
+    func showsAndFinds(type: String, standard: String, readable: String) throws {
+        #expect(try schema(type).decoded(schema(type).encoded(standard)) == json(standard))
+        for parsed in [try schema(type), try schema("['null',\(type)]")] {
+            let payload = try parsed.encoded(standard)
+            #expect(try parsed.encoded(readable) == payload)
+            #expect(try parsed.decoded(payload, style: .readable) == json(readable))
+            #expect(try parsed.finds(". == \(readable)", in: payload))
+            #expect(try !parsed.finds(". < \(readable)", in: payload))
+            _ = try parsed.decoded(parsed.encode(parsed.example(of: .first), as: .first), style: .readable)
+        }
+    }
+
+    @Test(
+        "Encodes a number as the shortest bytes of a decimal",
+        arguments: [
+            ("-0.000", [0]), ("1.270", [0x7F]), ("1.28", [0, 0x80]), ("-1.28", [0x80]), ("-1.29", [0xFF, 0x7F]),
+            ("1e3", [1, 0x86, 0xA0]), ("-655.36", [0xFF, 0, 0]),
+        ] as [(String, [UInt8])])
+    func encodesDecimals(number: String, bytes: [UInt8]) throws {
+        #expect(try schema(decimal(scale: 2)).encoded(number) == bytes)
+    }
+
+    @Test("Refuses a decimal that does not fit", arguments: ["0.001", "10000000", "1e999999999999", "1e-999999999999"])
+    func refusesDecimals(number: String) {
+        #expect(throws: invalidData) { try schema(decimal(scale: 2)).encoded(number) }
+    }
+
+    @Test(
+        "Refuses a time that it would have to round or guess",
+        arguments: [
+            ("time-micros", "10:00:00.0000001"), ("time-micros", "10:00:00.0000000001"), ("time-micros", "23:59:60"),
+            ("timestamp-millis", "2027-01-04T10:00:00"), ("local-timestamp-millis", "2027-01-04T10:00:00+01:00"),
+            ("timestamp-nanos", "9999-01-01T00:00:00Z"),
+        ])
+    func refusesTimes(name: String, text: String) {
+        #expect(throws: invalidData) { try schema("{'type':'long','logicalType':'\(name)'}").encoded("'\(text)'") }
+    }
+
+    @Test("Readable values change neither the branches of standard JSON nor the valid defaults")
+    func standardComesFirst() throws {
+        let money = decimal(scale: 2)
+        let records = try schema("[\(record("A", "x:\(money)")),\(record("B", "x:'int'"))]")
+        #expect(try records.encoded("{'x':1}") == [2, 2])
+        let mixed = try schema(record("R", "a:\(money)", "b:[\(money),'int']"))
+        #expect(try mixed.encoded("{'a':1,'b':1}") == [2, 100, 2, 2])
+        #expect(throws: invalidSchema) { try schema(record("R", "a:\(money),'default':1")) }
+    }
+
+    @Test("Warns when a scale or a unit changes")
+    func warns() throws {
+        let old = try schema(record("R", "a:\(array(decimal(scale: 2)))", "t:{'type':'int','logicalType':'time-millis'}"))
+        let new = try schema(
+            record("R", "b:['null',\(array(decimal(scale: 3)))],'aliases':['a']", "t:{'type':'long','logicalType':'time-micros'}"))
+        let expected = [
+            "at b[]: the scale of the decimal changes from 2 to 3, so old values are read as other numbers",
+            "at t: the type changes from time-millis to time-micros, so old values get another meaning",
+        ]
+        #expect(try new.conflicts(old) == [])
+        #expect(new.warnings(after: old) == expected)
+        #expect(new.warnings(after: new) == [])
+    }
+}
