@@ -76,7 +76,9 @@ struct AvroDecoder {
 
     private mutating func union(_ branches: [Int], depth: Int, into json: inout JSONWriter) throws(PayloadFault) {
         let branch = branches[try self.reader.index(below: branches.count)]
-        if self.isReadable || self.types[branch].kind == .null { return try self.value(branch, depth: depth, into: &json) }
+        if self.isReadable || self.types[branch].kind == .null {
+            return try self.value(branch, depth: depth, into: &json)
+        }
         json.beginObject()
         json.key(self.types[branch].label)
         try self.value(branch, depth: depth, into: &json)

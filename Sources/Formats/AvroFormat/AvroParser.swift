@@ -51,7 +51,8 @@ struct AvroParser {
             do {
                 try encoder.checkDefault(of: type.fields[field], in: type)
             } catch {
-                throw SchemaError(error.code, "line \(self.source.line(of: place.path + ["default"])), \(error.message)")
+                throw SchemaError(
+                    error.code, "line \(self.source.line(of: place.path + ["default"])), \(error.message)")
             }
         }
     }

@@ -104,7 +104,9 @@ package struct AvroSearch: Sendable {
         if node.kind == .union {
             let branch = self.links[node.start + (try reader.index(below: node.count))]
             node = self.nodes[branch.type]
-            if branch.isMentioned { level += self.table.namesSpelling(branch: branch.type, in: self.test.path[level...]) }
+            if branch.isMentioned {
+                level += self.table.namesSpelling(branch: branch.type, in: self.test.path[level...])
+            }
         }
         if node.kind == .array { return try self.findInElements(node, level: level, depth: depth, &reader) }
         if level == self.levels.count { return try self.accepts(node, depth: depth, &reader) }

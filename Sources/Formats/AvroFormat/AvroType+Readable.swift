@@ -92,7 +92,8 @@ extension AvroType {
     private func unreadable(_ text: String) -> SchemaError {
         let form = self.readableExample?.string ?? ""
         let name = self.logicalName ?? self.label
-        return SchemaError(.invalidData, "expected text like '\(form)' that \(name) holds exactly, not '\(text.excerpt)'")
+        return SchemaError(
+            .invalidData, "expected text like '\(form)' that \(name) holds exactly, not '\(text.excerpt)'")
     }
 
     private static func codePoints(_ bytes: [UInt8]) -> ExactJSON {

@@ -258,7 +258,9 @@ struct CompatibilityCheck {
             guard let branch = unpromoted ?? branches.first else { return }
             try self.warn(Pair(reader: branch, writer: pair.writer), depth: depth + 1)
         } else if try self.mismatch(pair) == nil {
-            if let change = self.reader[pair.reader].changeOfMeaning(from: self.writer[pair.writer]) { self.report(change) }
+            if let change = self.reader[pair.reader].changeOfMeaning(from: self.writer[pair.writer]) {
+                self.report(change)
+            }
             if let elements = self.elements(of: pair) { try self.warn(elements, at: .everyElement, depth: depth) }
             for field in self.reader[pair.reader].fields {
                 guard let source = try self.source(of: field, in: pair.writer) else { continue }

@@ -54,7 +54,8 @@ enum LogicalType: Equatable, Sendable {
     /// - Parameter size: that of a fixed.
     func read(_ kind: AvroType.Kind, size: Int, from reader: inout PayloadReader) throws(PayloadFault) -> LogicalValue {
         switch self {
-        case .decimal, .bigDecimal: return try self.decimal(in: kind == .fixed ? reader.take(size) : reader.sizedBytes())
+        case .decimal, .bigDecimal:
+            return try self.decimal(in: kind == .fixed ? reader.take(size) : reader.sizedBytes())
         case .variableScaleDecimal:
             let scale = Int(try reader.int())
             return .decimal(try reader.sizedBytes(), scale: scale)

@@ -61,10 +61,14 @@ package struct JSONSchema: ParsedSchema {
     package func hasField(at path: [String]) -> Bool { PathCheck.allows(path, in: self.document.root) }
 
     /// It prefers the `examples` and defaults of the schema. Null if no valid value is found.
-    package func example(of message: MessagePath) -> ExactJSON { ExampleSearch.example(of: self.document.root) ?? .null }
+    package func example(of message: MessagePath) -> ExactJSON {
+        ExampleSearch.example(of: self.document.root) ?? .null
+    }
 
     /// Copies one JSON value without its space. It does not validate the value.
-    package func decode(_ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter)
+    package func decode(
+        _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter
+    )
         throws(SchemaError)
     {
         try Payload.checkSize(payload.count)

@@ -67,7 +67,8 @@ struct Compatibility {
     {
         try budget.spend(1 + reader.fields.count + writer.fields.count + writer.nestedNames.count)
         for name in writer.nestedNames {
-            self.enqueue(self.readerPool.message(named: reader.name.qualifying(name)), for: writer.name.qualifying(name))
+            self.enqueue(
+                self.readerPool.message(named: reader.name.qualifying(name)), for: writer.name.qualifying(name))
         }
         // A oneof may be deleted as a whole. It survives if the reader has its name or any of its members.
         var oneofs = Set(reader.fields.compactMap(\.oneof))

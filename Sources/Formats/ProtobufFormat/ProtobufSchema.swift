@@ -91,7 +91,9 @@ package struct ProtobufSchema: ParsedSchema {
         return message.indexes.isEmpty ? nil : name
     }
 
-    package func decode(_ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter)
+    package func decode(
+        _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter
+    )
         throws(SchemaError)
     {
         var decoder = RecordDecoder(pool: self.makeRecordPool(), style: style, outputStart: writer.bytes.count)

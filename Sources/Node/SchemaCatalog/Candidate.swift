@@ -71,7 +71,9 @@ package struct Candidate: Sendable {
             for version in versions.suffix(Self.comparedMax).reversed() {
                 var variant = stored
                 variant.metadata = registry[SchemaKey(version.id, in: subject.context)]?.metadata
-                guard let text = variant.metadata, text == metadata.text(number: Int64(version.number)) else { continue }
+                guard let text = variant.metadata, text == metadata.text(number: Int64(version.number)) else {
+                    continue
+                }
                 variant.identify(printed: printed)
                 self.fingerprints.append(variant.fingerprint)
             }
@@ -121,7 +123,9 @@ package struct Candidate: Sendable {
         }
         guard let fault = self.fault(of: self.stored, isNew: true) else { return }
         let context = self.subject.context
-        let refersToDeleted = self.stored.references.contains { self.registry[$0.target(in: context)]?.isDeleted == true }
+        let refersToDeleted = self.stored.references.contains {
+            self.registry[$0.target(in: context)]?.isDeleted == true
+        }
         guard !refersToDeleted, self.takesInvalidAvro, self.fault(of: self.stored, isNew: false) == nil else {
             throw RegistryError(fault)
         }
@@ -135,7 +139,8 @@ package struct Candidate: Sendable {
         guard let version = self.latest, let old = self.registry[SchemaKey(version.id, in: self.subject.context)] else {
             return false
         }
-        return old.format == .avro && self.fault(of: old, isNew: true) != nil && self.fault(of: old, isNew: false) == nil
+        return old.format == .avro && self.fault(of: old, isNew: true) != nil
+            && self.fault(of: old, isNew: false) == nil
     }
 
     private var latest: SubjectVersion? { self.registry.versions(of: self.subject).last { !$0.isDeleted } }

@@ -96,7 +96,8 @@ package final class RecordDecoder: Sendable {
         if let entry = self.known.withLock({ $0[use] }) { return entry }
         let source = try self.find(frame.name, Subject(name: self.topic + (frame.isKey ? "-key" : "-value")))
         let entry = Entry(
-            id: source.key.id, version: source.version, schema: try self.catalog.schema(source.key, in: source.registry))
+            id: source.key.id, version: source.version, schema: try self.catalog.schema(source.key, in: source.registry)
+        )
         guard self.claim?.covers(source.key, in: source.registry) != false else { return entry }
         self.known.withLock { known in
             if known.count >= Self.knownMax { known = [:] }

@@ -51,7 +51,9 @@ package final class SchemaCatalog: Sendable {
     }
 
     /// Whether `schema` takes no work now.
-    package func hasParsed(_ key: SchemaKey, in registry: Registry) -> Bool { self.weight(of: key, in: registry) != nil }
+    package func hasParsed(_ key: SchemaKey, in registry: Registry) -> Bool {
+        self.weight(of: key, in: registry) != nil
+    }
 
     /// Nil unless the cache has the schema.
     func weight(of key: SchemaKey, in registry: Registry) -> Int? {

@@ -295,7 +295,8 @@ extension Call {
     /// The version of a subject, which may be in another context. A user who may read a schema may read what it refers to.
     ///
     /// - Parameter number: nil for the latest version.
-    func document(_ number: Int32?, of given: Subject, orDeleted: Bool, in registry: Registry) throws -> VersionDocument {
+    func document(_ number: Int32?, of given: Subject, orDeleted: Bool, in registry: Registry) throws -> VersionDocument
+    {
         func isReferenced(_ subject: Subject) -> Bool {
             guard let number else { return false }
             return registry.referrers(of: VersionKey(subject, number)).contains {

@@ -17,7 +17,8 @@ package struct SchemaRoutes: Sendable {
     package var all: [Route] {
         let groups: [[Route]] = [
             [self.byID, self.byGUID, self.ids, self.text, self.subjects, self.versions, self.list.inTurns],
-            [self.types, self.contexts], SubjectRoutes(access: self.access).all, SettingsRoutes(access: self.access).all,
+            [self.types, self.contexts], SubjectRoutes(access: self.access).all,
+            SettingsRoutes(access: self.access).all,
             ServerRoutes(access: self.access).all, TransferRoutes(access: self.access).all,
             [SchemaOutline.route(self.access)],
         ]

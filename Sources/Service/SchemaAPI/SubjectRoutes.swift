@@ -166,7 +166,8 @@ struct SubjectRoutes: Sendable {
         return { call in
             let given = call[subject]
             let registry = try await self.access.current(call)
-            let name = searchesContexts ? registry.resolve(given, isReadable: { call.allows(.describe, on: $0) }) : given
+            let name =
+                searchesContexts ? registry.resolve(given, isReadable: { call.allows(.describe, on: $0) }) : given
             try call.requireToRefer(call[body].schema, from: name)
             let candidate = try await call.compute {
                 try Candidate(call[body].schema, for: name, normalizes: call[normalize], registry, self.access.catalog)

@@ -162,7 +162,9 @@ struct TransferRoutes: Sendable {
                 let counts =
                     call[isDryRun]
                     ? try decide(registry).value : try await self.access.change(Subject(name: ""), call, decide)
-                return (counts.versions, counts.configs, Set(reused.map(\.id)).sorted(), faults, foreign.omissions.sorted())
+                return (
+                    counts.versions, counts.configs, Set(reused.map(\.id)).sorted(), faults, foreign.omissions.sorted()
+                )
             }
         }
     }

@@ -71,7 +71,10 @@ import Testing
         #expect(printed == json(record("R", #"a:'int','doc':'\'// /*'"#)))
         let faults = [
             ("{'name':'a','type':['null','X']}", "line 4, at a: the type 'X' is not defined"),
-            ("{'name':'a','type':'int','default':null}", "line 4, at a: invalid default in record 'R': expected int, not null"),
+            (
+                "{'name':'a','type':'int','default':null}",
+                "line 4, at a: invalid default in record 'R': expected int, not null"
+            ),
             ("{'name':'a','name':'b'}", "line 4: the member 'name' occurs twice"), ("/* open", "line 4: invalid JSON"),
         ]
         for (field, message) in faults {

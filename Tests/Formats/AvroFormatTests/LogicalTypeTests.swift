@@ -14,7 +14,10 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
             "{'type':'bytes','connect.name':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'3'}}",
             "'12'", "12.594"
         ),
-        (record("io.debezium.data.VariableScaleDecimal", "scale:'int'", "value:'bytes'"), "{'scale':2,'value':'12'}", "125.94"),
+        (
+            record("io.debezium.data.VariableScaleDecimal", "scale:'int'", "value:'bytes'"), "{'scale':2,'value':'12'}",
+            "125.94"
+        ),
         ("{'type':'int','logicalType':'date'}", "1", "'1970-01-02'"),
         ("{'type':'int','logicalType':'time-millis'}", "1001", "'00:00:01.001'"),
         ("{'type':'long','logicalType':'timestamp-millis'}", "-1", "'1969-12-31T23:59:59.999Z'"),
@@ -77,9 +80,12 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
 
     @Test("Warns when a scale or a unit changes")
     func warns() throws {
-        let old = try schema(record("R", "a:\(array(decimal(scale: 2)))", "t:{'type':'int','logicalType':'time-millis'}"))
+        let old = try schema(
+            record("R", "a:\(array(decimal(scale: 2)))", "t:{'type':'int','logicalType':'time-millis'}"))
         let new = try schema(
-            record("R", "b:['null',\(array(decimal(scale: 3)))],'aliases':['a']", "t:{'type':'long','logicalType':'time-micros'}"))
+            record(
+                "R", "b:['null',\(array(decimal(scale: 3)))],'aliases':['a']",
+                "t:{'type':'long','logicalType':'time-micros'}"))
         let expected = [
             "at b[]: the scale of the decimal changes from 2 to 3, so old values are read as other numbers",
             "at t: the type changes from time-millis to time-micros, so old values get another meaning",

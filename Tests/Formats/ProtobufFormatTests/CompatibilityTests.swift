@@ -67,7 +67,10 @@ import Testing
         "An imported type may move to another package, with its fields and nested messages",
         arguments: [
             ("int64 x = 1; message N {}", []),
-            ("string x = 1; message N {}", ["b.c.T.x (field 1): the type is string in the reader and int32 in the writer"]),
+            (
+                "string x = 1; message N {}",
+                ["b.c.T.x (field 1): the type is string in the reader and int32 in the writer"]
+            ),
             ("int32 x = 1;", ["a.T.N: the reader lacks this message of the writer"]),
         ] as [(String, [String])])
     func movedType(body: String, reasons: [String]) throws {

@@ -121,7 +121,8 @@ import Testing
     func emptyListsCountTowardTheSize() throws {
         let name = String(repeating: "n", count: 100_000)
         let schema = try ProtobufSchema(proto3: "message A { repeated A r = 1 [json_name = '\(name)']; }")
-        #expect(failure { try schema.json((0..<100).flatMap { _ in hex("0a 00") }, style: .complete) }?.code == .tooLarge)
+        #expect(
+            failure { try schema.json((0..<100).flatMap { _ in hex("0a 00") }, style: .complete) }?.code == .tooLarge)
     }
 
     @Test("The values that a search compares share the limit on the size of the JSON")

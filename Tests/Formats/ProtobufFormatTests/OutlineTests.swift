@@ -29,7 +29,9 @@ import Testing
     @Test("A path exists if a record of any message can have it")
     func paths() throws {
         let schema = try ProtobufSchema(Samples.proto3)
-        for path in [[], ["next", "note_text"], ["acct"], ["lines", "k", "count"], ["extra", "x", "y"], ["any", "x"]] {
+        for path in [
+            [], ["next", "note_text"], ["acct"], ["lines", "k", "count"], ["extra", "x", "y"], ["any", "x"],
+        ] {
             #expect(schema.hasField(at: path))
         }
         for path in [["note"], ["key"], ["id", "x"], ["lines", "k", "x"], ["at", "seconds"], ["count", "value"]] {

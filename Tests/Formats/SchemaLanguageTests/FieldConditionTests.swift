@@ -23,11 +23,15 @@ import Testing
     @Test(
         "What is not a condition is refused",
         arguments: ["()", "(a == 1", "a == 1)", "a == 1 and", "a == 1 b == 2", "not", "a > 2027-01-04", "a == [1]"])
-    func invalid(expression: String) { #expect(throws: SchemaError(.invalidData, "")) { try FieldCondition(expression) } }
+    func invalid(expression: String) {
+        #expect(throws: SchemaError(.invalidData, "")) { try FieldCondition(expression) }
+    }
 
     @Test("Depth and the number of comparisons are limited", arguments: ["(", "not ", "a == 1 or "])
     func limits(part: String) {
-        #expect(throws: SchemaError(.tooLarge, "")) { try FieldCondition(String(repeating: part, count: 32) + "a == 1") }
+        #expect(throws: SchemaError(.tooLarge, "")) {
+            try FieldCondition(String(repeating: part, count: 32) + "a == 1")
+        }
     }
 
     @Test("Any number of expressions may have one comparison each, on fields with any name", arguments: ["and", "or"])

@@ -6,7 +6,9 @@ import Testing
 
 @Suite("Output of apus consume")
 struct RecordFormatTests {
-    private static func output(_ properties: String..., key: [UInt8]?, value: [UInt8]?, escapes: Bool = false) throws -> [UInt8] {
+    private static func output(_ properties: String..., key: [UInt8]?, value: [UInt8]?, escapes: Bool = false) throws
+        -> [UInt8]
+    {
         var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
         let header = RecordHeader(key: ByteSlice(Array("trace".utf8)), value: ByteSlice([0xff]))
         builder.append(
@@ -29,7 +31,8 @@ struct RecordFormatTests {
 
     @Test("For a terminal, all parts are escaped, but not their separators")
     func escapes() throws {
-        let output = try Self.output("print.key=true", "print.headers=true", key: [0x1b], value: [0xc2, 0x9b], escapes: true)
+        let output = try Self.output(
+            "print.key=true", "print.headers=true", key: [0x1b], value: [0xc2, 0x9b], escapes: true)
         #expect(output == Array("trace:\u{FFFD}\t\\u001b\t\\u009b\n".utf8))
     }
 

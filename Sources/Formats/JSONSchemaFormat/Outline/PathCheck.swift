@@ -15,7 +15,9 @@ struct PathCheck {
         }
     }
 
-    private mutating func allows(_ path: ArraySlice<String>, in schema: Subschema, depth: Int) throws(SchemaError) -> Bool {
+    private mutating func allows(_ path: ArraySlice<String>, in schema: Subschema, depth: Int) throws(SchemaError)
+        -> Bool
+    {
         if schema.isFalse { return false }
         guard let name = path.first, !schema.parts.isEmpty, depth < SchemaLimits.depthMax else { return true }
         try self.budget.spend(schema.steps)

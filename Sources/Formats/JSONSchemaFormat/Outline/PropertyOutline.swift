@@ -43,7 +43,9 @@ struct PropertyOutline {
     }
 
     private mutating func field(_ schema: Subschema, at path: [ExactText]) -> SchemaField {
-        func annotation(_ keyword: String) -> ExactJSON? { schema.json[keyword] ?? schema.references.first?.json[keyword] }
+        func annotation(_ keyword: String) -> ExactJSON? {
+            schema.json[keyword] ?? schema.references.first?.json[keyword]
+        }
         if let target = schema.references.first { self.spend(onKeywordsOf: target) }
         var partsLeft = Self.namedPartsMax
         return SchemaField(

@@ -86,7 +86,9 @@ final class DocumentParser {
     func invalid(_ location: Location, _ cause: String) -> SchemaError {
         let path = self.index(of: location).path(to: location.entry)
         let pointer = (["#"] + path.map { ExactText($0).pointerToken }).joined(separator: "/")
-        guard location.document == nil else { return SchemaError(.invalidSchema, "\(pointer) of a reference: \(cause)") }
+        guard location.document == nil else {
+            return SchemaError(.invalidSchema, "\(pointer) of a reference: \(cause)")
+        }
         return SchemaError(.invalidSchema, "line \(self.source.line(of: path)), at \(pointer): \(cause)")
     }
 

@@ -20,7 +20,8 @@ struct MetaSchema {
             let schema = MetaSchema(draft: draft)
             documents[ExactText(draft.directory + "schema")] = schema.document(of: Vocabulary.allCases)
             for vocabulary in Vocabulary.allCases where draft >= .v2019 && !schema.keywords(of: vocabulary).isEmpty {
-                documents[ExactText("\(draft.directory)meta/\(vocabulary.rawValue)")] = schema.document(of: [vocabulary])
+                documents[ExactText("\(draft.directory)meta/\(vocabulary.rawValue)")] = schema.document(of: [vocabulary]
+                )
             }
         }
         return documents

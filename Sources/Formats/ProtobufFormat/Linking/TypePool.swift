@@ -176,7 +176,9 @@ extension TypePool.Slot {
 
 extension [TypePool.Slot] {
     /// The slot has no values if the field is absent.
-    func slot(of field: LinkedField) -> TypePool.Slot { self.first { $0.field === field } ?? TypePool.Slot(field: field) }
+    func slot(of field: LinkedField) -> TypePool.Slot {
+        self.first { $0.field === field } ?? TypePool.Slot(field: field)
+    }
 
     /// The value of a singular scalar, or zero if the field is absent.
     func value(of field: LinkedField) -> ProtobufField.Value { self.slot(of: field).values.last ?? field.zero }

@@ -78,7 +78,9 @@ struct ExampleRecord {
             self.size += name.utf8.count
             return .text(name)
         case .message, .group:
-            guard let type = self.pool.message(named: field.typeName), let value = self.message(type) else { return nil }
+            guard let type = self.pool.message(named: field.typeName), let value = self.message(type) else {
+                return nil
+            }
             guard type.logical == .binaryDecimal, let scale = self.pool.annotations(of: field)?.scale else {
                 return value
             }

@@ -44,7 +44,8 @@ struct RecordSearch {
     }
 
     /// The members of an `Any` are `@type`, and either the fields of its content or `value`.
-    private mutating func any(_ slots: [TypePool.Slot], as type: MessageType, at path: Path) throws(SchemaError) -> Bool {
+    private mutating func any(_ slots: [TypePool.Slot], as type: MessageType, at path: Path) throws(SchemaError) -> Bool
+    {
         guard let name = path.first.map({ ExactText($0) }) else { return self.test.acceptsObject }
         guard !slots.isEmpty else { return false }
         let typeURL = slots.value(of: type.fields[0])

@@ -107,14 +107,10 @@ struct SchemaCheck {
         guard let name else { return .refused("names no schema") }
         if strategy == .topicName {
             let subject = "\(self.topic)-\(field.rawValue)"
-<<<<<<< HEAD
-            if self.isRegistered(name, under: subject) { return .valid }
-=======
             if self.isRegistered(name, under: subject) { return .valid }
             if case .id(let id) = name, self.registry.hasElsewhere(id: id, under: Subject(name: subject)) {
                 return .valid
             }
->>>>>>> s-registry
             return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
         }
 

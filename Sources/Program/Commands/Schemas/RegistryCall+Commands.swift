@@ -40,7 +40,8 @@ extension RegistryCall {
     var schemas: RecordContent.Schemas {
         let catalog = SchemaCatalog()
         let failures = Failures()
-        @Sendable func find(_ name: SchemaFrame.Name, near subject: Subject) throws(SchemaError) -> RecordDecoder.Source {
+        @Sendable func find(_ name: SchemaFrame.Name, near subject: Subject) throws(SchemaError) -> RecordDecoder.Source
+        {
             let lookup = Failures.Lookup(name: name, subject: subject)
             if let error = failures.byLookup.withLock({ $0[lookup] }) { throw error }
             do {

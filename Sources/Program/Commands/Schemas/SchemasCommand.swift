@@ -142,7 +142,8 @@ enum SchemasCommand {
 
     private static func check(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let body = try self.body(parsed)
-        let path = "/compatibility\(self.path(parsed))/versions?verbose=true&warnings=true&normalize=\(parsed.has("--normalize"))"
+        let path =
+            "/compatibility\(self.path(parsed))/versions?verbose=true&warnings=true&normalize=\(parsed.has("--normalize"))"
         let json = try RegistryCall.run(parsed) { try await $0.json("POST", path, body) }
         let reasons = (json["messages"]?.elements ?? []).compactMap(\.string)
         let warnings = (json["warnings"]?.elements ?? []).compactMap(\.string).map { "Warning: \($0)" }

@@ -56,7 +56,8 @@ package struct Router: Sendable {
             let start =
                 segments.first == "v3" ? ", and those of REST v3 begin with /v3/clusters/\(self.node.clusterID)" : ""
             return exchange.respond(
-                .notFound("there is no such path as \(exchange.path.excerpt); /apus/v1/openapi.json lists the paths\(start)"))
+                .notFound(
+                    "there is no such path as \(exchange.path.excerpt); /apus/v1/openapi.json lists the paths\(start)"))
         }
         let method = exchange.method == "HEAD" ? "GET" : exchange.method
         guard let route = resource.routes.first(where: { $0.method.rawValue == method }) else {

@@ -39,7 +39,8 @@ extension Mirrors {
                 let source = try await clients.describeSource(nil, of: link)
                 for need in needs where outcomes[need] == nil {
                     do {
-                        outcomes[need] = .success(try await schemas.copy(need.name, near: need.subject, source, clients))
+                        outcomes[need] = .success(
+                            try await schemas.copy(need.name, near: need.subject, source, clients))
                     } catch  where !(error is ClientError) {
                         outcomes[need] = .failure(MirrorProblem("\(error)"))
                     }

@@ -109,7 +109,9 @@ final class PayloadEncoder: Sendable {
         var byteCount = 0
         var growth = 0
         func parse(_ outcome: Result<Found, APIError>, for key: Key) -> Result<Parsed, any Error> {
-            let parsed = Result<Parsed, any Error> { try self.parse(try outcome.get(), as: key.choice, isKey: key.isKey) }
+            let parsed = Result<Parsed, any Error> {
+                try self.parse(try outcome.get(), as: key.choice, isKey: key.isKey)
+            }
             if case .success(let found) = outcome, claim.covers(found.key, in: found.registry) { kept[key] = parsed }
             return parsed
         }

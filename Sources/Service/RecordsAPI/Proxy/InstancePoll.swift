@@ -109,7 +109,8 @@ struct InstancePoll: Sendable {
             // The backlog behind a record that does not fit can fill a whole read.
             while !left.isEmpty {
                 do {
-                    let outcome = try await self.read(left, of: topic, &progress.positions, into: &polled, waiting: wait)
+                    let outcome = try await self.read(
+                        left, of: topic, &progress.positions, into: &polled, waiting: wait)
                     failure = failure ?? outcome.failure
                     left = outcome.stopped.isEmpty ? [] : left.filter { !outcome.stopped.contains($0) }
                 } catch let error as APIError {
@@ -221,7 +222,8 @@ struct InstancePoll: Sendable {
                 if !result.polled.isFull {
                     let entry = PolledRecords.Record(
                         topic: topic, partition: record.partition, offset: record.offset,
-                        key: try format.json(of: record.key, decoder), value: try format.json(of: record.value, decoder))
+                        key: try format.json(of: record.key, decoder), value: try format.json(of: record.value, decoder)
+                    )
                     let storedSize = (record.key?.size ?? 0) + (record.value?.size ?? 0)
                     if result.polled.append(entry, storedSize: storedSize) { continue }
                 }

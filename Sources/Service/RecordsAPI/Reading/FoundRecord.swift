@@ -109,7 +109,8 @@ extension FoundRecord.Bytes {
                 .init("data", Output<String>.string.schema),
                 .init("size", Output<Int>.int.schema, summary: "In bytes, before truncation."),
                 .init("truncated", Output<Bool>.bool.schema, isRequired: false),
-                .init("decoded", DecodedPart.output.schema, isRequired: false, summary: "If it has a schema or a type."),
+                .init(
+                    "decoded", DecodedPart.output.schema, isRequired: false, summary: "If it has a schema or a type."),
             ], isClosed: false)
     ) { bytes, writer in
         let text = bytes.text

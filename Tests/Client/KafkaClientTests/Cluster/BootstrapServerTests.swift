@@ -18,7 +18,9 @@ import Testing
 
     @Test(
         "Invalid server lists are refused",
-        arguments: ["", ",", "host", "host:", ":9092", "host:0", "host:65536", "host:x", "[]:1", "a:b@c:1", "a:1,b:2 c=d"])
+        arguments: [
+            "", ",", "host", "host:", ":9092", "host:0", "host:65536", "host:x", "[]:1", "a:b@c:1", "a:1,b:2 c=d",
+        ])
     func invalidServerListsAreRefused(text: String) {
         #expect(throws: ClientError(.invalidArgument, "")) { try BootstrapServer.list(text) }
     }
