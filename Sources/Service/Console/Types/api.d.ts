@@ -1003,6 +1003,8 @@ declare namespace API {
     type: "BINARY" | "STRING" | "JSON" | "AVRO" | "PROTOBUF" | "JSONSCHEMA";
     size: number;
     schema_id?: number;
+    subject?: string;
+    schema_version?: number;
   }
 
   interface ProduceResponse {
@@ -1326,6 +1328,12 @@ declare namespace API {
     configs: number;
     /** Ids that may have had another schema here, which was deleted permanently. */
     reused_ids: number[];
+    /** Versions that are stored, but cannot be parsed. */
+    unusable: string[];
+    /** Versions that would be refused as new schemas. */
+    invalid: string[];
+    /** Configs that are left out. */
+    omitted: string[];
   }
 
   interface SchemaOutline {
@@ -1365,6 +1373,7 @@ declare namespace API {
     subject: string;
     compatibilityLevel?: string;
     normalize?: boolean;
+    validateNewSchemas?: boolean;
   }
 
   interface ScopedConfigs {
