@@ -718,7 +718,7 @@ let targets: [Target] =
                 "Mirroring",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage",
-                    "SchemaRegistry", "KafkaProtocol", "Replication", "SchemaFormats",
+                    "SchemaRegistry", "KafkaProtocol", "Replication",
                 ]),
             tests("Replication", ["ApusCore"]),
             tests(
