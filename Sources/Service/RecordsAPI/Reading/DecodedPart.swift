@@ -50,7 +50,7 @@ struct DecodedPart: Sendable {
     /// Nil if the part has neither a schema nor a type, or if the read wants only bytes.
     fileprivate init?(_ bytes: FoundRecord.Bytes?, _ search: PartSearch, _ page: PageDecoder) {
         guard let bytes, page.form != .none else { return nil }
-        let decoded = bytes.frame.flatMap { search.decoder?.decode($0, style: page.filter.style) }
+        let decoded = bytes.frame.flatMap { search.decoder?.decode($0, style: page.style) }
         guard let result = decoded?.json ?? bytes.whole.flatMap({ search.type.decode($0) }) else { return nil }
         self.schema = decoded?.schema
         self.version = decoded?.version
@@ -69,6 +69,7 @@ struct DecodedPart: Sendable {
 struct PageDecoder: Sendable {
     let filter: RecordFilter
     let form: DecodedPart.Form
+    let style: RecordStyle
     let columns: [FieldPath]
     /// Longer JSON is cut.
     let partBytesMax: Int
