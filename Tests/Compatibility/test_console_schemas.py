@@ -245,6 +245,14 @@ def test_a_record_is_shown_readably_but_saved_and_sent_in_its_standard_form(clus
     assert last.value() == first.value()
 
 
+def test_an_export_searches_the_readable_form_and_saves_the_standard_form(cluster, console):
+    console.open("topic", name=sales_topic(cluster), search="125.94")
+    with console.page.expect_download() as file:
+        console.click("Export all")
+    saved = json.loads(pathlib.Path(file.value.path()).read_text())
+    assert saved["value"]["decoded"]["data"] == {"total": "\x31\x32", "day": 20822, "email": None}
+
+
 def test_a_search_takes_one_row_and_its_address_keeps_the_columns(cluster, console):
     name = sales_topic(cluster)
     form, cells = console.main.locator("form"), console.main.locator("td > .clipped.mono")

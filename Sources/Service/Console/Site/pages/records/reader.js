@@ -33,10 +33,10 @@ function condition(view) {
   const [search, match, part] = ["search", "match", "in"].map(view.get);
   if (search === "") return {};
   if (match === "field") return { [part === "key" ? "key_where" : "where"]: search };
-  // The style decides which text is searched, and an export must find the same records as the list.
-  const { style } = PREVIEW;
-  if (match === "key") return { key: search, style };
-  return { [match || "text"]: search, ignore_case: match === "", in: part || undefined, style };
+  // An export has standard JSON, but must find the same records as the list.
+  const search_style = PREVIEW.style;
+  if (match === "key") return { key: search, search_style };
+  return { [match || "text"]: search, ignore_case: match === "", in: part || undefined, search_style };
 }
 
 /** The request for the first records of a view. @param {View} view @param {string} topic @returns {Query} */
@@ -74,7 +74,7 @@ export async function whole(view, topic, record) {
   return isTruncated(record) ? await readAgain(topic, record, { style: "readable", ...readings(view) }) : record;
 }
 
-/** A whole record in its format's standard JSON. Readable JSON cannot be produced. @param {string} topic @param {API.Record} record */
+/** A whole record in its format's standard JSON, which names the branches of unions. @param {string} topic @param {API.Record} record */
 export async function standard(topic, record) {
   return isTruncated(record) || record.key?.decoded || record.value?.decoded ? await readAgain(topic, record) : record;
 }
