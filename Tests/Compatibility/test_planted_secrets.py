@@ -8,7 +8,7 @@ import subprocess
 
 import kerberos
 import pytest
-from cluster import PATIENCE, ROOT, wait_until
+from cluster import PATIENCE, ROOT, is_listening, wait_until
 from confluent_kafka import KafkaError
 from managed import MANAGEMENT, Client
 from mirrors import Broker, Mirror, mirroring_broker
@@ -191,12 +191,12 @@ def test_a_validating_topic_refuses_all_foreign_schemas_alike(apus, tmp_path):
             assert_hidden([answer.error_message for answer in answers])
 
 
-def assert_checks_hide(apus, node, path, intact, **variables):
+def assert_checks_hide(apus, node, path, intact):
     """Checks the configuration of `node` with each damage of a binary file."""
     told = []
     for data in intact, *damaged_bytes(intact):
         path.write_bytes(data)
-        told.append(output(apus, "server", "--check", node.folder / "server.properties", **variables))
+        told.append(output(apus, "server", "--check", node.folder / "server.properties"))
         assert_hidden(told[-1], data)
     assert len(set(told)) > 1, f"no damage of the file was noticed: {told[0]}"
 
@@ -214,7 +214,7 @@ def test_a_damaged_key_store_shows_no_secret(apus, tmp_path, name):
     assert_checks_hide(apus, secured_node(apus, tmp_path, "SSL", lines), tmp_path / name, intact)
 
 
-def test_a_damaged_keytab_shows_no_secret(apus, tmp_path):
+def test_a_damaged_keytab_shows_no_secret(apus, tmp_path, monkeypatch):
     """A service reads its keytab without a KDC."""
     def counted(*texts):
         return b"".join(struct.pack(">H", len(text)) + text.encode() for text in texts)
@@ -227,7 +227,18 @@ def test_a_damaged_keytab_shows_no_secret(apus, tmp_path):
     login = jaas(kerberos.MODULE, useKeyTab="true", keyTab=keytab, principal=f"kafka/localhost@{kerberos.NAME}", serviceName="kafka")
     node = secured_node(apus, tmp_path, "SASL_PLAINTEXT", [
         "sasl.enabled.mechanisms=GSSAPI", f"listener.name.sasl_plaintext.gssapi.sasl.jaas.config={login}"])
-    assert_checks_hide(apus, node, keytab, struct.pack(">HI", 0x0502, len(entry)) + entry, KRB5_CONFIG=str(realm))
+    monkeypatch.setenv("KRB5_CONFIG", str(realm))
+    # Only a start reads the keytab.
+    for data in damaged_bytes(struct.pack(">HI", 0x0502, len(entry)) + entry):
+        keytab.write_bytes(data)
+        node.start()
+        try:
+            wait_until(lambda: node.process.poll() is not None or is_listening(node.port + 2), 10, "the node ends or listens")
+        finally:
+            node.kill()
+    told = (node.folder / "server.log").read_text()
+    assert "cannot use the keytab" in told
+    assert_hidden(told)
 
 
 @pytest.mark.parametrize("variable", ["AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"])
