@@ -160,6 +160,7 @@ struct RouteWalkTests {
             target.replace("{\(name)}", with: value)
             if parameter["in"] == .string("query") { target += "\(name)=\(value)&" }
         }
+        if path.hasSuffix("{subject}/metadata") { target += "key=a&value=b" }
         let bodies = Self.bodies.filter { "\(method) \(path)".hasSuffix($0.key) && operation["requestBody"] != nil }
         return "\(target) \(bodies.max { $0.key.count < $1.key.count }?.value ?? "")"
     }
@@ -187,7 +188,8 @@ struct RouteWalkTests {
             until acme: POST alerts/rules {"name":"acme","group":"acme.g","measure":"stalled"} -> 201
             acme: POST alerts/silences {"rule":"acme","duration_seconds":600} -> 201 id>silence
             until acme: POST /subjects/acme.t-value/versions {"schema":"\"string\""} -> 200 id=1
-            acme: POST /subjects/acme.t-value/versions {"schema":"\"bytes\""} -> 200 id=2
+            acme: POST /subjects/acme.t-value/versions {"schema":"\"bytes\"","metadata":{"properties":{"a":"b"}}}
+                -> 200 id=2
             POST mirrors {"name":"old","source":"source.properties"} -> 200
             acme: PUT /config/acme.t-value {"compatibility":"FULL"} -> 200
             acme: PUT /mode/acme.t-value {"mode":"READWRITE"} -> 200
