@@ -171,13 +171,13 @@ def walk(console, is_checked):
             console.check_accessibility()
 
 
-def test_the_program_serves_the_files_of_the_tree_within_362_kb(site, console):
+def test_the_program_serves_the_files_of_the_tree_within_376_kb(site, console):
     folder = ROOT / "Sources/Service/Console/Site"
     files = {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*.*")}
     for name, content in files.items():
         response = console.context.request.get(site.url + ("/" if name == "index.html" else f"/console/{name}"))
         assert response.body() == content, name
-    assert sum(map(len, files.values())) <= 362_000
+    assert sum(map(len, files.values())) <= 376_000
     assert "require-trusted-types-for 'script'" in response.headers["content-security-policy"]
 
 

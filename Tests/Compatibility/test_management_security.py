@@ -236,7 +236,10 @@ def test_another_broker_applies_the_users_acls_address_and_audit(cluster):
     create_topic(cluster, "elsewhere", "carol", "--allow-host", "127.0.0.2")
     assert post_record(cluster, "elsewhere", "a", basic("carol"), source="127.0.0.2") == 200
     assert post_record(cluster, "elsewhere", "b", basic("carol"), source="127.0.0.3") in (403, 40301)
-    [line] = [line for line in log(cluster, 1).splitlines() if "api=Produce" in line and "elsewhere" in line]
+    # The node with the HTTP connection refuses the write before it parses the body.
+    [line] = wait_until(lambda: [line for line in log(cluster, 0).splitlines() if "127.0.0.3" in line and "elsewhere" in line],
+                        20, "the refusal is audited")
+    assert "operation=WRITE resource=TOPIC:elsewhere outcome=denied" in line
     assert "principal=User:carol address=127.0.0.3" in line
     status, body, _ = call(cluster, "GET", "/apus/v1/records?topic=elsewhere", login=basic("carol"), source="127.0.0.2")
     assert status == 200 and len(body["records"]) == 1, body
