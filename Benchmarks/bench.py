@@ -37,12 +37,20 @@ from harness.warm_up import clear, warmed  # noqa: E402
 ROOT = Path(__file__).resolve().parent.parent
 KAFKA = ROOT / "scripts/kafka/bin/kafka"
 
+
+def names_of(series):
+    return frozenset(name for names, _ in series for name in names)
+
+
+#: The measurements of a series take turns on one warmed cluster.
+SERIES = {names_of(module.SERIES): module.SERIES for module in (shared, transactions, groups, shares, caches)}
 #: Those with many partitions or many clients: `--only scale`.
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
 #: What `--only` accepts instead of several names.
 GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
-          "scale": SCALE, "transactions": sorted(transactions.NAMES), "security": ["security"],
-          "groups": list(groups.MEASUREMENTS), "compaction": list(compaction.MEASUREMENTS), "shares": list(shares.MEASUREMENTS),
+          "scale": SCALE, "security": ["security"], "compaction": list(compaction.MEASUREMENTS),
+          "transactions": [*names_of(transactions.SERIES), *transactions.MEASUREMENTS],
+          "groups": [*names_of(groups.SERIES), *groups.MEASUREMENTS], "shares": [*names_of(shares.SERIES), *shares.MEASUREMENTS],
           "schemas": list(schemas.MEASUREMENTS), "mirror": list(mirror.MEASUREMENTS),
           "disk": ["neighbour", "cold-read", "growth"],
           "headline": ["start", "idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency",
@@ -55,9 +63,8 @@ ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceili
          *mirror.MEASUREMENTS, "builds"]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
-STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, shared.NAMES, {"security"}, {"commit", "transaction-cpu", "read-committed"},
-         {"transaction-pause"}, {"transaction-load"},
-         *({name} for name in [*GROUPS["groups"], "compaction", "cold-read", *caches.MEASUREMENTS, *changes.MEASUREMENTS,
+STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, *SERIES, {"security"},
+         *({name} for name in [*transactions.MEASUREMENTS, *groups.MEASUREMENTS, "compaction", "cold-read", *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
                                  *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
                                  *mirror.MEASUREMENTS, "builds", *SLOW])]
@@ -94,8 +101,8 @@ def measure_all(clusters, plan, pending, publish):
         # It repeats, because the step may catch the error or hang again while it cleans up.
         signal.setitimer(signal.ITIMER_REAL, seconds, 60)
         try:
-            if step == shared.NAMES:
-                measure_shared(kind, make, plan, wanted, found, finish)
+            if series := SERIES.get(frozenset(step)):
+                measure_shared(series, kind, make, plan, wanted, found, finish)
             else:
                 measure(kind, make, plan, wanted, found)
                 finish(kind, wanted)
@@ -105,9 +112,9 @@ def measure_all(clusters, plan, pending, publish):
             signal.setitimer(signal.ITIMER_REAL, 0)
 
 
-def measure_shared(kind, make, plan, wanted, found, finish):
+def measure_shared(series, kind, make, plan, wanted, found, finish):
     """After a measurement has failed, the remaining measurements get a new cluster."""
-    left = [(names, run) for names, run in shared.MEASUREMENTS if wanted & names]
+    left = [(names, run) for names, run in series if wanted & names]
     while left:
         with warmed(make, plan, metrics=kind == "apus") as cluster:
             while left:
@@ -145,10 +152,8 @@ def measure(kind, make, plan, wanted, found):
             read = traffic.consume_volume(cluster, "volume", plan.volume * 0.95, 6)
             found["secured-both"] = found["secured-produce"] + (cluster.cpu_seconds() - before) / (read / 1e9)
             say(f"{kind}: produce with TLS and SASL {found['secured-produce']:.2f} CPU s/GB at {rate:.0f} MB/s")
-    if wanted & transactions.NAMES:
-        transactions.measure(kind, make, plan, wanted, found, lambda text: say(f"{kind}: {text}"))
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
-                      | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | caches.MEASUREMENTS
+                      | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | transactions.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS
                       | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS | building.MEASUREMENTS).items():
         if name in wanted:
@@ -236,7 +241,7 @@ def main():
         parser.error(f"the directory of {options.output} does not exist")
     if options.output:
         wanted = wanted.union(*(section.measurements for section in SECTIONS if section.measurements & wanted))
-    if wanted & transactions.NAMES and not transactions.PROGRAM.exists():
+    if wanted & set(GROUPS["transactions"]) and not transactions.PROGRAM.exists():
         sys.exit(f"{transactions.PROGRAM} does not exist; `make bench` builds it")
     apus = Path(options.apus).resolve()
     if not apus.exists():

@@ -13,7 +13,6 @@ from .compaction import percentile
 from .figures import p99
 from .plan import Plan
 from .storage import ask, connect
-from .warm_up import warmed
 
 TOPIC = "lagging"
 PARTITIONS = 6
@@ -54,12 +53,12 @@ def read(port: int, partition: int, batch: bytes, begin: float, seconds: float) 
     return fetches
 
 
-def lagging(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
+def lagging(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
     # What was written before the consumer's first fetch is part of the warm-up.
-    warm_up = max(plan.client_warm_up[kind], 2.2 * LAG_SECONDS)
+    warm_up = max(plan.client_warm_up[cluster.name], 2.2 * LAG_SECONDS)
     seconds = warm_up + 2 * plan.latency_seconds
     batch = wire.record_batch([bytes(traffic.RECORD)] * BATCH_RECORDS)
-    with warmed(make, plan) as cluster, concurrent.futures.ThreadPoolExecutor(2 * PARTITIONS) as pool:
+    with concurrent.futures.ThreadPoolExecutor(2 * PARTITIONS) as pool:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         leaders, begin = wire.leaders(cluster, TOPIC), time.monotonic() + 2
         writers, readers = (
@@ -74,7 +73,7 @@ def lagging(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[
         late = time.monotonic() - begin - seconds
     found = {"lagging-cpu": busy / (0.05 * (seconds - warm_up)), "lagging-disk": disk * 1000,
              "lagging-latency": p99(taken, is_sustained=late < 0.1 * seconds)}
-    say(f"{kind}: a lagging consumer: {found['lagging-cpu']:.2f} CPU s/GB, p50 {taken[len(taken) // 2]:.1f} ms, "
+    say(f"a lagging consumer: {found['lagging-cpu']:.2f} CPU s/GB, p50 {taken[len(taken) // 2]:.1f} ms, "
         f"p99 {percentile(taken):.1f} ms, {disk:.2f} GB from the disk; the clients ended {late:.1f} s late")
     return found
 
@@ -87,12 +86,11 @@ def fill_page_cache(path: Path) -> None:
             pass
 
 
-def full_cache(make: Callable[..., Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
-    with warmed(make, plan) as cluster:
-        fill_page_cache(cluster.directory / "holes")
-        taken, rate, _ = traffic.beside_a_neighbour(cluster, plan.neighbour_seconds)
-    say(f"{kind}: with a full page cache, beside {rate:.0f} MB/s: p99 {percentile(taken):.0f} ms")
+def full_cache(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
+    fill_page_cache(cluster.directory / "holes")
+    taken, rate, _ = traffic.beside_a_neighbour(cluster, plan.neighbour_seconds)
+    say(f"with a full page cache, beside {rate:.0f} MB/s: p99 {percentile(taken):.0f} ms")
     return {"full-cache": p99(taken), "full-cache-time": 1000 / rate}
 
 
-MEASUREMENTS = {"lagging": lagging, "full-cache": full_cache}
+SERIES = [({"lagging"}, lagging), ({"full-cache"}, full_cache)]

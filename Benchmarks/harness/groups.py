@@ -22,51 +22,51 @@ def started(make, extra=""):
     return cluster
 
 
-def commits(make, kind, plan, say):
+def commits(cluster, plan, say):
     """Each of 100 clients commits one offset for its own group, again and again."""
     clients, warm_up, count = 100, plan.commit_warm_up, plan.commits
-    with warmed(make, plan) as cluster:
-        traffic.create_topic(cluster, "commits", 1)
-        swarm = Swarm()
-        ports = {index: swarm.await_coordinator(cluster.ports, f"commits-{index}") for index in range(clients)}
+    traffic.create_topic(cluster, "commits", 1)
+    swarm = Swarm()
+    ports = {index: swarm.await_coordinator(cluster.ports, f"commits-{index}") for index in range(clients)}
 
-        def run(each):
-            committers = [
-                Committer(swarm, ports[index], [commit_body(f"commits-{index}", "commits", [0], offset)
-                                                for offset in range(each)], "commits") for index in range(clients)]
-            begin = time.monotonic()
-            swarm.run(lambda: all(committer.is_done for committer in committers), 600)
-            for committer in committers:
-                committer.link.close()
-            return clients * each / (time.monotonic() - begin)
+    def run(each):
+        committers = [
+            Committer(swarm, ports[index], [commit_body(f"commits-{index}", "commits", [0], offset)
+                                            for offset in range(each)], "commits") for index in range(clients)]
+        begin = time.monotonic()
+        swarm.run(lambda: all(committer.is_done for committer in committers), 600)
+        for committer in committers:
+            committer.link.close()
+        return clients * each / (time.monotonic() - begin)
 
-        run(warm_up)
-        before = cluster.cpu_seconds()
-        rate = run(count)
-        cost = (cluster.cpu_seconds() - before) / (clients * count) * 1e6
-        swarm.close()
-    say(f"{kind}: {cost:.1f} us of CPU for a commit at {rate:.0f} commits/s")
+    run(warm_up)
+    before = cluster.cpu_seconds()
+    rate = run(count)
+    cost = (cluster.cpu_seconds() - before) / (clients * count) * 1e6
+    swarm.close()
+    say(f"{cost:.1f} us of CPU for a commit at {rate:.0f} commits/s")
     return {"commit-cpu": cost}
 
 
-def idle_groups(make, kind, plan, say):
+def idle_groups(cluster, plan, say):
     """1,000 groups of 10 members that only send heartbeats, every 3 seconds, each on its own connection."""
     groups, seconds = plan.idle_groups, plan.group_seconds
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
-    with warmed(make, plan) as cluster:
-        swarm = Swarm()
-        members = []
-        for index in range(groups):
-            port = swarm.await_coordinator(cluster.ports, f"idle-{index}")
-            members += [Member(swarm, port, f"idle-{index}") for _ in range(10)]
-        for member in members:
-            # Heartbeats are spread over the whole interval.
-            swarm.after(random.uniform(0, 3), member.join)
-        swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
-        share = idle_share(swarm, cluster, seconds)
-    say(f"{kind}: {groups} idle groups of 10 members cost {share:.1f} % of a core")
-    if kind != "apus":
+    swarm = Swarm()
+    members = []
+    for index in range(groups):
+        port = swarm.await_coordinator(cluster.ports, f"idle-{index}")
+        members += [Member(swarm, port, f"idle-{index}") for _ in range(10)]
+    for member in members:
+        # Heartbeats are spread over the whole interval.
+        swarm.after(random.uniform(0, 3), member.join)
+    swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
+    share = idle_share(swarm, cluster, seconds)
+    # The sessions must not expire during the next measurement.
+    time.sleep(members[0].session)
+    say(f"{groups} idle groups of 10 members cost {share:.1f} % of a core")
+    if cluster.name != "apus":
         return {"groups-idle": share}
     floor = idle_floor(len(members), seconds)
     return {"groups-idle": share, "groups-floor": floor, "groups-idle-ratio": share / floor}
@@ -90,20 +90,19 @@ def idle_share(swarm, servers, seconds):
     return share
 
 
-def join(make, kind, plan, say):
+def join(cluster, plan, say):
     """100 members join a new group. Measured from the end of the join phase to the last assignment."""
     times = []
-    with warmed(make, plan) as cluster:
-        for attempt in range(plan.joins):
-            swarm = Swarm()
-            port = swarm.await_coordinator(cluster.ports, f"join-{attempt}")
-            members = [Member(swarm, port, f"join-{attempt}") for _ in range(100)]
-            for member in members:
-                member.join()
-            swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
-            times.append(max(m.assigned_at for m in members) - min(m.joined_at for m in members))
-            swarm.close()
-    say(f"{kind}: 100 members have their assignment after " + " ".join(f"{each * 1000:.0f}" for each in times) + " ms")
+    for attempt in range(plan.joins):
+        swarm = Swarm()
+        port = swarm.await_coordinator(cluster.ports, f"join-{attempt}")
+        members = [Member(swarm, port, f"join-{attempt}") for _ in range(100)]
+        for member in members:
+            member.join()
+        swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
+        times.append(max(m.assigned_at for m in members) - min(m.joined_at for m in members))
+        swarm.close()
+    say("100 members have their assignment after " + " ".join(f"{each * 1000:.0f}" for each in times) + " ms")
     return {"join": max(times)}
 
 
@@ -163,37 +162,36 @@ class ReadingMember(threading.Thread):
         self.consumer.close()
 
 
-def coordinator(make, kind, plan, say):
+def coordinator(cluster, plan, say):
     """The coordinator of a group with three members is killed while they read what three producers write."""
-    kills, observe = plan.coordinator_kills[kind], {"apus": 2, "kafka": 20}[kind]
-    with warmed(make, plan) as cluster:
-        traffic.create_topic(cluster, failover.TOPIC, failover.PARTITIONS)
-        producer = failover.SteadyProducer(cluster, 0)
-        members = [ReadingMember(cluster) for _ in range(3)]
-        for thread in [producer, *members]:
-            thread.start()
-        swarm, pauses = Swarm(), []
-        end = time.monotonic() + 60
-        while not all(member.assignments for member in members) and time.monotonic() < end:
-            time.sleep(0.1)
-        time.sleep(3)
-        before = sum(member.assignments for member in members)
-        for _ in range(kills):
-            node = cluster.ports.index(swarm.await_coordinator(cluster.ports, "readers"))
-            begin = time.monotonic()
-            cluster.kill(node)
-            time.sleep(observe)
-            pauses.append(longest_gap(members, begin, time.monotonic()))
-            cluster.launch(node)
-            traffic.await_full(cluster, [failover.TOPIC, "__consumer_offsets"])
-            time.sleep(1.5)
-        rebalances = sum(member.assignments for member in members) - before
-        for thread in [producer, *members]:
-            thread.must_end.set()
-        for thread in [producer, *members]:
-            thread.join(70)
-        swarm.close()
-    say(f"{kind}: a killed coordinator pauses its group for " + " ".join(f"{each * 1000:.0f}" for each in pauses)
+    kills, observe = plan.coordinator_kills[cluster.name], {"apus": 2, "kafka": 20}[cluster.name]
+    traffic.create_topic(cluster, failover.TOPIC, failover.PARTITIONS)
+    producer = failover.SteadyProducer(cluster, 0)
+    members = [ReadingMember(cluster) for _ in range(3)]
+    for thread in [producer, *members]:
+        thread.start()
+    swarm, pauses = Swarm(), []
+    end = time.monotonic() + 60
+    while not all(member.assignments for member in members) and time.monotonic() < end:
+        time.sleep(0.1)
+    time.sleep(3)
+    before = sum(member.assignments for member in members)
+    for _ in range(kills):
+        node = cluster.ports.index(swarm.await_coordinator(cluster.ports, "readers"))
+        begin = time.monotonic()
+        cluster.kill(node)
+        time.sleep(observe)
+        pauses.append(longest_gap(members, begin, time.monotonic()))
+        cluster.launch(node)
+        traffic.await_full(cluster, [failover.TOPIC, "__consumer_offsets"])
+        time.sleep(1.5)
+    rebalances = sum(member.assignments for member in members) - before
+    for thread in [producer, *members]:
+        thread.must_end.set()
+    for thread in [producer, *members]:
+        thread.join(70)
+    swarm.close()
+    say("a killed coordinator pauses its group for " + " ".join(f"{each * 1000:.0f}" for each in pauses)
         + f" ms, {rebalances} assignments")
     return {"group-pause": statistics.median(pauses) * 1000, "group-rebalances": rebalances}
 
@@ -209,6 +207,5 @@ def longest_gap(members, begin, end):
     return longest
 
 
-MEASUREMENTS = {
-    "commits": commits, "groups-idle": idle_groups, "join": join, "offsets-load": offsets_load,
-    "coordinator": coordinator}
+SERIES = [({"commits"}, commits), ({"join"}, join), ({"groups-idle"}, idle_groups), ({"coordinator"}, coordinator)]
+MEASUREMENTS = {"offsets-load": offsets_load}

@@ -1,4 +1,4 @@
-"""The measurements that take turns on one warmed cluster."""
+"""The measurements of plain traffic, which take turns on one warmed cluster."""
 
 import statistics
 import time
@@ -82,8 +82,7 @@ def kills(cluster: Cluster, plan: Plan, say: Say) -> dict[str, float]:
 
 
 #: The memory is measured first, so that it does not depend on the selection. Kills are last, because they undo the warm-up.
-MEASUREMENTS = [
+SERIES = [
     ({"produce-cpu", "fetch-cpu", "loaded-memory"}, volume), ({"small-producers"}, small_producers),
     ({"latency"}, latency), ({"neighbour"}, neighbour.measure), ({"gzip"}, gzip), ({"idle-consumers"}, idle_consumers),
     ({"failover"}, kills)]
-NAMES = {name for names, _ in MEASUREMENTS for name in names}

@@ -17,7 +17,6 @@ from .cluster import Cluster
 from .figures import p99
 from .groups import started
 from .plan import Plan
-from .warm_up import warmed
 
 Make = Callable[..., Cluster]
 Say = Callable[[str], None]
@@ -117,18 +116,17 @@ def cpu_share(cluster: Cluster, seconds: float) -> float:
     return float(cluster.cpu_seconds() - before) / seconds
 
 
-def throughput(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+def throughput(cluster: Cluster, plan: Plan, say: Say) -> dict[str, float]:
     """A first group warms the brokers up. Of the second, the middle of the records is measured."""
-    with warmed(make, plan) as cluster:
-        traffic.create_topic(cluster, TOPIC, PARTITIONS)
-        fill(cluster, plan.queued, 100)
-        for group in ("warm-up", "measured"):
-            with working(cluster, group, configs={"share.auto.offset.reset": "earliest"}) as workers:
-                first = await_count(workers, plan.queued * 0.1)
-                before, begin = cluster.cpu_seconds(), time.monotonic()
-                count = await_count(workers, plan.queued * 0.7) - first
-                cost, seconds = cluster.cpu_seconds() - before, time.monotonic() - begin
-    say(f"{kind}: a queue costs {cost / count * 1e6:.2f} us of CPU a record at {count / seconds:.0f} records/s")
+    traffic.create_topic(cluster, TOPIC, PARTITIONS)
+    fill(cluster, plan.queued, 100)
+    for group in ("warm-up", "measured"):
+        with working(cluster, group, configs={"share.auto.offset.reset": "earliest"}) as workers:
+            first = await_count(workers, plan.queued * 0.1)
+            before, begin = cluster.cpu_seconds(), time.monotonic()
+            count = await_count(workers, plan.queued * 0.7) - first
+            cost, seconds = cluster.cpu_seconds() - before, time.monotonic() - begin
+    say(f"a queue costs {cost / count * 1e6:.2f} us of CPU a record at {count / seconds:.0f} records/s")
     return {"share-cpu": cost / count * 1e6, "share-time": seconds / count * 1e6}
 
 
@@ -136,36 +134,34 @@ def arrivals(workers: list[Worker], since: float) -> list[tuple[int, float, floa
     return [each for worker in workers for each in list(worker.arrivals) if each[2] >= since]
 
 
-def latency(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
-    with warmed(make, plan) as cluster:
-        traffic.create_topic(cluster, TOPIC, PARTITIONS)
-        with working(cluster, "latency") as workers, ticking(cluster, 1000):
-            await_count(workers, 1000 * plan.client_warm_up[kind])
-            begin = time.monotonic()
-            time.sleep(plan.latency_seconds)
-            taken = sorted((received - sent) * 1000 for _, sent, received in arrivals(workers, begin))
-    say(f"{kind}: from produce to delivery p50 {taken[len(taken) // 2]:.1f} ms, p99 {p99(taken):.1f} ms")
+def latency(cluster: Cluster, plan: Plan, say: Say) -> dict[str, float]:
+    traffic.create_topic(cluster, TOPIC, PARTITIONS)
+    with working(cluster, "latency") as workers, ticking(cluster, 1000):
+        await_count(workers, 1000 * plan.client_warm_up[cluster.name])
+        begin = time.monotonic()
+        time.sleep(plan.latency_seconds)
+        taken = sorted((received - sent) * 1000 for _, sent, received in arrivals(workers, begin))
+    say(f"from produce to delivery p50 {taken[len(taken) // 2]:.1f} ms, p99 {p99(taken):.1f} ms")
     return {"share-latency": p99(taken)}
 
 
-def failover(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+def failover(cluster: Cluster, plan: Plan, say: Say) -> dict[str, float]:
     """The longest time without a record of some partition. Each killed node also has share coordinators."""
     pauses = []
-    with warmed(make, plan) as cluster:
-        traffic.create_topic(cluster, TOPIC, PARTITIONS)
-        with working(cluster, "failover", 6) as workers, ticking(cluster, 300):
-            await_count(workers, 3000)
-            for _ in range(plan.coordinator_kills[kind]):
-                node = traffic.await_full(cluster, [TOPIC, "__share_group_state"]).topics[TOPIC].partitions[0].leader
-                begin = time.monotonic()
-                cluster.kill(node)
-                time.sleep({"apus": 5, "kafka": 40}[kind])
-                found, end = arrivals(workers, begin), time.monotonic()
-                times = [sorted([begin, end, *(each[2] for each in found if each[0] == index)]) for index in range(PARTITIONS)]
-                pauses.append(max(second - first for one in times for first, second in itertools.pairwise(one)))
-                cluster.launch(node)
-                time.sleep(6)
-    say(f"{kind}: a killed leader pauses its queue for " + " ".join(f"{each * 1000:.0f}" for each in pauses) + " ms")
+    traffic.create_topic(cluster, TOPIC, PARTITIONS)
+    with working(cluster, "failover", 6) as workers, ticking(cluster, 300):
+        await_count(workers, 3000)
+        for _ in range(plan.coordinator_kills[cluster.name]):
+            node = traffic.await_full(cluster, [TOPIC, "__share_group_state"]).topics[TOPIC].partitions[0].leader
+            begin = time.monotonic()
+            cluster.kill(node)
+            time.sleep({"apus": 5, "kafka": 40}[cluster.name])
+            found, end = arrivals(workers, begin), time.monotonic()
+            times = [sorted([begin, end, *(each[2] for each in found if each[0] == index)]) for index in range(PARTITIONS)]
+            pauses.append(max(second - first for one in times for first, second in itertools.pairwise(one)))
+            cluster.launch(node)
+            time.sleep(6)
+    say("a killed leader pauses its queue for " + " ".join(f"{each * 1000:.0f}" for each in pauses) + " ms")
     return {"share-pause": statistics.median(pauses) * 1000}
 
 
@@ -192,4 +188,5 @@ def growth(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     return {"share-members": members[1] / members[0], "share-in-flight": in_flight[1] / in_flight[0]}
 
 
-MEASUREMENTS = {"share-rate": throughput, "share-latency": latency, "share-pause": failover, "share-growth": growth}
+SERIES = [({"share-rate"}, throughput), ({"share-latency"}, latency), ({"share-pause"}, failover)]
+MEASUREMENTS = {"share-growth": growth}

@@ -18,36 +18,46 @@ from .cluster import NODES
 from .warm_up import warmed
 
 PROGRAM = Path(__file__).resolve().parents[2] / ".build/release/transaction-load"
-NAMES = {"commit", "transaction-cpu", "transaction-pause", "read-committed", "transaction-load"}
 PARTITIONS = 5
 
 
-def measure(kind, make, plan, wanted, found, say):
-    """Adds the wanted figures to `found`."""
-    if wanted & {"commit", "transaction-cpu", "read-committed"}:
-        with warmed(make, plan) as cluster:
-            if "commit" in wanted:
-                found["commit-median"], found["commit-p99"], count = commits(
-                    cluster, plan.transaction_warm_up[kind], plan.transaction_seconds)
-                say(f"{count} commits over {PARTITIONS} partitions: p50 {found['commit-median']:.2f} ms, "
-                    f"p99 {found['commit-p99']:.2f} ms")
-            if "transaction-cpu" in wanted:
-                found["transaction-cpu"], rate = cpu(cluster, plan.transaction_warm_up[kind], plan.transaction_seconds)
-                say(f"{found['transaction-cpu']:.3f} CPU ms per transaction at {rate:.0f} transactions per second")
-            if "read-committed" in wanted:
-                found["read-committed"] = read_committed(cluster, plan.committed, plan.committed_reads)
-                say(f"read_committed needs {found['read-committed']:.2f} times the CPU time of read_uncommitted")
-    if "transaction-pause" in wanted and plan.transaction_kills[kind]:
-        with warmed(make, plan) as cluster:
-            pauses = failover(cluster, plan.transaction_kills[kind], plan.transaction_observe[kind])
-            found["transaction-pause"] = statistics.median(pauses) * 1000
-            say("longest pause of a transactional producer for each kill: "
-                + " ".join(f"{pause * 1000:.0f}" for pause in pauses) + " ms")
-    if "transaction-load" in wanted:
-        # A million ids do not fit into Kafka's usual heap here.
-        with warmed(make, plan, "transaction.state.log.num.partitions=1\n", environment=jvm.environment("-Xmx2g")) as cluster:
-            found["transaction-load"] = loading(cluster, plan.transactional_ids)
-            say(f"{plan.transactional_ids} transactional ids are loaded in {found['transaction-load']:.2f} s")
+def commit_time(cluster, plan, say):
+    median, tail, count = commits(cluster, plan.transaction_warm_up[cluster.name], plan.transaction_seconds)
+    say(f"{count} commits over {PARTITIONS} partitions: p50 {median:.2f} ms, p99 {tail:.2f} ms")
+    return {"commit-median": median, "commit-p99": tail}
+
+
+def transaction_cost(cluster, plan, say):
+    busy, rate = cpu(cluster, plan.transaction_warm_up[cluster.name], plan.transaction_seconds)
+    say(f"{busy:.3f} CPU ms per transaction at {rate:.0f} transactions per second")
+    return {"transaction-cpu": busy}
+
+
+def isolation_cost(cluster, plan, say):
+    ratio = read_committed(cluster, plan.committed, plan.committed_reads)
+    say(f"read_committed needs {ratio:.2f} times the CPU time of read_uncommitted")
+    return {"read-committed": ratio}
+
+
+def pause_time(cluster, plan, say):
+    if not (kills := plan.transaction_kills[cluster.name]):
+        return {}
+    pauses = failover(cluster, kills, plan.transaction_observe[cluster.name])
+    say("longest pause of a transactional producer for each kill: " + " ".join(f"{pause * 1000:.0f}" for pause in pauses) + " ms")
+    return {"transaction-pause": statistics.median(pauses) * 1000}
+
+
+def load_time(make, kind, plan, say):
+    # A million ids do not fit into Kafka's usual heap here.
+    with warmed(make, plan, "transaction.state.log.num.partitions=1\n", environment=jvm.environment("-Xmx2g")) as cluster:
+        seconds = loading(cluster, plan.transactional_ids)
+    say(f"{kind}: {plan.transactional_ids} transactional ids are loaded in {seconds:.2f} s")
+    return {"transaction-load": seconds}
+
+
+SERIES = [({"commit"}, commit_time), ({"transaction-cpu"}, transaction_cost), ({"read-committed"}, isolation_cost),
+          ({"transaction-pause"}, pause_time)]
+MEASUREMENTS = {"transaction-load": load_time}
 
 
 class Load:

@@ -66,7 +66,7 @@ def test_a_measurement_is_published_at_once_and_a_failure_spares_the_others(monk
         return {"apus": {}}[cluster]
 
     monkeypatch.setattr(bench, "warmed", lambda make, *_, **__: contextlib.nullcontext(make()))
-    monkeypatch.setattr(bench.shared, "MEASUREMENTS", [({"latency"}, only_apus), ({"gzip"}, lambda *_: {})])
+    monkeypatch.setitem(bench.SERIES, bench.names_of(bench.shared.SERIES), [({"latency"}, only_apus), ({"gzip"}, lambda *_: {})])
     for name in ("measure", "clear", "os.sync", "signal.signal", "signal.setitimer"):
         monkeypatch.setattr(f"bench.{name}", lambda *_: None)
     wanted, published = {"start", "latency", "gzip", "growth"}, []
