@@ -207,5 +207,5 @@ def longest_gap(members, begin, end):
     return longest
 
 
-SERIES = [({"commits"}, commits), ({"join"}, join), ({"groups-idle"}, idle_groups), ({"coordinator"}, coordinator)]
+SERIES = [({"commits"}, commits), ({"groups-idle"}, idle_groups), ({"join"}, join), ({"coordinator"}, coordinator)]
 MEASUREMENTS = {"offsets-load": offsets_load}
