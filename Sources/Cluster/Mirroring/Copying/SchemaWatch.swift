@@ -33,9 +33,41 @@ package struct SchemaWatch: Sendable {
         let isKey: Bool
     }
 
+    /// Collects the needs of one field. It holds the field's entries, so that no record costs a hash of the topic's name.
+    private struct FieldScan {
+        let field: Field
+        let connection: Int
+        let copied: [SchemaFrame.Name: Int]
+        let absent: Set<SchemaFrame.Name>
+        var needs: [Need] = []
+
+        mutating func collect(from records: ByteSlice) {
+            let header = SchemaFrame.headerName(isKey: self.field.isKey)
+            var last: SchemaFrame.Name?
+            RawRecord.forEach(in: records) { _, record in
+                guard self.absent.count + self.needs.count < SchemaWatch.namesMax else { return false }
+                guard let bytes = self.field.isKey ? record.key : record.value else { return true }
+                let carrier = record.hasHeaders ? record.header(header) : nil
+                guard let name = SchemaFrame.Name(carrier ?? bytes, isHeader: carrier != nil), name != last else {
+                    return true
+                }
+                last = name
+                if self.isNew(name) { self.needs.append(Need(name: name, field: self.field)) }
+                return true
+            }
+        }
+
+        private func isNew(_ name: SchemaFrame.Name) -> Bool {
+            if case .id(let id) = name, id <= 0 { return false }
+            if let compared = self.copied[name], compared >= self.connection { return false }
+            return !self.absent.contains(name) && !self.needs.contains { $0.name == name }
+        }
+    }
+
     /// The schemas that mean the same on both sides, with the last connection for which that holds. Each context counts its
     /// own ids, so an id is compared again for each field.
-    private var copied: [Need: Int] = [:]
+    private var copied: [Field: [SchemaFrame.Name: Int]] = [:]
+    private var copiedCount = 0
     private var absent: [Field: (names: Set<SchemaFrame.Name>, until: Instant)] = [:]
 
     /// Limits the questions to the source for a field: at a time, and in vain within `absence`.
@@ -50,7 +82,8 @@ package struct SchemaWatch: Sendable {
     package func needs(of batches: ByteSlice, in topic: String, connection: Int = 0, scratch: CompressionScratch)
         -> [Need]
     {
-        var (keys, values): ([Need], [Need]) = ([], [])
+        var keys = self.scan(of: Field(topic: topic, isKey: true), connection: connection)
+        var values = self.scan(of: Field(topic: topic, isKey: false), connection: connection)
         for batch in RecordBatchSequence(batches) where !batch.header.isControl {
             let records: ByteSlice
             do {
@@ -60,30 +93,17 @@ package struct SchemaWatch: Sendable {
                 // The periodic import brings the schemas of such a batch.
                 continue
             }
-            self.collect(Field(topic: topic, isKey: true), of: records, connection: connection, into: &keys)
-            self.collect(Field(topic: topic, isKey: false), of: records, connection: connection, into: &values)
+            keys.collect(from: records)
+            values.collect(from: records)
         }
-        precondition(max(keys.count, values.count) <= Self.namesMax, "a field asks for too many schemas")
-        return keys + values
+        precondition(max(keys.needs.count, values.needs.count) <= Self.namesMax, "a field asks for too many schemas")
+        return keys.needs + values.needs
     }
 
-    private func collect(_ field: Field, of records: ByteSlice, connection: Int, into needs: inout [Need]) {
-        let (absent, header) = (self.absent[field]?.names ?? [], SchemaFrame.headerName(isKey: field.isKey))
-        var last: SchemaFrame.Name?
-        RawRecord.forEach(in: records) { _, record in
-            guard absent.count + needs.count < Self.namesMax else { return false }
-            guard let bytes = field.isKey ? record.key : record.value else { return true }
-            let carrier = record.hasHeaders ? record.header(header) : nil
-            guard let name = SchemaFrame.Name(carrier ?? bytes, isHeader: carrier != nil), name != last else {
-                return true
-            }
-            last = name
-            if case .id(let id) = name, id <= 0 { return true }
-            let need = Need(name: name, field: field)
-            if let compared = self.copied[need], compared >= connection { return true }
-            if !absent.contains(name), !needs.contains(need) { needs.append(need) }
-            return true
-        }
+    private func scan(of field: Field, connection: Int) -> FieldScan {
+        FieldScan(
+            field: field, connection: connection, copied: self.copied[field] ?? [:],
+            absent: self.absent[field]?.names ?? [])
     }
 
     /// The schema is in our registry now, or the source does not have it.
@@ -91,8 +111,12 @@ package struct SchemaWatch: Sendable {
     /// - Parameter connection: the newest one when the source was asked.
     package mutating func settle(_ need: Need, isCopied: Bool, connection: Int = 0, now: Instant) {
         if isCopied {
-            if self.copied.count >= Self.copiedMax { self.copied = [:] }
-            self.copied[need] = connection
+            if self.copiedCount >= Self.copiedMax {
+                self.copied = [:]
+                self.copiedCount = 0
+            }
+            let former = self.copied[need.field, default: [:]].updateValue(connection, forKey: need.name)
+            if former == nil { self.copiedCount += 1 }
         } else {
             self.absent[need.field] = ((self.absent[need.field]?.names ?? []).union([need.name]), now + Self.absence)
         }
