@@ -42,8 +42,6 @@ struct SchemaCheck {
         let isProtobuf: Bool
     }
 
-    /// The bytes of a key or value that are searched for the indexes of its Protobuf message.
-    private static let frameBytesMax = 1024
     /// Each new message of a Protobuf schema, and each refused record, costs a parse if the catalog has dropped the schema.
     private static let repeatedParsesMax = 16
 
@@ -77,7 +75,7 @@ struct SchemaCheck {
             let frame = header ?? bytes
             let name = SchemaFrame.Name(frame, isHeader: header != nil)
             if name != nil, name == lastValid { return true }
-            let type = strategy == .topicName ? nil : self.recordType(name, in: frame)
+            let type = strategy == .topicName ? nil : self.recordType(name, in: frame, of: records)
             if let type, self.stage != .onLoop {
                 if validTypes.contains(type) { return true }
                 if !seen.insert(type.key).inserted, !self.catalog.hasParsed(type.key, in: self.registry) {
@@ -128,14 +126,17 @@ struct SchemaCheck {
 
     /// Nil if the schema is unknown or the frame is malformed. It parses no schema.
     ///
-    /// - Parameter frame: the key, the value or the header that begins with `name`.
-    private func recordType(_ name: SchemaFrame.Name?, in frame: UnsafeRawBufferPointer) -> RecordType? {
-        guard let name, let key = self.registry.key(of: name), let format = self.registry[key]?.format else {
-            return nil
-        }
-        let start = ByteSlice(copying: UnsafeRawBufferPointer(rebasing: frame.prefix(Self.frameBytesMax)))
+    /// - Parameter frame: the key, the value or the header that begins with `name`. It points into `records`.
+    private func recordType(_ name: SchemaFrame.Name?, in frame: UnsafeRawBufferPointer, of records: ByteSlice)
+        -> RecordType?
+    {
+        guard let name, let key = self.registry.key(of: name), let format = self.registry[key]?.format,
+            let address = frame.baseAddress
+        else { return nil }
+        let start = records.pointer.distance(to: address)
+        let bytes = records[start..<start + frame.count]
         do {
-            guard let content = try SchemaFrame(start, header: start)?.content(format) else { return nil }
+            guard let content = try SchemaFrame(bytes, header: bytes)?.content(format) else { return nil }
             return RecordType(name: name, key: key, message: content.message, isProtobuf: format == .protobuf)
         } catch {
             return nil
