@@ -24,8 +24,8 @@ struct ReadRoute: Sendable {
     private let valueTests, keyTests: Parameter<[String]>
     private let keyType, valueType: Parameter<PartType>
     private let columns: Parameter<[FieldPath]>
-    private let isReadable: Parameter<Bool>
-    private let searchesReadable: Parameter<Bool?>
+    private let style: Parameter<RecordStyle>
+    private let searchStyle: Parameter<RecordStyle?>
     private let decoding: Parameter<DecodedPart.Form>
     private let parts: Parameter<[RecordFilter.Part]>
     private let isOrdered, ignoresCase, readsCommitted, isBase64: Parameter<Bool>
@@ -90,12 +90,12 @@ struct ReadRoute: Sendable {
         self.columns = r.query("column", path.list(1...20), default: [], "A field of the value to return as text.")
         self.keyType = r.query("key_as", .cases(), default: .auto, "How to read keys; default: auto.")
         self.valueType = r.query("value_as", .cases(), default: .auto, "How to read values; default: auto.")
-        self.isReadable = r.query(
-            "style", .oneOf(["standard": false, "readable": true]), default: false,
+        let styles = Input<RecordStyle>.oneOf(["standard": .standard, "readable": .readable])
+        self.style = r.query(
+            "style", styles, default: .standard,
             "readable has decimals, dates, times and UUIDs as people write them; default: standard.")
-        self.searchesReadable = r.query(
-            "search_style", optional: .oneOf(["standard": false, "readable": true]),
-            "The JSON that text, regex and key search; default: the same as style.")
+        self.searchStyle = r.query(
+            "search_style", optional: styles, "The JSON that text, regex and key search; default: the same as style.")
         self.decoding = r.query(
             "decode", .cases(), default: .json, "How data with a schema is returned; default: json.")
         self.parts = r.query(
@@ -149,7 +149,7 @@ struct ReadRoute: Sendable {
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
         let page = PageDecoder(
-            filter: filter, form: call[self.decoding], style: call[self.isReadable] ? .readable : .standard,
+            filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
         if read.records.contains(where: page.hasWork) {
             await schemas.catchUp(with: read.records)
@@ -169,7 +169,7 @@ struct ReadRoute: Sendable {
         filter.until = call[self.until]
         filter.firstOffset = call[self.offset] ?? 0
         filter.key = call[self.key].map { Array($0.utf8) }
-        filter.style = (call[self.searchesReadable] ?? call[self.isReadable]) ? .readable : .standard
+        filter.style = call[self.searchStyle] ?? call[self.style]
         let onKeys = try Self.condition(call[self.keyTests], field: "key_where")
         let onValues = try Self.condition(call[self.valueTests], field: "where")
         let needsFields = filter.key != nil || onKeys != nil || onValues != nil || !call[self.columns].isEmpty
