@@ -138,6 +138,16 @@ def test_a_path_is_found_in_plain_json_and_in_the_schema_of_another_subject(clus
     assert consumed(cluster, name, "--where", "refund == 5") == ['{"refund":5}']
 
 
+def test_a_path_that_only_a_later_page_has_gets_a_warning_and_is_found(cluster):
+    name, _ = orders_topic(cluster, "avro")
+    produce(cluster.client, name, ['{"names":5}'])
+    first, *later = pages(cluster, name, column="names", limit=1)
+    warning = "So far, no schema of the topic has the field names; the nearest is name"
+    assert first["warning"] == warning
+    assert [record["columns"] for page in later for record in page["records"]] == [[None], [None], ["5"]]
+    assert get(cluster, "records", topic=name, where="names == 5", until_offset=3, wait_ms=1)["warning"] == warning
+
+
 def test_data_without_a_schema_is_read_as_the_given_type(cluster):
     name, identifier = topic(cluster), uuid.uuid4()
     produce(cluster.client, name, [{"key": struct.pack(">q", 42), "value": identifier.bytes},

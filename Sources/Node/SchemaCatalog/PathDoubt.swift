@@ -26,7 +26,7 @@ package final class PathDoubt: Sendable {
         self.state = Mutex(State(check: check))
     }
 
-    /// Why the search is refused: it has met records with schemas, and no record that could have a path.
+    /// The message about a path, if the search has met records with schemas, and no record that could have a path.
     package var problem: String? { self.state.withLock { $0.schemas.isEmpty ? nil : $0.check }?.problem }
 
     /// Takes note of a record that the search has read, whether or not it matches.

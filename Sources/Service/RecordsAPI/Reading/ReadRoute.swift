@@ -37,6 +37,7 @@ struct ReadRoute: Sendable {
         var stop: TopicRead.Stop
         var scan: BatchScan
         var readers: [PartitionReader]
+        var warning: String?
 
         /// Replaces the records by their first ones, and moves the cursor back to the others.
         mutating func keep(only first: [FoundRecord]) {
@@ -143,11 +144,10 @@ struct ReadRoute: Sendable {
         let stop = try await read.run(waiting: .milliseconds(Int64(call[self.waitMs])))
         let failures = read.readers.compactMap(\.failure)
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
-        for doubt in read.scan.filter.doubts {
-            if let problem = doubt.problem { throw APIError.invalid(problem, field: doubt.origin) }
-        }
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
+        let isWholeSearch = stop == .end && failures.isEmpty && call[self.waitMs] == 0 && call[self.start] != .latest
+        outcome.warning = try Self.warning(about: read.scan.filter.doubts, isWholeSearch: isWholeSearch)
         let page = PageDecoder(
             filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
@@ -207,6 +207,18 @@ struct ReadRoute: Sendable {
             if let doubt = PathDoubt(check, origin: field, isKey: search.isKey) { doubts.append(doubt) }
         }
         return doubts
+    }
+
+    /// The warning about the first path that the scanned records lack too.
+    ///
+    /// - Throws: 400 instead if the search has no further records that could have the path.
+    private static func warning(about doubts: [PathDoubt], isWholeSearch: Bool) throws(APIError) -> String? {
+        for doubt in doubts {
+            guard let problem = doubt.problem else { continue }
+            if isWholeSearch { throw APIError.invalid(problem, field: doubt.origin) }
+            return "So far, \(problem)"
+        }
+        return nil
     }
 
     /// The given cursor with the partitions that were added since, or a new one.
@@ -273,5 +285,6 @@ struct ReadRoute: Sendable {
         o.field("stopped", .cases()) { $0.stop }
         o.field("scanned", scanned) { $0.scan }
         o.field("partitions", progress.list) { $0.readers }
+        o.optional("warning", .string, "On a first page: a path that only later records can have.") { $0.warning }
     }
 }
