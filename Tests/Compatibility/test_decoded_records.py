@@ -148,6 +148,21 @@ def test_a_path_that_only_a_later_page_has_gets_a_warning_and_is_found(cluster):
     assert get(cluster, "records", topic=name, where="names == 5", until_offset=3, wait_ms=1)["warning"] == warning
 
 
+def test_a_column_shows_a_field_of_a_date_or_a_decimal(cluster):
+    dated = 'syntax = "proto3"; import "google/type/date.proto"; message Sale { google.type.Date day = 1; google.type.Date due = 2; }'
+    decimal = avro_record({"name": "scale", "type": "int"}, {"name": "value", "type": "bytes"},
+                          name="io.debezium.data.VariableScaleDecimal")
+    priced = avro_record({"name": "total", "type": ["null", json.loads(decimal)]})
+    for kind, schema, data, cells in [
+            ("AVRO", priced, {"total": 125.94}, {"total": "125.94", "total.scale": "2"}),
+            ("PROTOBUF", dated, {"day": {"year": 2027, "month": 1, "day": 4}},
+             {"day": "2027-01-04", "day.year": "2027", "due.year": None})]:
+        name = topic(cluster)
+        post(cluster, name, {"value": {"type": kind, "schema": schema, "data": data}})
+        [record] = get(cluster, "records", topic=name, column=list(cells))["records"]
+        assert record["columns"] == list(cells.values())
+
+
 def test_data_without_a_schema_is_read_as_the_given_type(cluster):
     name, identifier = topic(cluster), uuid.uuid4()
     produce(cluster.client, name, [{"key": struct.pack(">q", 42), "value": identifier.bytes},

@@ -8,13 +8,16 @@ struct AvroDecoder {
     private let types: [AvroType]
     /// Whether logical types are shown as what they stand for, and unions without their wrappers.
     private let isReadable: Bool
+    /// Whether a record with a logical type keeps its fields.
+    private let isExpanded: Bool
     private var reader: PayloadReader
     /// The size at which the JSON writer holds the most output that a record may have.
     private let outputEnd: Int
 
     /// - Parameter outputStart: the number of bytes that the JSON writer holds already.
     init(types: [AvroType], payload: UnsafeRawBufferPointer, style: RecordStyle, outputStart: Int) {
-        self.isReadable = style == .readable
+        self.isReadable = style == .readable || style == .expanded
+        self.isExpanded = style == .expanded
         self.types = types
         self.reader = PayloadReader(payload)
         self.outputEnd = outputStart + SchemaLimits.outputBytesMax
@@ -40,7 +43,9 @@ struct AvroDecoder {
     }
 
     private mutating func value(_ type: Int, depth: Int, into json: inout JSONWriter) throws(PayloadFault) {
-        if self.isReadable, let logical = self.types[type].logical {
+        if self.isReadable, let logical = self.types[type].logical,
+            !self.isExpanded || self.types[type].kind != .record
+        {
             try logical.read(self.types[type].kind, size: self.types[type].size, from: &self.reader).write(to: &json)
             return try self.checkRoom(for: 0, in: json)
         }

@@ -65,6 +65,8 @@ package enum RecordStyle: Sendable {
     case complete
     /// The complete JSON, with each `LogicalValue` as people write it, and without the wrappers of Avro's unions.
     case readable
+    /// The readable JSON, but a date or a decimal that is stored as fields keeps its fields.
+    case expanded
 }
 
 /// A row in the table of a schema's fields.

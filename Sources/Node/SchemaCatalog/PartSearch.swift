@@ -58,19 +58,24 @@ package final class PartSearch: Sendable {
     package func columns(_ paths: [FieldPath], of bytes: ByteSlice?, frame: SchemaFrame?, bytesMax: Int = .max)
         throws(SchemaError) -> [String?]
     {
-        var paths = paths
-        var json: [UInt8] = []
-        if let decoder = self.decoder, let frame {
-            let schema = try decoder.schema(of: frame)
-            let message = try frame.content(schema.format).message
-            paths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
-            json = try decoder.decode(frame, style: .readable).json.get()
-        } else if let bytes, bytes.count <= SchemaLimits.outputBytesMax {
-            json = try self.type.decode(bytes)?.get() ?? bytes.array
-        }
-        return paths.map { path in
+        func cell(_ path: FieldPath, in json: [UInt8]) -> String? {
             path.text(inJSON: json).map { String(decoding: $0.utf8.prefix(bytesMax), as: UTF8.self) }
         }
+        guard let decoder = self.decoder, let frame else {
+            guard let bytes, bytes.count <= SchemaLimits.outputBytesMax else { return paths.map { _ in nil } }
+            let json = try self.type.decode(bytes)?.get() ?? bytes.array
+            return paths.map { cell($0, in: json) }
+        }
+        let schema = try decoder.schema(of: frame)
+        let message = try frame.content(schema.format).message
+        let readablePaths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
+        let readable = try decoder.decode(frame, style: .readable).json.get()
+        let cells = readablePaths.map { cell($0, in: readable) }
+        // A path such as `day.year` leads into a value that the readable style shows in one piece.
+        guard cells.contains(nil), case .success(let expanded) = decoder.decode(frame, style: .expanded).json else {
+            return cells
+        }
+        return zip(cells, readablePaths).map { text, path in text ?? cell(path, in: expanded) }
     }
 
     private func holds(_ condition: FieldCondition, in frame: SchemaFrame, _ decoder: RecordDecoder) throws(SchemaError)
