@@ -342,8 +342,8 @@ let targets: [Target] =
             target(
                 "SchemaCatalog",
                 [
-                    "ApusCore", "AvroFormat", "Digests", "KafkaPrimitives", "KafkaRecords", "ProtobufFormat",
-                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
+                    "ApusCore", "AvroFormat", "Digests", "JSONSchemaFormat", "KafkaPrimitives", "KafkaRecords",
+                    "ProtobufFormat", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
                 ]),
             target(
                 "Coordinators",

@@ -65,14 +65,28 @@ package struct JSONSchema: ParsedSchema {
         ExampleSearch.example(of: self.document.root) ?? .null
     }
 
-    /// Copies one JSON value without its space. It does not validate the value.
+    /// Copies one JSON value without its space. The readable style converts the logical types of Kafka Connect. The value
+    /// is not validated.
     package func decode(
         _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter
     )
         throws(SchemaError)
     {
-        try Payload.checkSize(payload.count)
-        try Payload.copy(payload.withUnsafeBytes { Array($0) }, into: &writer)
+        guard self.document.hasConnectTypes, style == .readable || style == .expanded else {
+            return try Payload.copy(payload, into: &writer)
+        }
+        writer.raw(try ConnectReader.converted(Payload.compact(payload), of: self.document.root, style: style))
+    }
+
+    /// Whether a payload fulfils a condition. The logical types of Kafka Connect are compared by their meaning.
+    ///
+    /// - Throws: the errors of `decode`.
+    package func holds(_ condition: FieldCondition, in payload: ByteSlice) throws(SchemaError) -> Bool {
+        let json = try Payload.compact(payload)
+        guard self.document.hasConnectTypes else { return condition.holds(inJSON: json) }
+        var results: [Bool] = []
+        for test in condition.tests { results.append(try ConnectReader.holds(test, in: json, of: self.document.root)) }
+        return condition.holds { results[$0] }
     }
 
     /// Validates the value and returns it as JSON without space.

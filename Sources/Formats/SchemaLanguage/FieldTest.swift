@@ -151,9 +151,10 @@ package struct FieldTest: Sendable {
         }
     }
 
-    /// Whether the text has the bytes as its code points, as Avro's standard JSON shows them.
+    /// Whether the text is the bytes as a standard JSON shows them: as code points in Avro, and otherwise in Base64.
     private static func spells(_ text: [UInt8], _ bytes: UnsafeRawBufferPointer) -> Bool {
         String(decoding: text, as: UTF8.self).unicodeScalars.elementsEqual(bytes) { $0.value == UInt32($1) }
+            || Base64.decode(text)?.elementsEqual(bytes) == true
     }
 
     private static func compare<Number: Comparable>(_ left: Number?, _ right: Number?) -> Int? {

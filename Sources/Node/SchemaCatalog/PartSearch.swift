@@ -1,4 +1,5 @@
 import AvroFormat
+import JSONSchemaFormat
 package import KafkaPrimitives
 package import KafkaRecords
 import ProtobufFormat
@@ -101,7 +102,7 @@ package final class PartSearch: Sendable {
         case .protobuf(let file):
             let (message, payload) = try frame.content(.protobuf)
             return try file.holds(condition, in: payload, as: message)
-        case .json: return condition.holds(inJSON: try decoder.decode(frame).json.get())
+        case .json(let schema): return try schema.holds(condition, in: frame.content(.json).payload)
         }
     }
 }

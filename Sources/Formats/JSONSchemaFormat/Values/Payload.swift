@@ -1,9 +1,10 @@
 import ApusCore
+import KafkaPrimitives
 import SchemaLanguage
 
 /// Converts the JSON of a record within `SchemaLimits`.
 enum Payload {
-    private struct Failure: JSONFailure {
+    struct Failure: JSONFailure {
         let error: SchemaError
 
         init(_ error: SchemaError) { self.error = error }
@@ -22,8 +23,9 @@ enum Payload {
     }
 
     /// Builds no tree, so a large record needs little memory.
-    static func copy(_ bytes: [UInt8], into writer: inout JSONWriter) throws(SchemaError) {
-        var reader = JSONReader<Failure>(bytes, dialect: .deep)
+    static func copy(_ payload: ByteSlice, into writer: inout JSONWriter) throws(SchemaError) {
+        try Self.checkSize(payload.count)
+        var reader = JSONReader<Failure>(payload.array, dialect: .deep)
         var budget = Budget.values
         let start = writer.bytes.count
         do {
@@ -34,6 +36,13 @@ enum Payload {
         }
         // An escape such as `\t` grows when it is written.
         try Self.checkSize(writer.bytes.count - start)
+    }
+
+    /// The JSON of a payload without its space.
+    static func compact(_ payload: ByteSlice) throws(SchemaError) -> [UInt8] {
+        var writer = JSONWriter()
+        try Self.copy(payload, into: &writer)
+        return writer.bytes
     }
 
     static func bytes(of value: ExactJSON) throws(SchemaError) -> [UInt8] {

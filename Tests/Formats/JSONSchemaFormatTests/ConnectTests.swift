@@ -1,0 +1,68 @@
+import ApusCore
+import JSONSchemaFormat
+import KafkaPrimitives
+import SchemaLanguage
+import Testing
+
+@Suite("The logical types of Kafka Connect")
+struct ConnectTests {
+    private static let decimal =
+        "{'type':'string','title':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'2'}}"
+    private static let sale = """
+        {'properties':{'total':{'oneOf':[{'type':'null'},\(ConnectTests.decimal)]},
+        'either':{'anyOf':[{'type':'string'},\(ConnectTests.decimal)]},
+        'fees':{'additionalProperties':{'items':\(ConnectTests.decimal)}},
+        'rate':{'title':'io.debezium.data.VariableScaleDecimal'},'day':{'title':'io.debezium.time.Date'},
+        'at':{'title':'org.apache.kafka.connect.data.Timestamp'},'before':{'$ref':'#'}}}
+        """
+
+    private func shown(_ record: String, _ style: RecordStyle, by parsed: JSONSchema) throws -> String {
+        var writer = JSONWriter()
+        try parsed.decode(ByteSlice(Array(json(record).utf8)), as: .first, style: style, into: &writer)
+        return String(decoding: writer.bytes, as: UTF8.self)
+    }
+
+    @Test(
+        "The readable style shows what a value means, and the standard style what is stored",
+        arguments: [
+            ("{'total':'MTI=','note':'MTI='}", "{'total':125.94,'note':'MTI='}"),
+            ("{'fees':{'a':['/w==','AfQ=']}}", "{'fees':{'a':[-0.01,5.00]}}"),
+            ("{'rate':{'scale':3,'value':'MTI='}}", "{'rate':12.594}"),
+            ("{'before':{'day':20822},'at':1}", "{'before':{'day':'2027-01-04'},'at':'1970-01-01T00:00:00.001Z'}"),
+        ])
+    func styles(stored: String, readable: String) throws {
+        let parsed = try schema(Self.sale)
+        #expect(try self.shown(stored, .readable, by: parsed) == json(readable))
+        #expect(try self.shown(stored, .standard, by: parsed) == json(stored))
+    }
+
+    @Test(
+        "A value stays as it is stored if it does not fit its type, or if two branches allow it",
+        arguments: [
+            "{'total':null}", "{'total':1.50}", "{'total':''}", "{'total':'?'}", "{'either':'MTI='}",
+            "{'rate':{'scale':3}}", "{'day':1.5}", "{'day':9223372036854775807}", "{'day':-9223372036854775808}",
+        ])
+    func unchanged(stored: String) throws {
+        #expect(try self.shown(stored, .readable, by: schema(Self.sale)) == json(stored))
+    }
+
+    @Test("The expanded style keeps the fields of a decimal, also in an imported schema")
+    func expanded() throws {
+        let parsed = try schema("{'$ref':'sale'}", imports: ["sale": schema(Self.sale)])
+        let text = try self.shown("{'total':'MTI=','rate':{'scale':3,'value':'MTI='}}", .expanded, by: parsed)
+        #expect(text == json("{'total':125.94,'rate':{'scale':3,'value':'MTI='}}"))
+    }
+
+    @Test(
+        "A condition takes the meaning of a value, or its stored form",
+        arguments: [
+            ("total < 100", false), ("total == 125.94", true), ("total < 125.94000000000000000001", true),
+            ("total == 'MTI='", true), ("fees.a < 0", true), ("rate > 12.5 and rate.scale == 3", true),
+            ("day > '2027-01-04'", false), ("day == '2027-01-04'", true), ("day == 20822", true), ("at != 0", false),
+        ])
+    func conditions(condition: String, holds: Bool) throws {
+        let record = "{'total':'MTI=','fees':{'a':['/w==','AfQ=']},'rate':{'scale':3,'value':'MTI='},'day':20822}"
+        let payload = ByteSlice(Array(json(record).utf8))
+        #expect(try schema(Self.sale).holds(FieldCondition(json(condition)), in: payload) == holds)
+    }
+}
