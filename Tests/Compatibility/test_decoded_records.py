@@ -163,6 +163,18 @@ def test_a_column_shows_a_field_of_a_date_or_a_decimal(cluster):
         assert record["columns"] == list(cells.values())
 
 
+def test_avro_is_produced_from_values_as_people_write_them(cluster):
+    name = topic(cluster)
+    types = {"total": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+             "day": {"type": "int", "logicalType": "date"}, "at": {"type": "long", "logicalType": "timestamp-millis"}}
+    schema = avro_record(*({"name": field, "type": kind} for field, kind in types.items()))
+    sale = {"total": 125.94, "day": "2027-01-04", "at": "2027-01-04T10:30:00.001Z"}
+    sales = [sale, sale | {"total": 125.945}, sale | {"at": "2027-01-04T10:30:00"}]
+    results = post(cluster, name, *({"value": {"type": "AVRO", "schema": schema, "data": data}} for data in sales))
+    assert [result["error_code"] == 200 for result in results] == [True, False, False]
+    assert [each["data"] for each in decoded(cluster, name, style="readable")] == [sale]
+
+
 def test_data_without_a_schema_is_read_as_the_given_type(cluster):
     name, identifier = topic(cluster), uuid.uuid4()
     produce(cluster.client, name, [{"key": struct.pack(">q", 42), "value": identifier.bytes},
