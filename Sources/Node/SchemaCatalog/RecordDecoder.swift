@@ -94,7 +94,7 @@ package final class RecordDecoder: Sendable {
     private func entry(for frame: SchemaFrame) throws(SchemaError) -> Entry {
         let use = Use(name: frame.name, isKey: frame.isKey)
         if let entry = self.known.withLock({ $0[use] }) { return entry }
-        let source = try self.find(frame.name, Subject(name: self.topic + (frame.isKey ? "-key" : "-value")))
+        let source = try self.find(frame.name, Subject(topic: self.topic, isKey: frame.isKey))
         let entry = Entry(
             id: source.key.id, version: source.version, schema: try self.catalog.schema(source.key, in: source.registry)
         )
@@ -105,6 +105,11 @@ package final class RecordDecoder: Sendable {
         }
         return entry
     }
+}
+
+extension Subject {
+    /// The subject of a topic's keys or values under TopicNameStrategy.
+    package init(topic: String, isKey: Bool) { self.init(name: topic + (isKey ? "-key" : "-value")) }
 }
 
 extension Record {

@@ -14,6 +14,13 @@ extension Registry {
         }
     }
 
+    /// Whether a copy of the registry can trust the schema that it has found for a record of a subject. An old copy may have
+    /// an id in the default context, and still lack the version that gives the id its meaning in another context.
+    package func isCertain(_ key: SchemaKey, for name: SchemaFrame.Name, near hint: Subject) -> Bool {
+        guard case .id = name, hint.context == Subject.defaultContext, !hint.isWholeContext else { return true }
+        return self.has(id: key.id, under: hint.in(key.context))
+    }
+
     /// The newest version whose metadata has all the properties.
     ///
     /// - Throws: a `SchemaError` if the subject has too much metadata to search.

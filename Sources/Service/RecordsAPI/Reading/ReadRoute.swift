@@ -121,7 +121,7 @@ struct ReadRoute: Sendable {
             throw APIError.invalid("cannot be latest together with offset or time", field: "from")
         }
         var cursor = try await self.cursor(topic, call)
-        let filter = try await self.filter(topic.name, call, schemas)
+        let filter = try self.filter(topic.name, call, schemas)
         var form = FoundRecord.Form()
         form.decodes = schemas.isEnabled && (call[self.decoding] != .none || !call[self.columns].isEmpty)
         form.keepsKeys = filter.keys.type != .auto
@@ -136,7 +136,7 @@ struct ReadRoute: Sendable {
         var read = TopicRead(
             leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
             readers: cursor.positions.map { PartitionReader($0, isBackward: scan.isBackward, fetchBytes: fetchBytes) })
-        read.scan.filter.doubts = try await self.doubts(about: read, topic: topic.name, call, schemas)
+        try await self.prepareSchemas(for: &read, topic: topic.name, call, schemas)
         try await read.seek(
             ReadBounds(
                 start: call[self.start], offset: call[self.offset], time: call[self.time],
@@ -152,7 +152,7 @@ struct ReadRoute: Sendable {
             filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
         if read.records.contains(where: page.hasWork) {
-            await schemas.catchUp(with: read.records)
+            await schemas.catchUp(with: read.records, of: topic.name, call)
             let decoded = try await read.compute { [records = read.records] in
                 page.decoded(records) { call.admin.cluster.now }
             }
@@ -161,7 +161,7 @@ struct ReadRoute: Sendable {
         return outcome
     }
 
-    private func filter(_ topic: String, _ call: Call, _ schemas: RegistryAccess) async throws -> RecordFilter {
+    private func filter(_ topic: String, _ call: Call, _ schemas: RegistryAccess) throws -> RecordFilter {
         var filter = try RecordFilter(
             text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
         )
@@ -173,7 +173,6 @@ struct ReadRoute: Sendable {
         let onKeys = try Self.condition(call[self.keyTests], field: "key_where")
         let onValues = try Self.condition(call[self.valueTests], field: "where")
         let needsFields = filter.key != nil || onKeys != nil || onValues != nil || !call[self.columns].isEmpty
-        if needsFields { await schemas.catchUp() }
         let decoder = call[self.decoding] != .none || needsFields ? schemas.decoder(for: topic, call) : nil
         filter.keys = PartSearch(isKey: true, type: call[self.keyType], condition: onKeys, decoder: decoder)
         filter.values = PartSearch(isKey: false, type: call[self.valueType], condition: onValues, decoder: decoder)
@@ -187,6 +186,17 @@ struct ReadRoute: Sendable {
         } catch {
             throw .invalid(error.message, field: field)
         }
+    }
+
+    /// Checks the paths, and lets the scan see the schemas that were registered before its records were written.
+    private func prepareSchemas(for read: inout TopicRead, topic: String, _ call: Call, _ schemas: RegistryAccess)
+        async throws
+    {
+        guard read.scan.filter.decodes || !call[self.columns].isEmpty else { return }
+        let isReachable = await schemas.catchUp()
+        read.scan.filter.doubts = try await self.doubts(about: read, topic: topic, call, schemas)
+        // Further questions to a silent leader would use up the time of the scan.
+        if isReachable, read.scan.filter.decodes { read.beforeScan = { _ = await schemas.catchUp() } }
     }
 
     /// The paths that no subject of the topic has. Only the first page of a search is checked.

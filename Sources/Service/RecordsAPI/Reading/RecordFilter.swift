@@ -72,10 +72,13 @@ package struct RecordFilter: Sendable {
 
     private var usesSchemas: Bool { self.keys.decoder != nil || self.values.decoder != nil }
 
+    /// Whether a scan looks up the schemas of records.
+    var decodes: Bool { self.usesSchemas && self.isSelective || !self.doubts.isEmpty }
+
     /// Whether one record can take seconds.
     var mayBeSlow: Bool {
         if case .expression = self.pattern { return true }
-        return self.hasCondition || !self.doubts.isEmpty || (self.usesSchemas || self.hasType) && self.isSelective
+        return self.hasCondition || self.decodes || self.hasType && self.isSelective
     }
 
     /// False if none of the decompressed records of a batch can match.

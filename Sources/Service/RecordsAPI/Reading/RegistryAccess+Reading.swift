@@ -12,13 +12,21 @@ extension RegistryAccess {
     /// How many uses of a schema are tried for a link. A popular schema has very many.
     private static var usesMax: Int { 100 }
 
-    /// A schema that was just registered must not count as missing.
+    /// A schema that was just registered must not count as missing, or be taken for the default context's schema with its id.
     /// Returns false if that cannot be ruled out.
     @discardableResult
-    func catchUp(with records: [FoundRecord]) async -> Bool {
+    func catchUp(with records: [FoundRecord], of topic: String, _ call: Call) async -> Bool {
         let copy = self.copy
-        let names = Set(records.flatMap { [$0.key?.frame?.name, $0.value?.frame?.name] }.compactMap(\.self))
-        return names.contains { copy.key(of: $0) == nil } ? await self.catchUp() : true
+        for isKey in [true, false] {
+            let subject = Subject(topic: topic, isKey: isKey)
+            let names: [SchemaFrame.Name] = records.compactMap { (isKey ? $0.key : $0.value)?.frame?.name }
+            for name in Set(names) {
+                guard let key = call.key(of: name, near: subject, in: copy),
+                    copy.isCertain(key, for: name, near: subject)
+                else { return await self.catchUp() }
+            }
+        }
+        return true
     }
 
     /// Decodes with the schemas that the caller may read; nil if the registry is off.

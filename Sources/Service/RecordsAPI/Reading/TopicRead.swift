@@ -19,6 +19,8 @@ struct TopicRead {
     var readers: [PartitionReader]
     /// The read ends when its records have this size.
     var bytesMax = FoundRecord.responseBytesMax
+    /// Runs after a fetch that has brought records, and before they are scanned.
+    var beforeScan: (@Sendable () async -> Void)?
     private(set) var records: [FoundRecord] = []
     private var recordBytes = 0
     private var isThrottled = false
@@ -184,6 +186,11 @@ struct TopicRead {
     }
 
     private mutating func take(_ answers: [(index: Int, answer: FetchResponse.PartitionData)]) async throws {
+        let hasRecords = answers.contains { entry in
+            guard case .bytes(let bytes) = entry.answer.records else { return false }
+            return !bytes.isEmpty
+        }
+        if hasRecords { await self.beforeScan?() }
         let work: @Sendable () -> (BatchScan, [PartitionReader]) = { [scan, readers] in
             var (scan, readers, scratch) = (scan, readers, CompressionScratch())
             for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
