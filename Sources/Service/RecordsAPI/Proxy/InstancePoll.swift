@@ -188,7 +188,7 @@ struct InstancePoll: Sendable {
         read.bytesMax = min(polled.bytesLeft, read.bytesMax)
         _ = try await read.run(waiting: wait)
 
-        let isCurrent = await self.schemas.catchUp(with: read.records)
+        let isCurrent = await self.schemas.catchUp(with: read.records, of: topic.name, self.call)
         let work: @Sendable () -> Converted = { [records = read.records, before = polled] in
             self.convert(records, of: topic.name, after: before)
         }
