@@ -249,6 +249,24 @@ def test_what_does_not_decode_stays_bytes_and_a_header_can_name_the_schema(clust
     assert found(cluster, name, where='name == "Zoë"', offset=2) == [2]
 
 
+def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_writes_the_topic(cluster):
+    name = topic(cluster)
+    subject, body = f":.{name}:{name}-value", {"schema": avro_record({"name": "refunded", "type": "int"})}
+    allow(cluster, ResourceType.TOPIC, subject.removesuffix("-value"), AclOperation.WRITE)
+    wait_until(lambda: call(cluster, "POST", f"/subjects/{subject}/versions", body, "alice")[0] == 200, 20, "the ACL applies")
+    known = call(cluster, "GET", f"/subjects/{subject}/versions/1")[1]["id"]
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 100)])
+
+    def uses():
+        answers = [decoded(cluster, name), call(cluster, "GET", f"/schemas/ids/{known}", subject=f"{name}-value"),
+                   call(cluster, "GET", f"/subjects/{name}-value/versions/1"), call(cluster, "POST", f"/subjects/{name}-value", body)]
+        return ["refunded" in json.dumps(answer) for answer in answers]
+
+    assert uses() == [False] * 4
+    allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
+    wait_until(lambda: all(uses()), 20, "the subject of the topic's writer counts")
+
+
 def test_a_schema_that_the_user_may_not_read_neither_decodes_nor_matches(cluster):
     name, owner = topic(cluster), topic(cluster)
     schema = avro_record({"name": "salary", "type": "long"})
