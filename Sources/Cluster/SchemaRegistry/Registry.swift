@@ -109,6 +109,13 @@ package struct Registry: Sendable {
     /// In ascending order, including deleted ones.
     package func versions(of subject: Subject) -> [SubjectVersion] { self.states[subject]?.versions ?? [] }
 
+    /// The account that has registered the oldest version; nil for an operator, and for a subject without versions.
+    package func creator(of subject: Subject) -> Account? {
+        guard let oldest = self.versions(of: subject).first else { return nil }
+        let owner = self.usage.owner(of: .version(VersionKey(subject, oldest.number)))
+        return owner.isEmpty ? nil : Account(of: owner)
+    }
+
     /// The subject that a read means: `subject` if it has versions and is readable, or else the first such subject of the same
     /// name in another context. Without either, it is `subject`.
     package func resolve(_ subject: Subject, isReadable: (Subject) -> Bool) -> Subject {

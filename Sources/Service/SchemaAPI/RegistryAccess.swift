@@ -69,7 +69,11 @@ package struct RegistryAccess: Sendable {
     ) {
         try self.requireEnabled()
         func key(in registry: Registry) -> SchemaKey? { call.key(of: name, near: hint, in: registry) }
-        let copy = self.copy
+        var copy = self.copy
+        if let key = key(in: copy), !copy.isCertain(key, for: name, near: hint) {
+            await self.catchUp()
+            copy = self.copy
+        }
         if let key = key(in: copy), call.mayRead(key, near: hint, in: copy) { return (key, copy) }
         var registry = try await self.current(call)
         if key(in: registry) == nil { registry = try await self.current(call, isConfirmed: true) }
@@ -85,12 +89,6 @@ package struct RegistryAccess: Sendable {
         key: SchemaKey, registry: Registry
     ) {
         try self.requireEnabled()
-        // An old copy may have the id in the default context, and still lack the subject in another context.
-        if case .id(let id) = name, hint.context == Subject.defaultContext, !hint.isWholeContext,
-            let key = self.copy.key(ofID: id, near: hint), !self.copy.has(id: id, under: hint.in(key.context))
-        {
-            await self.catchUp()
-        }
         let copy = self.copy
         // The check of a popular schema may visit thousands of subjects, so it leaves the loop.
         if let key = copy.key(of: name, near: hint), key.context != hint.context || !copy.hasFewUses(key) {
@@ -277,11 +275,11 @@ extension Call {
 
     /// The schema that a record of a subject names. The caller may still lack the right to read the schema.
     ///
-    /// An id of another context counts only with Describe on the subject there. A reference is not enough, because any
+    /// An id of another context counts only if `mayMean` accepts its subject. A reference is not enough, because any
     /// account that shares a topic with the caller could add a reference.
     package func key(of name: SchemaFrame.Name, near hint: Subject, in registry: Registry) -> SchemaKey? {
         registry.key(of: name, near: hint) { key in
-            if case .id = name { return self.allows(.describe, on: hint.in(key.context)) }
+            if case .id = name { return self.mayMean(hint.in(key.context), in: registry) }
             return self.mayRead(key, near: hint, in: registry)
         }
     }
@@ -303,7 +301,7 @@ extension Call {
                 self.mayRead($0, near: subject, in: registry)
             }
         }
-        let subject = registry.resolve(given) { self.allows(.describe, on: $0) || $0 == given && isReferenced($0) }
+        let subject = registry.resolve(given) { self.mayMean($0, in: registry) || $0 == given && isReferenced($0) }
         if self.allows(.describe, on: subject) || !isReferenced(subject) { try self.require(.describe, on: subject) }
         let version = try registry.version(number, of: subject, orDeleted: orDeleted)
         guard let document = registry.document(version, of: subject) else { throw RegistryError.missing(subject) }

@@ -167,7 +167,7 @@ struct SubjectRoutes: Sendable {
             let given = call[subject]
             let registry = try await self.access.current(call)
             let name =
-                searchesContexts ? registry.resolve(given, isReadable: { call.allows(.describe, on: $0) }) : given
+                searchesContexts ? registry.resolve(given, isReadable: { call.mayMean($0, in: registry) }) : given
             try call.requireToRefer(call[body].schema, from: name)
             let candidate = try await call.compute {
                 try Candidate(call[body].schema, for: name, normalizes: call[normalize], registry, self.access.catalog)
