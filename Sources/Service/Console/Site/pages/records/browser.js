@@ -125,6 +125,7 @@ function results(view, topic, reader) {
   const more = button(records.length > 0 ? "Load more" : "Continue", () => reader.read(), { kind: "small" });
   return [
     h("div.slot", error && notice("bad", error.message)),
+    h("div.slot", reader.warning && notice("warn", reader.warning)),
     h(
       "div.slot",
       failed.length > 0 &&

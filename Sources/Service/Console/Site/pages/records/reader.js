@@ -86,6 +86,8 @@ export class RecordReader {
   failedPartitions = [];
   /** @type {ApiError | null} */
   error = null;
+  /** About an unknown path. It holds until a later page has records. @type {string | undefined} */
+  warning;
   scanned = { records: 0, bytes: 0 };
   isDone = false;
   hasSkipped = false;
@@ -198,6 +200,7 @@ export class RecordReader {
     this.#cursor = page.cursor;
     this.scanned.records += Number(page.scanned.records);
     this.scanned.bytes += Number(page.scanned.bytes);
+    if (page.warning || page.records.length > 0) this.warning = page.warning;
     this.failedPartitions = page.partitions.filter(({ error }) => error);
     return page;
   }
