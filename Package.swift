@@ -593,7 +593,7 @@ let targets: [Target] =
                     "ApusCore", "Authorization", "Configuration", "EventLoop", "FileSystem", "Groups",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
-                    "StoredObjects", "ClientMetrics", "Protobuf", "AvroFormat", "ProtobufFormat",
+                    "StoredObjects", "ClientMetrics", "Protobuf", "AvroFormat", "JSONSchemaFormat", "ProtobufFormat",
                     "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),

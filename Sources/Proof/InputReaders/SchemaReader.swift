@@ -1,5 +1,6 @@
 import ApusCore
 import AvroFormat
+import JSONSchemaFormat
 import KafkaPrimitives
 import ProtobufFormat
 import SchemaCatalog
@@ -58,6 +59,7 @@ enum SchemaReader {
             if case .avro(let avro) = schema { _ = payload.withUnsafeBytes { avro.search(for: test).holds(in: $0) } }
         }
         if case .success = decoded { _ = parsed.holds(inJSON: writer.bytes) }
+        if case .json(let json) = schema { _ = Result { try json.holds(parsed, in: ByteSlice(payload)) } }
     }
 
     /// Shape: keys and values in turn, each ended by the byte 255. They are read as records of `__apus_schemas` and of `_schemas`.
