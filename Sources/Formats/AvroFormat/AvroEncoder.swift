@@ -250,7 +250,10 @@ struct AvroEncoder: ~Copyable {
         guard text.unicodeScalars.allSatisfy({ $0.value <= 0xFF }) else {
             throw SchemaError(.invalidData, "bytes must be written as code points from 0 to 255")
         }
-        return text.unicodeScalars.map { UInt8($0.value) }
+        let bytes = text.unicodeScalars.map { UInt8($0.value) }
+        // Other registries accept a default such as "0.00".
+        if !self.isDefault { try self.types[type].checkDecimal(bytes, &self.steps) }
+        return bytes
     }
 
     private mutating func append(_ bytes: [UInt8]) throws(SchemaError) {

@@ -57,6 +57,21 @@ extension AvroType {
         return .number(String(count))
     }
 
+    /// Refuses bytes that a decimal cannot have. Such bytes are usually a number in quotes.
+    func checkDecimal(_ bytes: [UInt8], _ budget: inout Budget) throws(SchemaError) {
+        guard case .decimal? = self.logical else { return }
+        let advice = "a string stands for the stored bytes, so write the decimal as a number without quotes"
+        guard self.kind != .fixed || bytes.count == self.size else {
+            throw SchemaError(.invalidData, "\(self.summary) has \(self.size) bytes, not \(bytes.count); \(advice)")
+        }
+        guard let precision = self.precision, precision > 0 else { return }
+        let digitCount = LogicalValue.digitCount(ofUnscaled: bytes)
+        try budget.spend(digitCount * digitCount / 512)
+        guard Int64(digitCount) <= precision else {
+            throw SchemaError(.invalidData, "the value has more than \(precision) digits; \(advice)")
+        }
+    }
+
     private var hasReadableSize: Bool { self.kind != .fixed || (1...LogicalValue.decimalBytesMax).contains(self.size) }
 
     private func decimal(_ text: String, _ budget: inout Budget) throws(SchemaError) -> ExactJSON {
@@ -84,7 +99,9 @@ extension AvroType {
             writer.writeVarint(scale)
             return Self.codePoints(writer.withUnsafeBytes { Array($0) })
         }
-        // The encoder refuses a number that is too long for a fixed.
+        guard self.kind != .fixed || bytes.count <= self.size else {
+            throw SchemaError(.invalidData, "\(text.excerpt) does not fit into \(self.size) bytes")
+        }
         let padding = [UInt8](repeating: number.sign < 0 ? 0xFF : 0, count: max(0, self.size - bytes.count))
         return Self.codePoints(padding + bytes)
     }

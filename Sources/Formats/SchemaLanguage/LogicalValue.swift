@@ -80,6 +80,14 @@ package enum LogicalValue {
         }
     }
 
+    /// The number of digits of a big-endian integer in two's complement. Beyond `decimalBytesMax`, it is a lower bound.
+    package static func digitCount(ofUnscaled bytes: [UInt8]) -> Int {
+        let isNegative = (bytes.first ?? 0) >= 0x80
+        let padding: UInt8 = isNegative ? 0xFF : 0
+        let significant: ArraySlice<UInt8> = bytes.drop { $0 == padding }.prefix(Self.decimalBytesMax)
+        return significant.withUnsafeBytes { Self.magnitude(of: $0, isNegative: isNegative).utf8.count }
+    }
+
     private static func text(ofDecimal bytes: UnsafeRawBufferPointer, scale: Int) -> String? {
         guard bytes.count <= Self.decimalBytesMax, Int32(exactly: scale) != nil else { return nil }
         let isNegative = (bytes.first ?? 0) >= 0x80

@@ -57,6 +57,19 @@ private func decimal(scale: Int) -> String { "{'type':'bytes','logicalType':'dec
         #expect(throws: invalidData) { try schema(decimal(scale: 2)).encoded(number) }
     }
 
+    @Test("Refuses bytes beyond the precision of a decimal, except in a default")
+    func refusesBytes() throws {
+        let small = "{'type':'bytes','logicalType':'decimal','precision':2}"
+        let parsed = try schema(small)
+        #expect(try parsed.encoded("'c'") == [99])
+        #expect(try parsed.encoded(#"'ÿÿ\u009d'"#) == [0xFF, 0xFF, 0x9D])
+        for text in ["d", #"\u009c"#, #"ÿ\u0000"#, "125.94", String(repeating: "1", count: 200)] {
+            #expect(throws: invalidData) { try parsed.encoded("'\(text)'") }
+        }
+        #expect(try schema("[\(small),'string']").encoded("'d'") == [2, 2, 100])
+        #expect(try schema(record("R", "a:\(small),'default':'d'")).encoded("{}") == [2, 100])
+    }
+
     @Test(
         "Refuses a time that it would have to round or guess",
         arguments: [
