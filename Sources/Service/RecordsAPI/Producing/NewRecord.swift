@@ -22,6 +22,9 @@ struct NewRecord: Sendable {
         var bytes: [UInt8]
         /// Set while the bytes are JSON that a schema has yet to encode.
         var choice: SchemaChoice?
+        /// The `data` as it was written, while `DefaultType` has yet to choose its type. Until then, the format is
+        /// `binary` if the data is valid Base64.
+        var untypedJSON: [UInt8]?
         var schemaID: Int32?
         var origin: SchemaOrigin?
     }
@@ -108,7 +111,7 @@ extension NewRecord {
             [
                 .init(
                     "type", Self.format.schema, isRequired: false,
-                    summary: "Default: that of the schema, or BINARY without one."),
+                    summary: "Default: the type of the named schema or of the topic's subject, or else BINARY."),
                 .init("data", .anything, isRequired: false, summary: "Base64, a string, or any JSON; or null."),
                 .init("schema_id", Self.number.schema, isRequired: false),
                 .init(
@@ -179,14 +182,26 @@ extension NewRecord {
         if choice.text != nil { choice.version = nil }
         if choice.subject != nil { choice.strategy = nil }
         if let early {
+            if format == nil, !namesSchema { return Self.untyped(early) }
             var again = BodyReader(early)
-            do { payload = try Self.data(&again, format ?? (namesSchema ? .json : .binary)) } catch {
+            do { payload = try Self.data(&again, format ?? .json) } catch {
                 throw error.inside("data")
             }
         }
         choice.format = format?.schemaFormat
         if namesSchema || choice.format != nil { payload?.choice = choice }
         return payload
+    }
+
+    private static func untyped(_ json: [UInt8]) -> Payload? {
+        var reader = BodyReader(json)
+        do {
+            var payload = try Self.data(&reader, .binary)
+            payload?.untypedJSON = json
+            return payload
+        } catch {
+            return Payload(format: .json, bytes: json, untypedJSON: json)
+        }
     }
 
     static func data(_ reader: inout BodyReader, _ format: Format) throws(APIError) -> Payload? {

@@ -40,7 +40,7 @@ struct ProduceRoutes: Sendable {
                 let leaders = TopicLeaders(try call.topic(named: call[name]), call, pauses: self.pauses)
                 try await ProduceStream(
                     to: leaders, PayloadEncoder(self.schemas, topic: leaders.name, call), call, reply
-                ).run(call.values(body))
+                ).run(call.values(body), defaultType: DefaultType(self.schemas, topic: leaders.name, call))
             }
         }
     }
@@ -57,11 +57,13 @@ struct ProduceRoutes: Sendable {
                 if let index = records.firstIndex(where: { !ids.insert(ExactText($0.id)).inserted }) {
                     throw APIError.invalid("occurs twice", field: "entries[\(index)].id")
                 }
+                var items = records.map(\.record)
+                var defaultType = DefaultType(self.schemas, topic: leaders.name, call)
+                await defaultType.apply(to: &items)
                 if records.count > Receipt.unreservedMax {
-                    try await Receipt.reserve(records.map(\.record), for: leaders, call)
+                    try await Receipt.reserve(items, for: leaders, call)
                 }
-                let encoded = try await PayloadEncoder(self.schemas, topic: leaders.name, call).encode(
-                    records.map(\.record))
+                let encoded = try await PayloadEncoder(self.schemas, topic: leaders.name, call).encode(items)
                 let receipts = try await Receipt.write(encoded, to: leaders, call)
                 return zip(records, receipts).map { (id: $0.id, receipt: $1) }
             }

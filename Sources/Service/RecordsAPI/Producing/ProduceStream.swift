@@ -24,13 +24,15 @@ final class ProduceStream: Sendable {
     }
 
     /// Reads the next records while the records before them are written, except after a large record.
-    func run(_ values: StreamedValues<NewRecord>) async throws {
+    func run(_ values: StreamedValues<NewRecord>, defaultType: DefaultType) async throws {
         var values = values
+        var defaultType = defaultType
         var isHolding = self.call.exchange.header("content-length") != nil
         guard let first = try await values.next() else { throw APIError.invalid("the body has no record") }
         var items = [first]
+        await defaultType.apply(to: &items)
         // If a body of known length is one invalid record, the request is invalid.
-        if case .failure(let error) = first, isHolding {
+        if case .failure(let error) = items[0], isHolding {
             guard let second = try await values.next() else { throw error }
             items.append(second)
         }
@@ -42,6 +44,7 @@ final class ProduceStream: Sendable {
                     items.append(item)
                 }
                 try await writing.waitForAll()
+                await defaultType.apply(to: &items)
                 let isContinued = count > 0
                 count += items.count
                 if isHolding, count > Receipt.unreservedMax, await !self.canHold(items) {

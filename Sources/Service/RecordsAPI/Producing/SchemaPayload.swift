@@ -196,8 +196,11 @@ final class PayloadEncoder: Sendable {
             guard !choice.usesRecordName else {
                 throw APIError.invalid("needs schema, schema_id or subject", field: "subject_name_strategy")
             }
-            try self.call.require(.describe, on: usual)
-            id = try await self.access.current(self.call).version(choice.version, of: usual).id
+            let registry = try await self.access.current(self.call)
+            let subject = registry.resolve(usual) { self.call.mayMean($0, in: registry) }
+            try self.call.require(.describe, on: subject)
+            let version = try registry.version(choice.version, of: subject)
+            return (SchemaKey(version.id, in: subject.context), registry)
         }
         var found = try await self.access.find(.id(id), near: usual, self.call)
         if choice.id == nil, found.key.context != usual.context {
