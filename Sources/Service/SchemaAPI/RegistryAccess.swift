@@ -61,7 +61,7 @@ package struct RegistryAccess: Sendable {
         }
     }
 
-    /// Finds a schema that the caller may read, without the leader if this broker knows it.
+    /// Finds a schema that the caller may read, without the leader if this broker is certain of the schema.
     ///
     /// - Parameter hint: a subject that probably has the schema. The subject chooses the context of an id.
     package func find(_ name: SchemaFrame.Name, near hint: Subject, _ call: Call) async throws -> (
@@ -69,12 +69,11 @@ package struct RegistryAccess: Sendable {
     ) {
         try self.requireEnabled()
         func key(in registry: Registry) -> SchemaKey? { call.key(of: name, near: hint, in: registry) }
-        var copy = self.copy
-        if let key = key(in: copy), !copy.isCertain(key, for: name, near: hint) {
-            await self.catchUp()
-            copy = self.copy
+        let copy = self.copy
+        if let key = key(in: copy), copy.isCertain(key, for: name, near: hint), call.mayRead(key, near: hint, in: copy)
+        {
+            return (key, copy)
         }
-        if let key = key(in: copy), call.mayRead(key, near: hint, in: copy) { return (key, copy) }
         var registry = try await self.current(call)
         if key(in: registry) == nil { registry = try await self.current(call, isConfirmed: true) }
         guard let key = key(in: registry) else { throw RegistryError.missingSchema(name) }
