@@ -121,7 +121,8 @@ struct ReadRoute: Sendable {
             throw APIError.invalid("cannot be latest together with offset or time", field: "from")
         }
         var cursor = try await self.cursor(topic, call)
-        let filter = try self.filter(topic.name, call, schemas)
+        let lag = RegistryLag()
+        let filter = try self.filter(call, decoder: schemas.decoder(for: topic.name, lag: lag, call))
         var form = FoundRecord.Form()
         form.decodes = schemas.isEnabled && (call[self.decoding] != .none || !call[self.columns].isEmpty)
         form.keepsKeys = filter.keys.type != .auto
@@ -136,12 +137,14 @@ struct ReadRoute: Sendable {
         var read = TopicRead(
             leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
             readers: cursor.positions.map { PartitionReader($0, isBackward: scan.isBackward, fetchBytes: fetchBytes) })
-        try await self.prepareSchemas(for: &read, topic: topic.name, call, schemas)
+        try await self.prepareSchemas(for: &read, topic: topic.name, lag: lag, call, schemas)
         try await read.seek(
             ReadBounds(
                 start: call[self.start], offset: call[self.offset], time: call[self.time],
                 untilOffset: call[self.untilOffset], until: call[self.until], isOrdered: call[self.isOrdered]))
         let stop = try await read.run(waiting: .milliseconds(Int64(call[self.waitMs])))
+        // The cursor must not pass a record that might have matched.
+        if lag.hasRefused { throw APIError.unavailable("the schema registry does not respond; search again") }
         let failures = read.readers.compactMap(\.failure)
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
         cursor.positions = read.readers.map(\.cursor)
@@ -152,7 +155,7 @@ struct ReadRoute: Sendable {
             filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
         if read.records.contains(where: page.hasWork) {
-            await schemas.catchUp(with: read.records, of: topic.name, call)
+            await lag.catchUp { [records = read.records] in await schemas.catchUp(with: records, of: topic.name, call) }
             let decoded = try await read.compute { [records = read.records] in
                 page.decoded(records) { call.admin.cluster.now }
             }
@@ -161,7 +164,7 @@ struct ReadRoute: Sendable {
         return outcome
     }
 
-    private func filter(_ topic: String, _ call: Call, _ schemas: RegistryAccess) throws -> RecordFilter {
+    private func filter(_ call: Call, decoder available: RecordDecoder?) throws -> RecordFilter {
         var filter = try RecordFilter(
             text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
         )
@@ -173,7 +176,7 @@ struct ReadRoute: Sendable {
         let onKeys = try Self.condition(call[self.keyTests], field: "key_where")
         let onValues = try Self.condition(call[self.valueTests], field: "where")
         let needsFields = filter.key != nil || onKeys != nil || onValues != nil || !call[self.columns].isEmpty
-        let decoder = call[self.decoding] != .none || needsFields ? schemas.decoder(for: topic, call) : nil
+        let decoder = call[self.decoding] != .none || needsFields ? available : nil
         filter.keys = PartSearch(isKey: true, type: call[self.keyType], condition: onKeys, decoder: decoder)
         filter.values = PartSearch(isKey: false, type: call[self.valueType], condition: onValues, decoder: decoder)
         return filter
@@ -189,14 +192,14 @@ struct ReadRoute: Sendable {
     }
 
     /// Checks the paths, and lets the scan see the schemas that were registered before its records were written.
-    private func prepareSchemas(for read: inout TopicRead, topic: String, _ call: Call, _ schemas: RegistryAccess)
-        async throws
-    {
+    private func prepareSchemas(
+        for read: inout TopicRead, topic: String, lag: RegistryLag, _ call: Call, _ schemas: RegistryAccess
+    ) async throws {
         guard read.scan.filter.decodes || !call[self.columns].isEmpty else { return }
-        let isReachable = await schemas.catchUp()
+        let catchUp: @Sendable () async -> Void = { await lag.catchUp { await schemas.catchUp() } }
+        await catchUp()
         read.scan.filter.doubts = try await self.doubts(about: read, topic: topic, call, schemas)
-        // Further questions to a silent leader would use up the time of the scan.
-        if isReachable, read.scan.filter.decodes { read.beforeScan = { _ = await schemas.catchUp() } }
+        if read.scan.filter.decodes { read.beforeScan = catchUp }
     }
 
     /// The paths that no subject of the topic has. Only the first page of a search is checked.

@@ -14,7 +14,6 @@ extension RegistryAccess {
 
     /// A schema that was just registered must not count as missing, or be taken for the default context's schema with its id.
     /// Returns false if that cannot be ruled out.
-    @discardableResult
     func catchUp(with records: [FoundRecord], of topic: String, _ call: Call) async -> Bool {
         let copy = self.copy
         for isKey in [true, false] {
@@ -30,7 +29,7 @@ extension RegistryAccess {
     }
 
     /// Decodes with the schemas that the caller may read; nil if the registry is off.
-    func decoder(for topic: String, _ call: Call) -> RecordDecoder? {
+    func decoder(for topic: String, lag: RegistryLag, _ call: Call) -> RecordDecoder? {
         guard self.isEnabled else { return nil }
         let claim = SchemaClaim(on: self.catalog, for: call.caller.account)
         return RecordDecoder(self.catalog, topic: topic, claim: claim) { name, subject throws(SchemaError) in
@@ -40,6 +39,9 @@ extension RegistryAccess {
             }
             guard call.mayRead(key, near: subject, in: registry) else {
                 throw SchemaError(.invalidData, "you may describe no topic of the schema with \(name)")
+            }
+            guard registry.isCertain(key, for: name, near: subject) || lag.admitUncertainSchema() else {
+                throw SchemaError(.invalidData, "the registry does not respond, so the context of \(name) is unknown")
             }
             return RecordDecoder.Source(
                 key, in: registry, version: Self.version(of: key, near: subject.in(key.context), in: registry, call))
