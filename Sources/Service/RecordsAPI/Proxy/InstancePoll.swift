@@ -190,7 +190,7 @@ struct InstancePoll: Sendable {
 
         let isCurrent = await self.schemas.catchUp(with: read.records, of: topic.name, self.call)
         let work: @Sendable () -> Converted = { [records = read.records, before = polled] in
-            self.convert(records, of: topic.name, after: before)
+            self.convert(records, of: topic.name, after: before, lag: RegistryLag(isBehind: !isCurrent))
         }
         let converted: Converted
         do {
@@ -213,9 +213,11 @@ struct InstancePoll: Sendable {
         return (refusal ?? mismatch, Set(converted.firstOmitted.keys))
     }
 
-    private func convert(_ records: [FoundRecord], of topic: String, after polled: PolledRecords) -> Converted {
+    private func convert(_ records: [FoundRecord], of topic: String, after polled: PolledRecords, lag: RegistryLag)
+        -> Converted
+    {
         let format = self.instance.settings.format
-        let decoder = self.schemas.decoder(for: topic, self.call)
+        let decoder = self.schemas.decoder(for: topic, lag: lag, self.call)
         var result = Converted(polled: polled)
         for record in records where result.firstOmitted[record.partition] == nil {
             do throws(SchemaError) {
