@@ -267,6 +267,18 @@ def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_write
     wait_until(lambda: all(uses()), 20, "the subject of the topic's writer counts")
 
 
+def test_the_context_of_a_tenant_makes_an_id_valid_only_if_the_tenant_writes_the_topic(cluster):
+    name = topic(cluster, config={"confluent.value.schema.validation": "true"})
+    versions, body = f"/subjects/:.{name}:{name}-value/versions", {"schema": '"int"'}
+    allow(cluster, ResourceType.TOPIC, f":.{name}:{name}", AclOperation.WRITE)
+    wait_until(lambda: call(cluster, "POST", versions, body, "alice")[0] == 200, 20, "the ACL applies")
+    frame = struct.pack(">bib", 0, call(cluster, "GET", f"{versions}/1")[1]["id"], 100)
+    record = {"value": {"type": "BINARY", "data": base64.b64encode(frame).decode()}}
+    assert post(cluster, name, record)[0]["error_code"] != 200
+    allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
+    wait_until(lambda: post(cluster, name, record)[0]["error_code"] == 200, 20, "the subject of the topic's writer counts")
+
+
 def test_a_schema_that_the_user_may_not_read_neither_decodes_nor_matches(cluster):
     name, owner = topic(cluster), topic(cluster)
     schema = avro_record({"name": "salary", "type": "long"})

@@ -77,9 +77,18 @@ package struct Registry: Sendable {
     }
 
     /// Whether a subject of the default context has no versions, and its name has the id in another context.
-    /// The cost does not depend on the number of contexts.
-    package func hasElsewhere(id: Int32, under subject: Subject) -> Bool {
-        self.states[subject] == nil && self.holders[Membership(subject: subject, id: id)].contains { _ in true }
+    /// The subject there must come from an operator or from a trusted account.
+    ///
+    /// - Parameter triesMax: how many of the contexts with the id are tried.
+    package func hasElsewhere(id: Int32, under subject: Subject, triesMax: Int = .max, trusts: (Account) -> Bool)
+        -> Bool
+    {
+        guard self.states[subject] == nil else { return false }
+        for context in self.holders[Membership(subject: subject, id: id)].prefix(triesMax) {
+            guard let creator = self.creator(of: subject.in(context)) else { return true }
+            if trusts(creator) { return true }
+        }
+        return false
     }
 
     /// The schemas that refer to a version, in no order.

@@ -70,7 +70,7 @@ package struct BrokerParts: Sendable {
             replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
             topicCreation: self.topicCreation, threads: threads, access: access, calls: self.calls,
             storage: platform.storage, seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
-        self.schemaGate = SchemaGate(registry: self.coordinators.schemas, threads: threads)
+        self.schemaGate = SchemaGate(registry: self.coordinators.schemas, access: node.access, threads: threads)
         self.shares = ShareLeader(
             source: records.source, coordinators: self.coordinators.shareState, calls: self.calls,
             log: logs.logger("groups"), registry: node.metrics)

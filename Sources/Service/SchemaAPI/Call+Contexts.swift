@@ -16,18 +16,7 @@ extension Call {
         guard subject.context != Subject.defaultContext, let creator = registry.creator(of: subject),
             creator != self.caller.account, self.allows(.describe, on: .topic, AccessControlEntry.wildcard)
         else { return true }
-        return self.isWriter(creator, of: subject.in(Subject.defaultContext).resource)
-    }
-
-    private func isWriter(_ account: Account, of topic: String) -> Bool {
-        guard let authorizer = self.node.authorizer else { return true }
-        let list = self.node.image.accessControl
-        let principal = Principal(type: Principal.userType, name: account.name.text)
-        if list.accounts(granted: .write, on: .topic, topic).contains(Account(of: principal.description)) {
-            return true
-        }
-        // The topic may be open to all users.
-        let user = Authorizer.Subject(principal: principal, host: self.caller.address)
-        return authorizer.operations(allowedTo: user, on: .topic, topic, in: list).allows(.write)
+        let topic = subject.in(Subject.defaultContext).resource
+        return self.node.authorizer?.isWriter(creator, of: topic, in: self.node.image.accessControl) ?? true
     }
 }

@@ -29,11 +29,13 @@ struct RegistryTests {
         #expect(contexts == [".", ".eu", ".", nil])
         #expect(registry.key(ofID: 1, near: Subject("refunds"), preferring: { _ in false }) == SchemaKey(1))
         #expect(registry.resolve(Subject("refunds"), isReadable: { _ in true }) == Subject(":.eu:refunds"))
-        let elsewhere = ["paid", "refunds", "none"].map { registry.hasElsewhere(id: 1, under: Subject($0)) }
+        let elsewhere = ["paid", "refunds", "none"].map { name in
+            registry.hasElsewhere(id: 1, under: Subject(name)) { _ in true }
+        }
         #expect(elsewhere == [false, true, false])
         try harness.delete(":.eu:refunds")
         try harness.delete(":.eu:refunds", permanently: true)
-        #expect(!harness.registry.hasElsewhere(id: 1, under: Subject("refunds")))
+        #expect(!harness.registry.hasElsewhere(id: 1, under: Subject("refunds"), trusts: { _ in true }))
         #expect(harness.registry.resolve(Subject("refunds"), isReadable: { _ in true }) == Subject("refunds"))
     }
 

@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 
 /// Evaluates ACLs like Kafka's `StandardAuthorizer`.
 ///
@@ -47,6 +47,19 @@ package struct Authorizer: Sendable {
         }
         if !isFound { return self.allowsWithoutEntries ? .every : [] }
         return allowed.subtracting(denied)
+    }
+
+    /// Whether an ACL grants Write on a topic to a user of the account, or the topic is open to the account anyway.
+    package func isWriter(_ account: Account, of topic: String, in list: AccessControlList) -> Bool {
+        let principal = Principal(type: Principal.userType, name: account.name.text)
+        // An account has no address, so the ACLs for all hosts decide.
+        if let host = HostAddress("0.0.0.0"),
+            self.operations(allowedTo: Subject(principal: principal, host: host), on: .topic, topic, in: list)
+                .allows(.write)
+        {
+            return true
+        }
+        return list.accounts(granted: .write, on: .topic, topic).contains(Account(of: principal.description))
     }
 
     private func forEachRule(

@@ -5,6 +5,7 @@ import SchemaCatalog
 import SchemaFormats
 import SchemaLanguage
 import SchemaRegistry
+import Serving
 
 /// Compares the schemas that the records of a batch name with one state of the registry. It does not decode their data.
 ///
@@ -13,6 +14,7 @@ struct SchemaCheck {
     let topic: String
     let registry: Registry
     let catalog: SchemaCatalog
+    let access: AccessControl
     let stage: Stage
 
     enum Stage {
@@ -44,6 +46,8 @@ struct SchemaCheck {
 
     /// Each new message of a Protobuf schema, and each refused record, costs a parse if the catalog has dropped the schema.
     private static let repeatedParsesMax = 16
+    /// Each context with a subject named after the topic costs a search of the ACLs.
+    private static let contextsOnLoopMax = 4
 
     /// Returns false if only a later stage can decide. Throws `invalidRecord` with the reason for each refused record.
     func passes(_ records: ByteSlice, _ rules: SchemaRules) throws(RecordError) -> Bool {
@@ -67,6 +71,7 @@ struct SchemaCheck {
         var lastValid: SchemaFrame.Name?
         // Records may alternate between more schemas than the catalog keeps, so a valid type is judged once too.
         var validTypes: Set<RecordType> = []
+        var validElsewhere: Set<Int32> = []
         var seen: Set<SchemaKey> = []
         var repeatedParses = 0
         RawRecord.forEach(in: records) { index, record in
@@ -86,7 +91,7 @@ struct SchemaCheck {
                 reasons[index] = "The batch alternates between too many large schemas; send fewer in a batch"
                 return false
             }
-            switch self.judge(name, type, of: field, strategy) {
+            switch self.judge(name, type, of: field, strategy, validElsewhere: &validElsewhere) {
             case .valid:
                 // A Protobuf schema has several messages, each with its own subject.
                 lastValid = type?.isProtobuf == true ? nil : name
@@ -100,13 +105,15 @@ struct SchemaCheck {
     }
 
     private func judge(
-        _ name: SchemaFrame.Name?, _ type: RecordType?, of field: Field, _ strategy: SchemaRules.Strategy
+        _ name: SchemaFrame.Name?, _ type: RecordType?, of field: Field, _ strategy: SchemaRules.Strategy,
+        validElsewhere: inout Set<Int32>
     ) -> Verdict {
         guard let name else { return .refused("names no schema") }
         if strategy == .topicName {
             let subject = "\(self.topic)-\(field.rawValue)"
             if self.isRegistered(name, under: subject) { return .valid }
-            if case .id(let id) = name, self.registry.hasElsewhere(id: id, under: Subject(name: subject)) {
+            if case .id(let id) = name, validElsewhere.contains(id) || self.isElsewhere(id, under: subject) {
+                validElsewhere.insert(id)
                 return .valid
             }
             return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
@@ -148,6 +155,15 @@ struct SchemaCheck {
             self.registry.has(id: key.id, under: Subject(context: key.context, name: subject))
         }
         return self.registry.key(of: name, preferring: isOfSubject).map(isOfSubject) ?? false
+    }
+
+    /// Only the subjects of the topic's writers count. Otherwise a tenant could make ids valid for another tenant's topic,
+    /// and a producer could learn the ids of another tenant's subject.
+    private func isElsewhere(_ id: Int32, under subject: String) -> Bool {
+        let triesMax = self.stage == .onLoop ? Self.contextsOnLoopMax : Int.max
+        return self.registry.hasElsewhere(id: id, under: Subject(name: subject), triesMax: triesMax) {
+            self.access.isWriter($0, of: self.topic)
+        }
     }
 
     private func missing(_ name: SchemaFrame.Name, _ reason: String) -> Verdict {

@@ -12,10 +12,12 @@ package import Serving
 package final class SchemaGate: Sendable {
     package let catalog = SchemaCatalog()
     private let registry: RegistryService
+    private let access: AccessControl
     private let threads: RequestThreads
 
-    package init(registry: RegistryService, threads: RequestThreads) {
+    package init(registry: RegistryService, access: AccessControl, threads: RequestThreads) {
         self.registry = registry
+        self.access = access
         self.threads = threads
     }
 
@@ -30,7 +32,8 @@ package final class SchemaGate: Sendable {
         }
         let records = try scratch.decompress(
             batch.records, codec: batch.header.compression ?? .none, limit: Int(Int32.max))
-        let check = SchemaCheck(topic: topic, registry: self.registry.copy, catalog: self.catalog, stage: stage)
+        let check = SchemaCheck(
+            topic: topic, registry: self.registry.copy, catalog: self.catalog, access: self.access, stage: stage)
         return try check.passes(records, rules)
     }
 

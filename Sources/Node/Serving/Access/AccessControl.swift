@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import Authorization
 import ClusterMetadata
 package import Configuration
@@ -135,6 +135,11 @@ package final class AccessControl: Sendable {
         guard let authorizer = self.authorizer else { return true }
         return authorizer.allowsAny(
             operation, by: caller.subject, on: type, in: self.metadata.current.image.accessControl)
+    }
+
+    /// Whether the account is among the writers of a topic, by the current ACLs.
+    package func isWriter(_ account: Account, of topic: String) -> Bool {
+        self.authorizer?.isWriter(account, of: topic, in: self.metadata.current.image.accessControl) ?? true
     }
 
     /// False until the first metadata is available. Only super users can be authorized until then.
