@@ -23,7 +23,10 @@ package struct SchemaWatch: Sendable {
         /// Whether more than a leading zero shows that it is a schema. A long of 2^24 or more looks like an id too.
         package func isCredible(in registry: Registry) -> Bool {
             if case .guid = self.name { return true }
-            let subject = registry.resolve(Subject(self.subject)) { _ in true }
+            // A tenant can name a subject of its own context after any topic. An imported subject has no creator.
+            let subject = registry.resolve(Subject(self.subject)) {
+                $0.context == Subject.defaultContext || registry.creator(of: $0) == nil
+            }
             return !registry.versions(of: subject).isEmpty
         }
     }
