@@ -47,6 +47,8 @@ struct ConditionParser {
             } while self.take(word: "and")
             alternatives.append(operands.count == 1 ? operands[0] : .and(operands))
         } while self.take(word: "or")
+        try self.refuse("&&", for: "and")
+        try self.refuse("||", for: "or")
         return alternatives.count == 1 ? alternatives[0] : .or(alternatives)
     }
 
@@ -77,6 +79,7 @@ struct ConditionParser {
             throw SchemaError(.tooLarge, "the conditions may have \(self.testsMax) comparisons at most")
         }
         self.skipSpace()
+        try self.refuse("!", for: "not")
         if self.take("(") {
             let inner = try self.condition(addingTo: &tests, depth: depth + 1)
             guard self.take(")") else { throw SchemaError(.invalidData, "expected 'and', 'or' or ')'") }
@@ -138,6 +141,12 @@ struct ConditionParser {
         guard self.rest.starts(with: symbol.utf8) else { return false }
         self.rest.removeFirst(symbol.utf8.count)
         return true
+    }
+
+    /// Throws if an operator of another language comes next.
+    private func refuse(_ symbol: String, for word: String) throws(SchemaError) {
+        guard self.rest.starts(with: symbol.utf8), !self.rest.starts(with: "!=".utf8) else { return }
+        throw SchemaError(.invalidData, "write '\(word)' instead of '\(symbol)'")
     }
 
     private mutating func skipSpace() { self.rest = self.rest.drop(while: \.isJSONSpace) }

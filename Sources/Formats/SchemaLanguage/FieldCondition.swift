@@ -40,6 +40,13 @@ package struct FieldCondition: Sendable {
     /// - Parameter isFulfilled: tells whether the test at an index holds. It is called until the result is certain.
     package func holds(_ isFulfilled: (_ index: Int) -> Bool) -> Bool { self.root.holds(isFulfilled) }
 
+    /// Whether a null key or a tombstone fulfils the condition. The condition must ask for null, as `. == null` does, so
+    /// that a negation about a field finds no tombstones.
+    package var holdsForNull: Bool {
+        self.tests.contains(where: \.comparesWholeValueWithNull)
+            && self.holds { self.tests[$0].path.isEmpty && self.tests[$0].accepts(.null) }
+    }
+
     /// Whether the bytes are JSON and fulfil the condition. Other bytes do not even fulfil a negation.
     package func holds(inJSON bytes: [UInt8]) -> Bool {
         self.holds { self.tests[$0].holds(inJSON: bytes) } && bytes.isJSON

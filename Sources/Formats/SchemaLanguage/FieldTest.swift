@@ -79,6 +79,11 @@ package struct FieldTest: Sendable {
         self.literal = literal
     }
 
+    var comparesWholeValueWithNull: Bool {
+        guard case .null = self.literal else { return false }
+        return self.path.isEmpty
+    }
+
     // MARK: - Testing
 
     /// Whether a value at the path fulfils the condition.

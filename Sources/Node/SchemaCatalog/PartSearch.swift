@@ -42,7 +42,7 @@ package final class PartSearch: Sendable {
     /// Whether the part fulfils the condition, if there is a condition. A part that cannot be decoded fulfils none.
     package func accepts(_ record: Record) -> Bool {
         guard let condition = self.condition else { return true }
-        guard let bytes = self.bytes(of: record) else { return false }
+        guard let bytes = self.bytes(of: record) else { return condition.holdsForNull }
         do {
             guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
                 return condition.holds(inJSON: try self.type.decode(bytes)?.get() ?? bytes.array)
