@@ -46,6 +46,28 @@ import Testing
         #expect(condition.holds(inJSON: Array(#""2027-01-04T00:30:00+01:00""#.utf8)))
     }
 
+    @Test(
+        "The error for an operator of C names the word",
+        arguments: [("a==1&&b==2", "and", "&&"), ("(a == 1 || b == 2)", "or", "||"), ("!(a == 1)", "not", "!")])
+    func symbols(expression: String, word: String, symbol: String) {
+        do throws(SchemaError) {
+            _ = try FieldCondition(expression)
+            Issue.record("the condition was accepted")
+        } catch {
+            #expect(error.message == "write '\(word)' instead of '\(symbol)'")
+        }
+    }
+
+    @Test(
+        "A tombstone fulfils only a condition that asks for null",
+        arguments: [
+            (". == null", true), ("a == 1 or . == null", true), ("not . != null", true), (". != null", false),
+            ("a == null", false), ("not a == 1", false), (". != 1", false), (". == null and a != 1", false),
+        ])
+    func tombstones(expression: String, expected: Bool) throws {
+        #expect(try FieldCondition(expression).holdsForNull == expected)
+    }
+
     @Test("A column has all values at its path")
     func columns() throws {
         let cells = try ["s", "l.b", "a.b"].map { try FieldPath($0).text(inJSON: self.record) }
