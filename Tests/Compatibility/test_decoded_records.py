@@ -339,3 +339,53 @@ def test_a_protobuf_message_is_chosen_by_its_name(cluster):
     assert read_to_end(cluster.client, name)[0][0].value()[5:] == b"\4\2\0" + b"\x0a\1A"
     assert [(each["message"], each["data"]) for each in decoded(cluster, name, where='itemSku == "A"')] == [
         ("shop.Cart.Line", {"itemSku": "A"})]
+
+
+def register(cluster, subject, schema):
+    return call(cluster, "POST", f"/subjects/{subject}/versions", {"schema": schema})[1]["id"]
+
+
+def test_a_condition_finds_tombstones_and_null_keys(cluster):
+    name = topic(cluster)
+    produce(cluster.client, name, [{"key": "k", "value": None}, "{}"])
+    queries = [{"where": ". == null"}, {"key_where": ". == null"}, {"where": "not a == 1"}]
+    assert [found(cluster, name, **query) for query in queries] == [[0], [1], [1]]
+
+
+@pytest.mark.parametrize("in_context", [False, True])
+def test_data_without_a_type_gets_the_schema_of_the_topic_unless_it_is_encoded(cluster, in_context):
+    name = topic(cluster)
+    bare = {"key": {"data": "a2V5"}, "value": {"data": "user1234"}}
+    post(cluster, name, bare)
+    known = register(cluster, f":.{name}:{name}-value" if in_context else f"{name}-value", '"string"')
+    plain, framed = base64.b64decode("user1234"), struct.pack(">bi", 0, known) + b"\x10user1234"
+    header = {"name": "__value_schema_id", "value": base64.b64encode(framed[:5]).decode()}
+    cases = [({}, framed), ({"value": {"data": "*"}}, framed[:5] + b"\2*"), ({"headers": [header]}, plain),
+             ({"value": {"data": base64.b64encode(framed).decode()}}, framed),
+             ({"value": {"type": "AVRO", "data": "user1234"}}, framed), ({"value": {"type": "BINARY", "data": "user1234"}}, plain)]
+    post(cluster, name, *(bare | change for change, _ in cases))
+    call(cluster, "POST", records_path(cluster, name) + ":batch", {"entries": [bare | {"id": "a"}]})
+    assert [(each.key(), each.value()) for each in read_to_end(cluster.client, name)[0]] == [
+        (b"key", value) for value in (plain, *(value for _, value in cases), framed)]
+
+
+def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_context_is_reported(cluster):
+    name = topic(cluster)
+    register(cluster, f"{name}-unrelated-value", '"long"')
+    known = register(cluster, f":.a{name}:{name}-shop.Order", avro_record({"name": "quantity", "type": "long"}))
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
+    assert [(each["data"], each.get("warning")) for each in decoded(cluster, name)] == [({"quantity": 7}, None)]
+    assert consumed(cluster, name, "--where", "quantity == 7") == ['{"quantity":7}']
+    assert register(cluster, f":.b{name}:{name}-shop.Order", avro_record({"name": "price", "type": "long"})) == known
+    wait_until(lambda: "warning" in decoded(cluster, name)[0], 20, "the broker knows the second context")
+    assert "'.b" in get(cluster, "records", topic=name, where="price == 7")["warning"]
+    assert "'.b" in get(cluster, f"schemas/bundles/{known}", subject=f"{name}-value")["warning"]
+
+
+def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):
+    name = topic(cluster)
+    schema = 'syntax = "proto3"; message A { map<string, string> m = 1; message Paid { int32 paid = 1; } message Refund {} }'
+    post(cluster, name, *({"value": {"type": "PROTOBUF", "schema": schema, "message": message, "data": {}}}
+                          for message in ("A", "A.Paid", "A.Refund")))
+    assert ["warning" in each for each in decoded(cluster, name)] == [False, False, True]
+    assert "Paid" in get(cluster, "records", topic=name, where="paid == 5")["warning"]

@@ -35,6 +35,7 @@ package struct Registry: Sendable {
     private var contexts = Index<ExactText, ExactText>()
     /// By the name of a subject and an id, the contexts in which the name has the id. The default context is left out.
     private var holders = Index<Membership, ExactText>()
+    private(set) var recordSubjects = RecordSubjects()
 
     private struct Membership: Hashable {
         let subject: Subject
@@ -46,19 +47,6 @@ package struct Registry: Sendable {
     // MARK: - Schemas
 
     package subscript(key: SchemaKey) -> StoredSchema? { self.schemas[key] }
-
-    /// The schema that an id means to the readers of a subject. Each context counts its own ids, so the context in which the
-    /// subject has the id wins. If the subject has the id nowhere, the context of `hint` counts.
-    ///
-    /// - Parameter isUsable: limits the search of other contexts, so that a context cannot disturb readers who have no access.
-    package func key(ofID id: Int32, near hint: Subject, preferring isUsable: (SchemaKey) -> Bool = { _ in true })
-        -> SchemaKey?
-    {
-        let others = self.has(id: id, under: hint) ? [] : self.namesakes(of: hint)
-        let owner = others.first { self.has(id: id, under: $0) && isUsable(SchemaKey(id, in: $0.context)) }
-        let key = SchemaKey(id, in: (owner ?? hint).context)
-        return self[key] == nil ? nil : key
-    }
 
     /// The schemas with a GUID, in ascending order. They have the same content.
     package func keys(withGUID guid: KafkaUUID) -> [SchemaKey] { self.byGUID[guid].sorted() }
@@ -133,7 +121,7 @@ package struct Registry: Sendable {
     }
 
     /// The subjects of other contexts for which a name without a context can stand, in ascending order.
-    private func namesakes(of subject: Subject) -> [Subject] {
+    func namesakes(of subject: Subject) -> [Subject] {
         guard subject.context == Subject.defaultContext else { return [] }
         return self.contexts[subject.name].sorted().map { subject.in($0) }
     }
@@ -231,8 +219,9 @@ package struct Registry: Sendable {
                 precondition(sum >= 0, "a version is missing in the index of ids")
                 count = sum > 0 ? sum : nil
             }
-            guard key.subject.context != Subject.defaultContext else { continue }
             let isHeld = self.has(id: id, under: key.subject)
+            self.recordSubjects.set(key.subject, id: id, isHeld)
+            guard key.subject.context != Subject.defaultContext else { continue }
             let membership = Membership(subject: key.subject.in(Subject.defaultContext), id: id)
             self.holders.set(key.subject.context, for: membership, isHeld)
         }
@@ -270,7 +259,7 @@ package struct Registry: Sendable {
 }
 
 /// Sets of values by key, which copies share.
-private struct Index<Key: Hashable & Sendable, Value: Hashable & Sendable>: Sendable {
+struct Index<Key: Hashable & Sendable, Value: Hashable & Sendable>: Sendable {
     private var sets = PersistentDictionary<Key, PersistentDictionary<Value, Bool>>()
 
     subscript(key: Key) -> some Sequence<Value> { (self.sets[key] ?? [:]).lazy.map(\.key) }

@@ -49,6 +49,12 @@ package struct Subject: Hashable, Comparable, Sendable, CustomStringConvertible 
         return String(decoding: text.dropLast(suffix?.utf8.count ?? 0), as: UTF8.self)
     }
 
+    /// The topic of `TOPIC-key` or `TOPIC-value`; nil for any other name.
+    package var topic: ExactText? {
+        let topic = ExactText(self.in(Self.defaultContext).resource)
+        return topic == self.name ? nil : topic
+    }
+
     /// Throws unless versions or settings can be stored under it.
     package func checkName() throws(RegistryError) {
         let text = self.description

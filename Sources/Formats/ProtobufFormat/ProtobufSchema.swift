@@ -91,6 +91,25 @@ package struct ProtobufSchema: ParsedSchema {
         return message.indexes.isEmpty ? nil : name
     }
 
+    /// A warning if the indexes mean another message to a writer that counts the entries of `map<>` fields.
+    ///
+    /// Confluent's Java deserializer counts the messages that the stored text declares, and so does Apus. Its Python serializer
+    /// counts the entries too. Normalizing loses the places of the entries, so any of them may precede a message.
+    package func ambiguity(of message: MessagePath) -> String? {
+        var messages = self.linked.file.members.messages
+        for index in message.indexes {
+            guard messages.indices.contains(index) else { return nil }
+            let declaredCount = messages.partitioningIndex(where: \.isImplicit)
+            if index > 0, declaredCount > 0, declaredCount < messages.count {
+                let earlier = messages[min(index, declaredCount) - 1].name
+                return "a serializer that counts map entries, such as Python's, may mean an earlier nested message, "
+                    + "such as \(earlier.excerpt); let it register the schema without normalizing"
+            }
+            messages = messages[index].members.messages
+        }
+        return nil
+    }
+
     package func decode(
         _ payload: ByteSlice, as message: MessagePath, style: RecordStyle, into writer: inout JSONWriter
     )

@@ -16,6 +16,7 @@ package final class PartSearch: Sendable {
     package let decoder: RecordDecoder?
     /// The tests of the condition for each Avro schema, whose records are searched without making JSON.
     private let searches = Mutex<[SchemaFrame.Name: [AvroSearch]]>([:])
+    private let firstWarning = Mutex<String?>(nil)
 
     package init(isKey: Bool, type: PartType = .auto, condition: FieldCondition? = nil, decoder: RecordDecoder? = nil) {
         self.isKey = isKey
@@ -24,12 +25,15 @@ package final class PartSearch: Sendable {
         self.decoder = type == .auto ? decoder : nil
     }
 
+    /// The first reason why a part that was read so far may have another schema or message. The part need not have matched.
+    package var warning: String? { self.firstWarning.withLock { $0 } }
+
     package func bytes(of record: Record) -> ByteSlice? { self.isKey ? record.key : record.value }
 
     /// Nil if the part is null, or has neither a schema nor a type.
     package func json(of record: Record, style: RecordStyle) -> Result<[UInt8], SchemaError>? {
         guard let decoder = self.decoder else { return self.bytes(of: record).flatMap { self.type.decode($0) } }
-        return record.frame(isKey: self.isKey).map { decoder.decode($0, style: style).json }
+        return record.frame(isKey: self.isKey).map { self.decode($0, style: style, decoder) }
     }
 
     /// Whether the part is these bytes, or decodes to this JSON, or to this string.
@@ -70,13 +74,26 @@ package final class PartSearch: Sendable {
         let schema = try decoder.schema(of: frame)
         let message = try frame.content(schema.format).message
         let readablePaths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
-        let readable = try decoder.decode(frame, style: .readable).json.get()
+        let readable = try self.decode(frame, style: .readable, decoder).get()
         let cells = readablePaths.map { cell($0, in: readable) }
         // A path such as `day.year` leads into a value that the readable style shows in one piece.
         guard cells.contains(nil), case .success(let expanded) = decoder.decode(frame, style: .expanded).json else {
             return cells
         }
         return zip(cells, readablePaths).map { text, path in text ?? cell(path, in: expanded) }
+    }
+
+    private func decode(_ frame: SchemaFrame, style: RecordStyle, _ decoder: RecordDecoder)
+        -> Result<[UInt8], SchemaError>
+    {
+        let decoded = decoder.decode(frame, style: style)
+        self.note(decoded.warning)
+        return decoded.json
+    }
+
+    private func note(_ warning: String?) {
+        guard let warning else { return }
+        self.firstWarning.withLock { if $0 == nil { $0 = warning } }
     }
 
     private func holds(_ condition: FieldCondition, in frame: SchemaFrame, _ decoder: RecordDecoder) throws(SchemaError)
@@ -90,7 +107,9 @@ package final class PartSearch: Sendable {
             return isMatch
         }
         if let searches = self.searches.withLock({ $0[frame.name] }) { return try holdsInAvro(searches) }
-        switch try decoder.schema(of: frame) {
+        let entry = try decoder.entry(for: frame)
+        self.note(entry.ambiguity(of: frame))
+        switch entry.schema {
         case .avro(let schema):
             let searches = condition.tests.map { schema.search(for: $0) }
             guard decoder.keepsSchema(of: frame) else { return try holdsInAvro(searches) }

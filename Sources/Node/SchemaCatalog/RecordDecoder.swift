@@ -17,6 +17,8 @@ package final class RecordDecoder: Sendable {
         /// The full name of a Protobuf message.
         package var message: String?
         package var json: Result<[UInt8], SchemaError>
+        /// Why the writer may have meant another schema or message.
+        package var warning: String?
     }
 
     /// Where a schema is registered.
@@ -24,12 +26,16 @@ package final class RecordDecoder: Sendable {
         let key: SchemaKey
         let registry: Registry
         let version: VersionKey?
+        let warning: String?
 
-        /// - Parameter version: a version with the schema that the reader may see.
-        package init(_ key: SchemaKey, in registry: Registry, version: VersionKey? = nil) {
+        /// - Parameters:
+        ///   - version: a version with the schema that the reader may see.
+        ///   - warning: why the writer may have meant another schema.
+        package init(_ key: SchemaKey, in registry: Registry, version: VersionKey? = nil, warning: String? = nil) {
             self.key = key
             self.registry = registry
             self.version = version
+            self.warning = warning
         }
     }
 
@@ -38,10 +44,18 @@ package final class RecordDecoder: Sendable {
         let isKey: Bool
     }
 
-    private struct Entry {
+    struct Entry {
         let id: Int32
         let version: VersionKey?
+        let warning: String?
         let schema: AnySchema
+
+        func ambiguity(of frame: SchemaFrame) -> String? {
+            guard self.warning == nil, case .protobuf(let file) = self.schema,
+                case .success(let content) = Result(catching: { try frame.content(.protobuf) })
+            else { return self.warning }
+            return file.ambiguity(of: content.message)
+        }
     }
 
     private let catalog: SchemaCatalog
@@ -83,7 +97,8 @@ package final class RecordDecoder: Sendable {
             return writer.bytes
         }
         return Decoded(
-            schema: found.map { ($0.id, $0.schema.format) }, version: found?.version, message: message, json: json)
+            schema: found.map { ($0.id, $0.schema.format) }, version: found?.version, message: message, json: json,
+            warning: found?.ambiguity(of: frame))
     }
 
     /// Whether the decoder keeps the schema, so that a caller may keep what it has made from the schema.
@@ -91,13 +106,13 @@ package final class RecordDecoder: Sendable {
         self.known.withLock { $0[Use(name: frame.name, isKey: frame.isKey)] != nil }
     }
 
-    private func entry(for frame: SchemaFrame) throws(SchemaError) -> Entry {
+    func entry(for frame: SchemaFrame) throws(SchemaError) -> Entry {
         let use = Use(name: frame.name, isKey: frame.isKey)
         if let entry = self.known.withLock({ $0[use] }) { return entry }
         let source = try self.find(frame.name, Subject(topic: self.topic, isKey: frame.isKey))
         let entry = Entry(
-            id: source.key.id, version: source.version, schema: try self.catalog.schema(source.key, in: source.registry)
-        )
+            id: source.key.id, version: source.version, warning: source.warning,
+            schema: try self.catalog.schema(source.key, in: source.registry))
         guard self.claim?.covers(source.key, in: source.registry) != false else { return entry }
         self.known.withLock { known in
             if known.count >= Self.knownMax { known = [:] }

@@ -5,12 +5,10 @@ package import SchemaRegistry
 
 extension Registry {
     /// The schema that a record of a subject names, in any context. See `key(ofID:near:preferring:)`.
-    package func key(
-        of name: SchemaFrame.Name, near hint: Subject, preferring isUsable: (SchemaKey) -> Bool = { _ in true }
-    ) -> SchemaKey? {
+    package func key(of name: SchemaFrame.Name, near hint: Subject) -> SchemaKey? {
         switch name {
-        case .id(let id): self.key(ofID: id, near: hint, preferring: isUsable)
-        case .guid: self.key(of: name, in: hint.context, preferring: isUsable)
+        case .id(let id): self.key(ofID: id, near: hint)
+        case .guid: self.key(of: name, in: hint.context)
         }
     }
 
@@ -18,7 +16,7 @@ extension Registry {
     /// an id in the default context, and still lack the version that gives the id its meaning in another context.
     package func isCertain(_ key: SchemaKey, for name: SchemaFrame.Name, near hint: Subject) -> Bool {
         guard case .id = name, hint.context == Subject.defaultContext, !hint.isWholeContext else { return true }
-        return self.has(id: key.id, under: hint.in(key.context))
+        return self.isOfTopic(key, near: hint)
     }
 
     /// The newest version whose metadata has all the properties.

@@ -48,7 +48,10 @@ extension RegistryCall {
     /// A schema under one of its subjects, after all versions that it refers to.
     ///
     /// - Parameter subject: chooses the context of an id.
-    package func versions(for name: SchemaFrame.Name, near subject: String = "") async throws -> [VersionDocument] {
+    /// - Returns: also a warning if the id is ambiguous.
+    package func versions(for name: SchemaFrame.Name, near subject: String = "") async throws
+        -> (documents: [VersionDocument], warning: String?)
+    {
         let segment =
             switch name {
             case .id(let id): "\(id)"
@@ -57,7 +60,8 @@ extension RegistryCall {
         let query = subject.isEmpty ? "" : "?subject=\(subject.percentEncoded(keeping: .unreservedPunctuation))"
         do {
             let bundle = try await self.json("GET", "/apus/v1/schemas/bundles/\(segment)\(query)")
-            return (bundle["data"]?.elements ?? []).compactMap(VersionDocument.init)
+            let documents: [VersionDocument] = (bundle["data"]?.elements ?? []).compactMap(VersionDocument.init)
+            return (documents, bundle["warning"]?.string)
         } catch let refusal as Refusal where refusal.status == 400 && !subject.isEmpty {
             // A broker of an earlier release does not know the parameter.
             return try await self.versions(for: name)

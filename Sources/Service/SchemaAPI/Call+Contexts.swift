@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import ClusterMetadata
 package import ManagementAPI
+package import SchemaFormats
 package import SchemaRegistry
 import Serving
 
@@ -11,12 +12,25 @@ extension Call {
     /// A tenant can name a subject of its own context after any topic, and no ACL hides that subject from a caller who sees
     /// all topics. For such a caller, the subject must come from an operator, from the caller's account, or from a writer of
     /// the topic.
-    package func mayMean(_ subject: Subject, in registry: Registry) -> Bool {
+    ///
+    /// - Parameter topic: the topic that is read, if `subject` may be named after a record.
+    package func mayMean(_ subject: Subject, topic: String? = nil, in registry: Registry) -> Bool {
         guard self.allows(.describe, on: subject) else { return false }
         guard subject.context != Subject.defaultContext, let creator = registry.creator(of: subject),
             creator != self.caller.account, self.allows(.describe, on: .topic, AccessControlEntry.wildcard)
         else { return true }
-        let topic = subject.in(Subject.defaultContext).resource
+        let topic = topic ?? subject.in(Subject.defaultContext).resource
         return self.node.authorizer?.isWriter(creator, of: topic, in: self.node.image.accessControl) ?? true
+    }
+
+    /// A warning if a record's id may just as well mean another schema than `key`.
+    package func ambiguity(of name: SchemaFrame.Name, readAs key: SchemaKey, near hint: Subject, in registry: Registry)
+        -> String?
+    {
+        guard case .id = name else { return nil }
+        let other = registry.alternative(to: key, near: hint) { self.mayMean($0, topic: hint.resource, in: registry) }
+        guard let other else { return nil }
+        return "\(name) is read in the context '\(key.context.text.excerpt)', but may mean another schema of the context "
+            + "'\(other.context.text.excerpt)'"
     }
 }

@@ -277,9 +277,9 @@ extension Call {
     /// An id of another context counts only if `mayMean` accepts its subject. A reference is not enough, because any
     /// account that shares a topic with the caller could add a reference.
     package func key(of name: SchemaFrame.Name, near hint: Subject, in registry: Registry) -> SchemaKey? {
-        registry.key(of: name, near: hint) { key in
-            if case .id = name { return self.mayMean(hint.in(key.context), in: registry) }
-            return self.mayRead(key, near: hint, in: registry)
+        switch name {
+        case .id(let id): registry.key(ofID: id, near: hint) { self.mayMean($0, topic: hint.resource, in: registry) }
+        case .guid: registry.key(of: name, in: hint.context) { self.mayRead($0, near: hint, in: registry) }
         }
     }
 

@@ -57,6 +57,16 @@ struct TransferRoutes: Sendable {
         }
     }
 
+    private struct SchemaBundle: Sendable {
+        let versions: [VersionDocument]
+        let warning: String?
+
+        static let output = Output<SchemaBundle>.object("SchemaBundle") { o in
+            o.field("data", Output<VersionDocument>.version.list) { $0.versions }
+            o.optional("warning", .string, "If the id may mean a schema of another context.") { $0.warning }
+        }
+    }
+
     private var bundle: Route {
         Route(
             .get, "/apus/v1/schemas/bundles/{schema}", id: "getSchemaBundle", tag: Self.tag,
@@ -69,15 +79,19 @@ struct TransferRoutes: Sendable {
             }
             let name = r.path("schema", input, "An id or a GUID.")
             let subject = r.query("subject", .string, default: "", "Chooses the context of an id.")
-            return r.returns(Output<VersionDocument>.version.data("SchemaBundle")) { call in
-                let (key, registry) = try await self.access.findFromLoop(call[name], near: Subject(call[subject]), call)
+            return r.returns(SchemaBundle.output) { call in
+                let hint = Subject(call[subject])
+                let (key, registry) = try await self.access.findFromLoop(call[name], near: hint, call)
                 let uses = registry.uses(of: key)
                 let use =
                     uses.first { call.allows(.describe, on: $0.subject) }
                     ?? uses.first {
                         registry.referrers(of: $0).contains { call.mayRead($0, near: Subject(name: ""), in: registry) }
                     }
-                return use.map(registry.bundle) ?? []
+                // The search for another meaning may visit all contexts, so it leaves the loop.
+                await Task.yield()
+                let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
+                return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
             }
         }
     }

@@ -39,6 +39,35 @@ struct RegistryTests {
         #expect(harness.registry.resolve(Subject("refunds"), isReadable: { _ in true }) == Subject("refunds"))
     }
 
+    @Test("Subjects that are named after records choose the context of an id, or make it ambiguous")
+    func recordSubjects() throws {
+        var harness = RegistryHarness()
+        func meanings(_ subject: String, isUsable: Bool = true) -> [String] {
+            let registry = harness.registry
+            guard let key = registry.key(ofID: 1, near: Subject(subject), preferring: { _ in isUsable }) else {
+                return []
+            }
+            let other = registry.alternative(to: key, near: Subject(subject)) { _ in isUsable }
+            return [key, other].compactMap { $0?.context.text }
+        }
+        try harness.register(7, under: ":.us:shop.Refund")
+        #expect(meanings("new-orders-value") == [".us"])
+        #expect(meanings("new-orders-value", isUsable: false) == [])
+        try harness.register(8, under: "unrelated-value")
+        #expect(meanings("unrelated-value") == ["."])
+        try harness.register(9, under: ":.eu:new-orders-shop.Order")
+        try harness.register(9, under: ":.same:new-orders-shop.Order")
+        #expect(meanings("new-orders-value") == [".eu"])
+        #expect(meanings("new-orders-value", isUsable: false) == ["."])
+        #expect(meanings("new-value") == [".", ".us"])
+        #expect(meanings(":.none:new-orders-value") == [])
+        try harness.register(8, under: "new-orders-Other")
+        #expect(meanings("new-orders-key") == [".", ".eu"])
+        try harness.delete("new-orders-Other")
+        try harness.delete("new-orders-Other", permanently: true)
+        #expect(meanings("new-orders-key") == [".eu"])
+    }
+
     @Test("The config validateNewSchemas is stored, inherited and removed")
     func validation() throws {
         var harness = RegistryHarness()

@@ -26,6 +26,15 @@ import Testing
         #expect(try ProtobufSchema(Self.order).fields(of: .first) == expected)
     }
 
+    @Test("Indexes are ambiguous only where the entry of a map may have shifted them")
+    func ambiguousIndexes() throws {
+        let schema = try ProtobufSchema(
+            "message A { map<int32, bool> m = 1; message B {} message C {} } message D { message E {} message F {} }")
+        let paths: [[Int]] = [[0], [1], [0, 0], [0, 1], [0, 2], [0, 3], [1, 1]]
+        let ambiguous = paths.filter { schema.ambiguity(of: MessagePath($0)) != nil }
+        #expect(ambiguous == [[0, 1], [0, 2]])
+    }
+
     @Test("A path exists if a record of any message can have it")
     func paths() throws {
         let schema = try ProtobufSchema(Samples.proto3)

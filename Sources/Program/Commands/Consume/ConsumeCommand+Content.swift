@@ -96,7 +96,7 @@ extension RegistryCall {
             for number in numbers.reversed() where !check.isSettled {
                 let version = try await self.json("GET", "\(route)/\(number.compact)?deleted=true")
                 guard let id = version["id"]?.integer.flatMap({ Int32(exactly: $0) }) else { continue }
-                let (key, registry) = try await self.bundle(.id(id), near: subject, catalog)
+                let (key, registry, _) = try await self.bundle(.id(id), near: subject, catalog)
                 check.add(key, in: registry, catalog)
             }
         }

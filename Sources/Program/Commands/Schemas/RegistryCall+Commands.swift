@@ -23,9 +23,9 @@ extension RegistryCall {
 
     /// A registry with one schema and all that it refers to.
     func bundle(_ name: SchemaFrame.Name, near subject: String = "", _ catalog: SchemaCatalog) async throws
-        -> (key: SchemaKey, registry: Registry)
+        -> (key: SchemaKey, registry: Registry, warning: String?)
     {
-        let documents = try await self.versions(for: name, near: subject)
+        let (documents, warning) = try await self.versions(for: name, near: subject)
         guard let last = documents.last else {
             throw Refusal(status: 404, description: "the schema with \(name) was not found")
         }
@@ -33,7 +33,7 @@ extension RegistryCall {
         for record in try registry.take(try catalog.identified(documents, after: registry)).records {
             registry.apply(record, at: registry.endOffset)
         }
-        return (SchemaKey(last.version.id, in: last.key.subject.context), registry)
+        return (SchemaKey(last.version.id, in: last.key.subject.context), registry, warning)
     }
 
     /// A source that blocks while it fetches a schema, so it must not run on the loop of this client.
@@ -46,7 +46,7 @@ extension RegistryCall {
             if let error = failures.byLookup.withLock({ $0[lookup] }) { throw error }
             do {
                 let bundle = try OneShot.run { try await self.bundle(name, near: subject.description, catalog) }
-                return RecordDecoder.Source(bundle.key, in: bundle.registry)
+                return RecordDecoder.Source(bundle.key, in: bundle.registry, warning: bundle.warning)
             } catch {
                 let failure = SchemaError(.invalidData, "\(error)")
                 let isFinal = (error as? Refusal).map { [403, 404].contains($0.status) } ?? false

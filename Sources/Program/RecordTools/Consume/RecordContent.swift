@@ -77,14 +77,20 @@ package struct RecordContent {
                         try search.columns(self.options.columns, of: record.value, frame: record.frame(isKey: false)))
                 }
             } catch {
-                guard self.problems.count < Self.problemsMax, self.problems.insert(error.message).inserted else {
-                    continue
-                }
+                guard self.isNew(error.message) else { continue }
                 report("the \(search.isKey ? "key" : "value") at offset \(record.offset) is not decoded: \(error)")
             }
         }
+        for case let warning? in [keys.warning, values.warning] where self.isNew(warning) {
+            report("warning: records of \(topic) may be misread, first at offset \(record.offset): \(warning.printable)")
+        }
         if let outage = self.schemas?.outage() { throw ClientError(.system, outage) }
         return isWanted ? shown : nil
+    }
+
+    private mutating func isNew(_ problem: String) -> Bool {
+        guard self.problems.count < Self.problemsMax else { return false }
+        return self.problems.insert(problem).inserted
     }
 
     private var isVerbatim: Bool {

@@ -78,7 +78,7 @@ struct SchemaCopy: Sendable {
         var documents: [VersionDocument] = []
         var usesTopic = source.topics[ForeignLog.topic] != nil
         do {
-            documents = try await RegistryCall(admin: clients.source).versions(for: name, near: subject)
+            documents = try await RegistryCall(admin: clients.source).versions(for: name, near: subject).documents
         } catch let refusal as RegistryCall.Refusal where [403, 404].contains(refusal.status) {
             if refusal.status == 403, case .id(let id) = name {
                 let ours = await clients.registry()

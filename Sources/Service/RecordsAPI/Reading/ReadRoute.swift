@@ -150,7 +150,7 @@ struct ReadRoute: Sendable {
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
         let isWholeSearch = stop == .end && failures.isEmpty && call[self.waitMs] == 0 && call[self.start] != .latest
-        outcome.warning = try Self.warning(about: read.scan.filter.doubts, isWholeSearch: isWholeSearch)
+        outcome.warning = try Self.warning(about: read.scan.filter, isWholeSearch: isWholeSearch)
         let page = PageDecoder(
             filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
@@ -222,11 +222,14 @@ struct ReadRoute: Sendable {
         return doubts
     }
 
-    /// The warning about the first path that the scanned records lack too.
+    /// The warning about an ambiguous record, or else about the first path that the scanned records lack too.
     ///
     /// - Throws: 400 instead if the search has no further records that could have the path.
-    private static func warning(about doubts: [PathDoubt], isWholeSearch: Bool) throws(APIError) -> String? {
-        for doubt in doubts {
+    private static func warning(about filter: RecordFilter, isWholeSearch: Bool) throws(APIError) -> String? {
+        if let ambiguity = filter.values.warning ?? filter.keys.warning {
+            return "The search may have misread records: \(ambiguity)"
+        }
+        for doubt in filter.doubts {
             guard let problem = doubt.problem else { continue }
             if isWholeSearch { throw APIError.invalid(problem, field: doubt.origin) }
             return "So far, \(problem)"
@@ -298,6 +301,6 @@ struct ReadRoute: Sendable {
         o.field("stopped", .cases()) { $0.stop }
         o.field("scanned", scanned) { $0.scan }
         o.field("partitions", progress.list) { $0.readers }
-        o.optional("warning", .string, "On a first page: a path that only later records can have.") { $0.warning }
+        o.optional("warning", .string, "Of an ambiguous schema, or of a path that only later records can have.") { $0.warning }
     }
 }

@@ -44,14 +44,15 @@ extension RegistryAccess {
                 throw SchemaError(.invalidData, "the registry does not respond, so the context of \(name) is unknown")
             }
             return RecordDecoder.Source(
-                key, in: registry, version: Self.version(of: key, near: subject.in(key.context), in: registry, call))
+                key, in: registry, version: Self.version(of: key, near: subject.in(key.context), in: registry, call),
+                warning: call.ambiguity(of: name, readAs: key, near: subject, in: registry))
         }
     }
 
     /// Checks paths against the schemas of a topic that the caller may read. It may parse them, so it takes time.
     func check(_ paths: [FieldPath], topic: String, isKey: Bool, _ call: Call) -> PathCheck {
         let registry = self.copy
-        let candidates = registry.subjects { $0.name.text.hasPrefix(topic) && call.mayMean($0, in: registry) }
+        let candidates = registry.subjects { $0.name.text.hasPrefix(topic) && call.mayMean($0, topic: topic, in: registry) }
         var check = PathCheck(paths)
         for subject in PathCheck.subjects(of: topic, isKey: isKey, among: candidates.map(\.subject)) {
             for version in registry.versions(of: subject).reversed() where !check.isSettled {
