@@ -42,7 +42,7 @@ package final class SimulatedMachine {
     }
 
     /// Returns a function that lets the disk go on.
-    func hangDisk(withWrites: Bool) -> () -> Void {
+    package func hangDisk(withWrites: Bool) -> () -> Void {
         self.hangs.flushes += 1
         if withWrites { self.hangs.writes += 1 }
         return {
