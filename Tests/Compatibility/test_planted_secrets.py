@@ -108,10 +108,15 @@ def test_a_damaged_client_file_shows_no_secret(apus, source, target, kind):
     address = lines[0].partition("=")[2]
     misplaced = [f"{key}={SECRET}" for key in ("security.protocol", "sasl.mechanism", "ssl.truststore.type")]
     misplaced += [f"{key}=http://alice:{SECRET}@{address}" for key in ("bootstrap.servers", "sasl.oauthbearer.token.endpoint.url")]
+    told_by_mirror, told_by_client = "", ""
     for text in damaged(lines) + ["\n".join([*lines, line]) for line in misplaced]:
         mirror.file.write_text(text)
-        assert_hidden(mirror.run("create", *mirror.selection, "--dry-run", code=None), text)
-        assert_hidden(output(apus, "topics", "list", "-b", address, "--command-config", mirror.file), text)
+        created = mirror.run("create", *mirror.selection, "--dry-run", code=None)
+        told_by_mirror += created.stdout + created.stderr
+        told_by_client += output(apus, "topics", "list", "-b", address, "--command-config", mirror.file)
+        assert_hidden(told_by_mirror + told_by_client, text)
+    for told in told_by_mirror, told_by_client:
+        assert f"{mirror.file.name}:1: " in told, "the joined lines were not noticed"
     assert_hidden(target.node.log + (source.node.folder / "server.log").read_text())
 
 

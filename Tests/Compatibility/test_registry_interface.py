@@ -124,6 +124,8 @@ def response(registry, route, option=""):
 @pytest.mark.parametrize("route", ROUTES, ids=lambda route: route.line)
 def test_each_option_works_or_is_refused_by_name(node, route):
     plain = response(node.registry, route)
+    if route.works:
+        assert response(node.registry, route) == plain, "the response changes without any option"
     changed = {option: response(node.registry, route, option) for option in route.works.split()}
     statuses = {status for status, _ in [plain, *changed.values()]}
     assert 200 in statuses and statuses <= {200, 404, 422}, (plain, changed)

@@ -42,7 +42,7 @@ import Testing
         #expect(try schema.holds(try FieldCondition(condition), in: ByteSlice(payload), as: .first) == holds)
     }
 
-    @Test("A record that is damaged beside the path does not match")
+    @Test("A search reports damage outside the field that it compares")
     func damagedRecord() throws {
         let condition = try FieldCondition("id == 1")
         let payload = ByteSlice(hex("08 01 4a 01 08"))

@@ -6,7 +6,7 @@ import Testing
         #"{"a":1,"not":2,"s":"x or y)","at":"2027-01-04T10:00:00.5Z","price":"9.50","l":[{"b":"c"},{"b":1.0}]}"#.utf8)
 
     @Test(
-        "not binds before and, and before or; text is compared as what it spells",
+        "'not', 'and' and 'or' bind in this order, and numbers and times in text are compared by value",
         arguments: [
             ("a == 1 or a == 2 and a == 3", true), ("(a == 1 or a == 2) and a == 3", false),
             ("not a == 1 or a == 1", true), ("NOT(a==1 OR a==2)", false), ("not missing == 1", true),
@@ -27,11 +27,15 @@ import Testing
         #expect(throws: SchemaError(.invalidData, "")) { try FieldCondition(expression) }
     }
 
-    @Test("Depth and the number of comparisons are limited", arguments: ["(", "not ", "a == 1 or "])
-    func limits(part: String) {
-        #expect(throws: SchemaError(.tooLarge, "")) {
-            try FieldCondition(String(repeating: part, count: 32) + "a == 1")
+    @Test(
+        "A condition may have 16 levels and 32 comparisons",
+        arguments: [("(", ")", 16), ("not ", "", 16), ("a == 2 or ", "", 31)])
+    func limits(before: String, after: String, countMax: Int) throws {
+        func text(_ count: Int) -> String {
+            String(repeating: before, count: count) + "a == 1" + String(repeating: after, count: count)
         }
+        #expect(try FieldCondition(text(countMax)).holds(inJSON: self.record))
+        #expect(throws: SchemaError(.tooLarge, "")) { try FieldCondition(text(countMax + 1)) }
     }
 
     @Test("Any number of expressions may have one comparison each, on fields with any name", arguments: ["and", "or"])

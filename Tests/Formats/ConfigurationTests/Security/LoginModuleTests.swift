@@ -40,11 +40,11 @@ struct LoginModuleTests {
     }
 
     @Test(
-        "need quotes around values that Java treats as numbers or symbols",
-        arguments: ["1234", "1s3cret", "@s3cret", ";", "my s3cret"])
-    func unquoted(value: String) throws {
+        "need quotes around values that Java treats as numbers, symbols or several words",
+        arguments: [("1234", 1), ("1s3cret", 1), ("@s3cret", 1), (";", 1), ("my s3cret", 2)])
+    func unquoted(value: String, option: Int) throws {
         let error = try #require(throws: ConfigurationError.self) { try LoginModule("a.B required k=\(value);") }
-        #expect(error.message.hasPrefix("Value not specified for option \(value.contains(" ") ? 2 : 1) in JAAS"))
+        #expect(error.message.hasPrefix("Value not specified for option \(option) in JAAS"))
         #expect(!error.message.contains("s3cret"))
     }
 
