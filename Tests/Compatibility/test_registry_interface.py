@@ -211,3 +211,7 @@ def test_a_file_gives_the_same_schema_however_it_is_saved(node, tmp_path, name, 
     for end in "\n", "\r\n", "\r":
         file.write_bytes(schema["schema"].replace("\n", end).encode(encoding))
         assert node.shell.json(f"schemas register {subject} --file", file)["id"] == expected
+
+
+def test_an_empty_file_is_refused(node):
+    assert "is empty" in node.shell.error(f"schemas register {fresh()} --type protobuf --file -", input="\n")

@@ -137,6 +137,8 @@ enum SchemasCommand {
                 version: version?.1 ?? -1)
         }
         let text = self.lines(of: try AdminInput.text(of: path)).joined(separator: "\n")
+        // An empty text is valid Protobuf, so the registry would store the output of a failed command.
+        guard !text.trimmed.isEmpty else { throw CommandFailure("the schema of --file is empty") }
         return .object(StoredSchema(format: format, text: text, references: references).members)
     }
 
