@@ -117,6 +117,7 @@ def test_a_damaged_client_file_shows_no_secret(apus, source, target, kind):
         assert_hidden(told_by_mirror + told_by_client, text)
     for told in told_by_mirror, told_by_client:
         assert f"{mirror.file.name}:1: " in told, "the joined lines were not noticed"
+        assert f"{mirror.file.name}:{len(lines) + 1}: security.protocol is invalid" in told
     assert_hidden(target.node.log + (source.node.folder / "server.log").read_text())
 
 

@@ -69,7 +69,7 @@ package struct ClientProperties {
     /// As in Kafka, `sasl.jaas.config` takes precedence over the JAAS file of `KAFKA_OPTS`.
     private func loginModule() throws -> (LoginModule, source: String) {
         if let entry = self["sasl.jaas.config"] {
-            let source = "\(self.file): sasl.jaas.config"
+            let source = self.label(of: "sasl.jaas.config")
             do {
                 return (try LoginModule(entry), source)
             } catch {
@@ -115,7 +115,13 @@ package struct ClientProperties {
     private func invalid(_ key: String, _ expected: String) -> CommandFailure {
         let isArgument = self.properties[key].map { $0.origin == .commandLine && $0.unresolved.isEmpty } ?? false
         let shown = isArgument ? self[key] : nil
-        return CommandFailure("\(self.file): \(key) is \(shown ?? "invalid"); expected \(expected)")
+        return CommandFailure("\(self.label(of: key)) is \(shown ?? "invalid"); expected \(expected)")
+    }
+
+    /// How an error names a config: with its file and, if known, its line.
+    package func label(of key: String) -> String {
+        guard let origin = self.properties[key]?.origin, case .file = origin else { return "\(self.file): \(key)" }
+        return "\(origin): \(key)"
     }
 
     /// The value of `security.protocol`.

@@ -64,7 +64,8 @@ struct SourceFiles: Sendable {
             configuration = ClientConfiguration(bootstrapServers: try BootstrapServer.list(servers))
         } catch {
             // The error may quote the value, and callers of the API may not read the file.
-            throw MirrorProblem("\(name): bootstrap.servers is invalid; expected host:port entries separated by commas")
+            let label = properties.label(of: "bootstrap.servers")
+            throw MirrorProblem("\(label) is invalid; expected host:port entries separated by commas")
         }
         configuration.clientID = properties["client.id"] ?? "apus-mirror"
         configuration.login = try properties.login()
