@@ -215,3 +215,12 @@ def test_a_file_gives_the_same_schema_however_it_is_saved(node, tmp_path, name, 
 
 def test_an_empty_file_is_refused(node):
     assert "is empty" in node.shell.error(f"schemas register {fresh()} --type protobuf --file -", input="\n")
+
+
+@pytest.mark.parametrize("kind, text", [
+    ("avro", '{"type": "record", "name": "R", "fields": [%s{"name": "a", "type": "int", "default": null}]}'),
+    ("json", '{"type": "object",%s"title": 1}'),
+    ("protobuf", 'syntax = "proto3"; message R { int32 a = 1;%sint32 b = 1; }')])
+def test_a_refusal_names_the_line_of_the_file_and_not_of_the_stored_text(node, kind, text):
+    for options in "", "--normalize":
+        assert "line 20" in node.shell.error(f"schemas register {fresh()} --type {kind} {options} --file -", input=text % ("\n" * 19))
