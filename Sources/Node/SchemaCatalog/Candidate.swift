@@ -8,6 +8,8 @@ package import SchemaRegistry
 package struct Candidate: Sendable {
     /// As it would be stored, with the metadata and rules that it inherits.
     package private(set) var stored: StoredSchema
+    /// With the text of the request, whose lines a refusal names.
+    private let original: StoredSchema
     /// What the checks parse. Many candidates can wait for a thread, so a candidate keeps no parsed schema.
     private let source: StoredSchema
     /// The given or inherited metadata, before it gets the number of the new version.
@@ -52,6 +54,7 @@ package struct Candidate: Sendable {
         }
         // Of two equal names in a JSON Schema the first counts, so sorting can change what it means.
         if isNormalized { _ = try parse(stored) }
+        self.original = original
         self.source = isNormalized ? stored : original
         stored.identify(printed: printed)
         self.fingerprints = [stored.fingerprint]
@@ -127,7 +130,7 @@ package struct Candidate: Sendable {
             self.registry[$0.target(in: context)]?.isDeleted == true
         }
         guard !refersToDeleted, self.takesInvalidAvro, self.fault(of: self.stored, isNew: false) == nil else {
-            throw RegistryError(fault)
+            throw RegistryError(self.fault(of: self.original, isNew: true) ?? fault)
         }
     }
 
