@@ -369,6 +369,16 @@ def test_data_without_a_type_gets_the_schema_of_the_topic_unless_it_is_encoded(c
         (b"key", value) for value in (plain, *(value for _, value in cases), framed)]
 
 
+@pytest.mark.parametrize("kind", SCHEMAS)
+def test_base64_without_a_type_stays_binary_if_the_schema_refuses_it(cluster, kind):
+    name = topic(cluster)
+    serializers(cluster, kind, name).encode(ORDERS[0])
+    parts = [{"data": "a2V5"}, {"data": "*"}, {"data": "a2V5", "subject": f"{name}-value"}]
+    receipts = post(cluster, name, *({"value": part} for part in parts))
+    assert [each["error_code"] == 200 for each in receipts] == [True, False, False]
+    assert [each.value() for each in read_to_end(cluster.client, name)[0]] == [b"key"]
+
+
 def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_context_is_reported(cluster):
     name = topic(cluster)
     register(cluster, f"{name}-unrelated-value", '"long"')

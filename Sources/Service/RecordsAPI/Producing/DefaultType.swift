@@ -10,7 +10,8 @@ import SchemaRegistry
 /// Chooses the type of the keys and values of one request that have nothing but `data`.
 ///
 /// Such data gets the latest schema of the topic's subject. It is BINARY if the topic has no subject, or if it is the
-/// Base64 of bytes that a serializer has encoded already.
+/// Base64 of bytes that a serializer has encoded already. `PayloadEncoder` stores other Base64 as BINARY if the schema
+/// refuses the text.
 struct DefaultType: Sendable {
     private let access: RegistryAccess
     private let topic: String
@@ -70,7 +71,7 @@ struct DefaultType: Sendable {
                 "must be Base64 with padding, because it has no type and the topic has no schema for it",
                 field: isKey ? "key.data" : "value.data")
         }
-        return NewRecord.Payload(format: .json, bytes: json, choice: SchemaChoice())
+        return NewRecord.Payload(format: .json, bytes: json, choice: SchemaChoice(isImplied: true))
     }
 
     private static func isFramed(_ bytes: [UInt8], _ headers: [RecordHeader], isKey: Bool) -> Bool {

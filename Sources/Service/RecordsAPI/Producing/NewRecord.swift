@@ -193,7 +193,7 @@ extension NewRecord {
         return payload
     }
 
-    private static func untyped(_ json: [UInt8]) -> Payload? {
+    static func untyped(_ json: [UInt8]) -> Payload? {
         var reader = BodyReader(json)
         do {
             var payload = try Self.data(&reader, .binary)

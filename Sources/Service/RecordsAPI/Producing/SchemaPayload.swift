@@ -29,6 +29,8 @@ struct SchemaChoice: Hashable, Sendable {
     var text: ExactText?
     /// The Protobuf message; by default the first.
     var message: ExactText?
+    /// Whether the request has nothing but `data`, which stays BINARY if it is Base64 that the schema does not encode.
+    var isImplied = false
 }
 
 /// Encodes the JSON of one request's records with their schemas.
@@ -133,7 +135,10 @@ final class PayloadEncoder: Sendable {
                 payload = NewRecord.Payload(format: .init(parsed.schema.format), bytes: bytes, schemaID: parsed.id)
                 payload?.origin = parsed.origin
             } catch {
-                throw APIError(error).inside(isKey ? "key" : "value")
+                guard choice.isImplied, let plain = NewRecord.untyped(json), plain.format == .binary else {
+                    throw APIError(error).inside(isKey ? "key" : "value")
+                }
+                payload = NewRecord.Payload(format: .binary, bytes: plain.bytes)
             }
         }
         let encoded: [Result<NewRecord, APIError>] = items.map { item in
@@ -196,7 +201,8 @@ final class PayloadEncoder: Sendable {
             guard !choice.usesRecordName else {
                 throw APIError.invalid("needs schema, schema_id or subject", field: "subject_name_strategy")
             }
-            let registry = try await self.access.current(self.call)
+            // `DefaultType` has asked the leader already, and Base64 must stay writable without a leader.
+            let registry = choice.isImplied ? self.access.copy : try await self.access.current(self.call)
             let subject = registry.resolve(usual) { self.call.mayMean($0, in: registry) }
             try self.call.require(.describe, on: subject)
             let version = try registry.version(choice.version, of: subject)
