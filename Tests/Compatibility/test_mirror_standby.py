@@ -185,6 +185,24 @@ def test_schemas_of_another_registry_come_first_also_beside_keys_that_look_like_
     assert mirror.target.registry.get("/schemas/ids/7")["schema"] == PAID["schema"]
 
 
+@pytest.mark.parametrize("is_foreign", [False, True])
+def test_a_record_comes_with_the_subject_that_chooses_its_context(mirror, is_foreign):
+    mirror.source.shell.run("topics create --topic _schemas")
+    topic = begin(mirror, "--schemas")
+    schemas = {"other-value": PAID} | {f":.eu:other{index}-value": REFUNDED for index in range(20)} | {f":.eu:{topic}-Event": REFUNDED}
+    if is_foreign:
+        versions = [({"subject": subject, "version": 1}, schema) for subject, schema in schemas.items()]
+        mirror.source.write("_schemas", [{"key": json.dumps(key | {"keytype": "SCHEMA"}), "value": json.dumps(key | schema | {"id": 1})}
+                                         for key, schema in versions])
+    else:
+        assert {mirror.source.registry.register(subject, schema) for subject, schema in schemas.items()} == {1}
+
+    mirror.source.write(topic, [framed(1)])
+
+    mirror.await_ends(topic)
+    assert decoded(mirror.target, topic) == [{"refunded_euros": 42}]
+
+
 def test_ids_leap_when_an_older_copy_of_the_registry_is_put_back(site, tmp_path):
     broker = site("only")
     log, ids = broker.node.folder / "data" / "__apus_schemas-0", [broker.registry.register("a-value", PAID)]

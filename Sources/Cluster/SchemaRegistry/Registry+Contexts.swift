@@ -32,6 +32,21 @@ extension Registry {
         return other.map { SchemaKey(key.id, in: $0.context) }
     }
 
+    /// The version that leads the readers of `hint` to the context of `key`, if a version does.
+    package func decidingVersion(of key: SchemaKey, near hint: Subject, among isUsable: (Subject) -> Bool)
+        -> VersionKey?
+    {
+        var subjects = [hint] + self.topicSubjects(with: key.id, near: hint)
+        subjects += self.recordNameSubjects(with: key.id, near: hint)
+        for subject in subjects where subject.context == key.context {
+            guard let version = self.versions(of: subject).last(where: { $0.id == key.id }), isUsable(subject) else {
+                continue
+            }
+            return VersionKey(subject, version.number)
+        }
+        return nil
+    }
+
     /// Whether the schema is registered under the name of `hint`, or under its topic and the name of a record.
     package func isOfTopic(_ key: SchemaKey, near hint: Subject) -> Bool {
         if self.has(id: key.id, under: hint.in(key.context)) { return true }
@@ -50,7 +65,7 @@ extension Registry {
     }
 }
 
-/// Finds the subjects of the forms `record.Name` and `TOPIC-record.Name` by their ids. A record's name has no hyphen.
+/// Finds the subjects of the forms `record.Name` and `TOPIC-record.Name` by their ids.
 struct RecordSubjects: Sendable {
     private struct Use: Hashable, Sendable {
         /// Nil for RecordNameStrategy.
@@ -87,8 +102,7 @@ struct RecordSubjects: Sendable {
 
     mutating func set(_ subject: Subject, id: Int32, _ isPresent: Bool) {
         guard subject.topic == nil else { return }
-        let name = subject.name.text.utf8
-        let topic = name.lastIndex(of: UInt8(ascii: "-")).map { ExactText(String(decoding: name[..<$0], as: UTF8.self)) }
+        let topic = subject.recordTopic
         // An id of the default context counts without any subject.
         guard topic != nil || subject.context != Subject.defaultContext else { return }
         let use = Use(topic: topic, id: id)

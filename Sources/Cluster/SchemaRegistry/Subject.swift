@@ -55,6 +55,13 @@ package struct Subject: Hashable, Comparable, Sendable, CustomStringConvertible 
         return topic == self.name ? nil : topic
     }
 
+    /// The topic of `TOPIC-record.Name`; nil for any other name. A record's name has no hyphen.
+    package var recordTopic: ExactText? {
+        let name = self.name.text.utf8
+        guard self.topic == nil, let hyphen = name.lastIndex(of: UInt8(ascii: "-")) else { return nil }
+        return ExactText(String(decoding: name[..<hyphen], as: UTF8.self))
+    }
+
     /// Throws unless versions or settings can be stored under it.
     package func checkName() throws(RegistryError) {
         let text = self.description

@@ -67,6 +67,19 @@ struct TransferRoutes: Sendable {
         }
     }
 
+    /// The version that a bundle ends with. A mirror imports only this subject, so it must give the id the same context there.
+    private static func version(of key: SchemaKey, near hint: Subject, in registry: Registry, _ call: Call)
+        -> VersionKey?
+    {
+        let deciding = registry.decidingVersion(of: key, near: hint) { call.allows(.describe, on: $0) }
+        if let deciding { return deciding }
+        let uses = registry.uses(of: key)
+        return uses.first { call.allows(.describe, on: $0.subject) }
+            ?? uses.first {
+                registry.referrers(of: $0).contains { call.mayRead($0, near: Subject(name: ""), in: registry) }
+            }
+    }
+
     private var bundle: Route {
         Route(
             .get, "/apus/v1/schemas/bundles/{schema}", id: "getSchemaBundle", tag: Self.tag,
@@ -82,14 +95,9 @@ struct TransferRoutes: Sendable {
             return r.returns(SchemaBundle.output) { call in
                 let hint = Subject(call[subject])
                 let (key, registry) = try await self.access.findFromLoop(call[name], near: hint, call)
-                let uses = registry.uses(of: key)
-                let use =
-                    uses.first { call.allows(.describe, on: $0.subject) }
-                    ?? uses.first {
-                        registry.referrers(of: $0).contains { call.mayRead($0, near: Subject(name: ""), in: registry) }
-                    }
-                // The search for another meaning may visit all contexts, so it leaves the loop.
+                // The next searches may visit all contexts, so they leave the loop.
                 await Task.yield()
+                let use = Self.version(of: key, near: hint, in: registry, call)
                 let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
                 return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
             }

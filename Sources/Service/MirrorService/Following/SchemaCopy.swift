@@ -99,17 +99,30 @@ struct SchemaCopy: Sendable {
             }
             documents = try await Self.addingEarlierVersions(to: documents, clients)
         } else if usesTopic {
-            documents = try await self.readTopic(clients.source).history { document in
-                let owner = document.key.subject
-                let isNear = owner.context == Subject.defaultContext || owner.name.text == subject
-                return name == .guid(document.schema.guid) || isNear && name == .id(document.version.id)
-            }
+            documents = Self.history(of: name, near: Subject(subject), in: try await self.readTopic(clients.source))
         }
         guard !documents.isEmpty else { return false }
         let ours = await clients.registry()
         let placed = Self.place(documents, in: ours).log
         if !Self.has(placed, ours) { _ = try await RegistryCall(admin: clients.ours).take(placed, isDryRun: false) }
         return true
+    }
+
+    /// The versions that `Registry.key(ofID:near:preferring:)` needs to give an id the meaning that it has at the source.
+    private static func history(of name: SchemaFrame.Name, near hint: Subject, in log: ForeignLog) -> [VersionDocument] {
+        guard case .id(let id) = name else { return log.history { name == .guid($0.schema.guid) } }
+        let topic = hint.topic
+        let nearest = log.history { document in
+            guard document.version.id == id else { return false }
+            let owner = document.key.subject
+            if owner.context == Subject.defaultContext || owner.name == hint.name { return true }
+            return topic != nil && owner.recordTopic == topic
+        }
+        guard nearest.isEmpty, topic != nil else { return nearest }
+        return log.history { document in
+            let owner = document.key.subject
+            return document.version.id == id && owner.topic == nil && owner.recordTopic == nil
+        }
     }
 
     /// An earlier version that is imported later may find its number taken, and would become the latest. So the earlier ones
