@@ -9,7 +9,7 @@ from decimal import Decimal
 
 import pytest
 from cluster import wait_until
-from command_line import apus_tool
+from command_line import Shell, apus_tool
 from confluent_kafka.admin import AclOperation, ResourceType
 from confluent_kafka.serialization import MessageField
 from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
@@ -390,6 +390,14 @@ def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_contex
     wait_until(lambda: "warning" in decoded(cluster, name)[0], 20, "the broker knows the second context")
     assert "'.b" in get(cluster, "records", topic=name, where="price == 7")["warning"]
     assert "'.b" in get(cluster, f"schemas/bundles/{known}", subject=f"{name}-value")["warning"]
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
+    for node in 1, 2:
+        wait_until(lambda node=node: "warning" in decoded(cluster, name, node=node)[0], 20, "each broker knows the second context")
+    shell = Shell(cluster.program, "-b", cluster.plain, "--command-config", cluster.client_file("admin"))
+    for options, count in (["--decode"], 2), (["--where", "quantity == 8"], 0):
+        result = shell.run(f"consume --topic {name} --from-beginning --exit-at-end", *options)
+        assert result.stdout.splitlines() == ['{"quantity":7}'] * count
+        assert result.stderr.count("may be misread") == 1 and "first at offset 0" in result.stderr and "'.b" in result.stderr
 
 
 def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):
