@@ -9,7 +9,7 @@ from decimal import Decimal
 
 import pytest
 from cluster import wait_until
-from command_line import apus_tool
+from command_line import Shell, apus_tool
 from confluent_kafka.admin import AclOperation, ResourceType
 from confluent_kafka.serialization import MessageField
 from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
@@ -138,6 +138,43 @@ def test_a_path_is_found_in_plain_json_and_in_the_schema_of_another_subject(clus
     assert consumed(cluster, name, "--where", "refund == 5") == ['{"refund":5}']
 
 
+def test_a_path_that_only_a_later_page_has_gets_a_warning_and_is_found(cluster):
+    name, _ = orders_topic(cluster, "avro")
+    produce(cluster.client, name, ['{"names":5}'])
+    first, *later = pages(cluster, name, column="names", limit=1)
+    warning = "So far, no schema of the topic has the field names; the nearest is name"
+    assert first["warning"] == warning
+    assert [record["columns"] for page in later for record in page["records"]] == [[None], [None], ["5"]]
+    assert get(cluster, "records", topic=name, where="names == 5", until_offset=3, wait_ms=1)["warning"] == warning
+
+
+def test_a_column_shows_a_field_of_a_date_or_a_decimal(cluster):
+    dated = 'syntax = "proto3"; import "google/type/date.proto"; message Sale { google.type.Date day = 1; google.type.Date due = 2; }'
+    decimal = avro_record({"name": "scale", "type": "int"}, {"name": "value", "type": "bytes"},
+                          name="io.debezium.data.VariableScaleDecimal")
+    priced = avro_record({"name": "total", "type": ["null", json.loads(decimal)]})
+    for kind, schema, data, cells in [
+            ("AVRO", priced, {"total": 125.94}, {"total": "125.94", "total.scale": "2"}),
+            ("PROTOBUF", dated, {"day": {"year": 2027, "month": 1, "day": 4}},
+             {"day": "2027-01-04", "day.year": "2027", "due.year": None})]:
+        name = topic(cluster)
+        post(cluster, name, {"value": {"type": kind, "schema": schema, "data": data}})
+        [record] = get(cluster, "records", topic=name, column=list(cells))["records"]
+        assert record["columns"] == list(cells.values())
+
+
+def test_avro_is_produced_from_values_as_people_write_them(cluster):
+    name = topic(cluster)
+    types = {"total": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+             "day": {"type": "int", "logicalType": "date"}, "at": {"type": "long", "logicalType": "timestamp-millis"}}
+    schema = avro_record(*({"name": field, "type": kind} for field, kind in types.items()))
+    sale = {"total": 125.94, "day": "2027-01-04", "at": "2027-01-04T10:30:00.001Z"}
+    sales = [sale, sale | {"total": 125.945}, sale | {"at": "2027-01-04T10:30:00"}]
+    results = post(cluster, name, *({"value": {"type": "AVRO", "schema": schema, "data": data}} for data in sales))
+    assert [result["error_code"] == 200 for result in results] == [True, False, False]
+    assert [each["data"] for each in decoded(cluster, name, style="readable")] == [sale]
+
+
 def test_data_without_a_schema_is_read_as_the_given_type(cluster):
     name, identifier = topic(cluster), uuid.uuid4()
     produce(cluster.client, name, [{"key": struct.pack(">q", 42), "value": identifier.bytes},
@@ -212,6 +249,36 @@ def test_what_does_not_decode_stays_bytes_and_a_header_can_name_the_schema(clust
     assert found(cluster, name, where='name == "Zoë"', offset=2) == [2]
 
 
+def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_writes_the_topic(cluster):
+    name = topic(cluster)
+    subject, body = f":.{name}:{name}-value", {"schema": avro_record({"name": "refunded", "type": "int"})}
+    allow(cluster, ResourceType.TOPIC, subject.removesuffix("-value"), AclOperation.WRITE)
+    wait_until(lambda: call(cluster, "POST", f"/subjects/{subject}/versions", body, "alice")[0] == 200, 20, "the ACL applies")
+    known = call(cluster, "GET", f"/subjects/{subject}/versions/1")[1]["id"]
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 100)])
+
+    def uses():
+        answers = [decoded(cluster, name), call(cluster, "GET", f"/schemas/ids/{known}", subject=f"{name}-value"),
+                   call(cluster, "GET", f"/subjects/{name}-value/versions/1"), call(cluster, "POST", f"/subjects/{name}-value", body)]
+        return ["refunded" in json.dumps(answer) for answer in answers]
+
+    assert uses() == [False] * 4
+    allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
+    wait_until(lambda: all(uses()), 20, "the subject of the topic's writer counts")
+
+
+def test_the_context_of_a_tenant_makes_an_id_valid_only_if_the_tenant_writes_the_topic(cluster):
+    name = topic(cluster, config={"confluent.value.schema.validation": "true"})
+    versions, body = f"/subjects/:.{name}:{name}-value/versions", {"schema": '"int"'}
+    allow(cluster, ResourceType.TOPIC, f":.{name}:{name}", AclOperation.WRITE)
+    wait_until(lambda: call(cluster, "POST", versions, body, "alice")[0] == 200, 20, "the ACL applies")
+    frame = struct.pack(">bib", 0, call(cluster, "GET", f"{versions}/1")[1]["id"], 100)
+    record = {"value": {"type": "BINARY", "data": base64.b64encode(frame).decode()}}
+    assert post(cluster, name, record)[0]["error_code"] != 200
+    allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
+    wait_until(lambda: post(cluster, name, record)[0]["error_code"] == 200, 20, "the subject of the topic's writer counts")
+
+
 def test_a_schema_that_the_user_may_not_read_neither_decodes_nor_matches(cluster):
     name, owner = topic(cluster), topic(cluster)
     schema = avro_record({"name": "salary", "type": "long"})
@@ -272,3 +339,71 @@ def test_a_protobuf_message_is_chosen_by_its_name(cluster):
     assert read_to_end(cluster.client, name)[0][0].value()[5:] == b"\4\2\0" + b"\x0a\1A"
     assert [(each["message"], each["data"]) for each in decoded(cluster, name, where='itemSku == "A"')] == [
         ("shop.Cart.Line", {"itemSku": "A"})]
+
+
+def register(cluster, subject, schema):
+    return call(cluster, "POST", f"/subjects/{subject}/versions", {"schema": schema})[1]["id"]
+
+
+def test_a_condition_finds_tombstones_and_null_keys(cluster):
+    name = topic(cluster)
+    produce(cluster.client, name, [{"key": "k", "value": None}, "{}"])
+    queries = [{"where": ". == null"}, {"key_where": ". == null"}, {"where": "not a == 1"}]
+    assert [found(cluster, name, **query) for query in queries] == [[0], [1], [1]]
+
+
+@pytest.mark.parametrize("in_context", [False, True])
+def test_data_without_a_type_gets_the_schema_of_the_topic_unless_it_is_encoded(cluster, in_context):
+    name = topic(cluster)
+    bare = {"key": {"data": "a2V5"}, "value": {"data": "user1234"}}
+    post(cluster, name, bare)
+    known = register(cluster, f":.{name}:{name}-value" if in_context else f"{name}-value", '"string"')
+    plain, framed = base64.b64decode("user1234"), struct.pack(">bi", 0, known) + b"\x10user1234"
+    header = {"name": "__value_schema_id", "value": base64.b64encode(framed[:5]).decode()}
+    cases = [({}, framed), ({"value": {"data": "*"}}, framed[:5] + b"\2*"), ({"headers": [header]}, plain),
+             ({"value": {"data": base64.b64encode(framed).decode()}}, framed),
+             ({"value": {"type": "AVRO", "data": "user1234"}}, framed), ({"value": {"type": "BINARY", "data": "user1234"}}, plain)]
+    post(cluster, name, *(bare | change for change, _ in cases))
+    call(cluster, "POST", records_path(cluster, name) + ":batch", {"entries": [bare | {"id": "a"}]})
+    assert [(each.key(), each.value()) for each in read_to_end(cluster.client, name)[0]] == [
+        (b"key", value) for value in (plain, *(value for _, value in cases), framed)]
+
+
+@pytest.mark.parametrize("kind", SCHEMAS)
+def test_base64_without_a_type_stays_binary_if_the_schema_refuses_it(cluster, kind):
+    name = topic(cluster)
+    serializers(cluster, kind, name).encode(ORDERS[0])
+    parts = [{"data": "a2V5"}, {"data": "*"}, {"data": "a2V5", "subject": f"{name}-value"}]
+    receipts = post(cluster, name, *({"value": part} for part in parts))
+    assert [each["error_code"] == 200 for each in receipts] == [True, False, False]
+    assert [each.value() for each in read_to_end(cluster.client, name)[0]] == [b"key"]
+
+
+def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_context_is_reported(cluster):
+    name = topic(cluster)
+    register(cluster, f"{name}-unrelated-value", '"long"')
+    known = register(cluster, f":.a{name}:{name}-shop.Order", avro_record({"name": "quantity", "type": "long"}))
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
+    assert [(each["data"], each.get("warning")) for each in decoded(cluster, name)] == [({"quantity": 7}, None)]
+    assert consumed(cluster, name, "--where", "quantity == 7") == ['{"quantity":7}']
+    assert register(cluster, f":.b{name}:{name}-shop.Order", avro_record({"name": "price", "type": "long"})) == known
+    wait_until(lambda: "warning" in decoded(cluster, name)[0], 20, "the broker knows the second context")
+    assert "'.b" in get(cluster, "records", topic=name, where="price == 7")["warning"]
+    assert "'.b" in get(cluster, f"schemas/bundles/{known}", subject=f"{name}-value")["warning"]
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
+    for node in 1, 2:
+        wait_until(lambda node=node: "warning" in decoded(cluster, name, node=node)[0], 20, "each broker knows the second context")
+    shell = Shell(cluster.program, "-b", cluster.plain, "--command-config", cluster.client_file("admin"))
+    for options, count in (["--decode"], 2), (["--where", "quantity == 8"], 0):
+        result = shell.run(f"consume --topic {name} --from-beginning --exit-at-end", *options)
+        assert result.stdout.splitlines() == ['{"quantity":7}'] * count
+        assert result.stderr.count("may be misread") == 1 and "first at offset 0" in result.stderr and "'.b" in result.stderr
+
+
+def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):
+    name = topic(cluster)
+    schema = 'syntax = "proto3"; message A { map<string, string> m = 1; message Paid { int32 paid = 1; } message Refund {} }'
+    post(cluster, name, *({"value": {"type": "PROTOBUF", "schema": schema, "message": message, "data": {}}}
+                          for message in ("A", "A.Paid", "A.Refund")))
+    assert ["warning" in each for each in decoded(cluster, name)] == [False, False, True]
+    assert "Paid" in get(cluster, "records", topic=name, where="paid == 5")["warning"]

@@ -124,6 +124,8 @@ def response(registry, route, option=""):
 @pytest.mark.parametrize("route", ROUTES, ids=lambda route: route.line)
 def test_each_option_works_or_is_refused_by_name(node, route):
     plain = response(node.registry, route)
+    if route.works:
+        assert response(node.registry, route) == plain, "the response changes without any option"
     changed = {option: response(node.registry, route, option) for option in route.works.split()}
     statuses = {status for status, _ in [plain, *changed.values()]}
     assert 200 in statuses and statuses <= {200, 404, 422}, (plain, changed)
@@ -209,3 +211,16 @@ def test_a_file_gives_the_same_schema_however_it_is_saved(node, tmp_path, name, 
     for end in "\n", "\r\n", "\r":
         file.write_bytes(schema["schema"].replace("\n", end).encode(encoding))
         assert node.shell.json(f"schemas register {subject} --file", file)["id"] == expected
+
+
+def test_an_empty_file_is_refused(node):
+    assert "is empty" in node.shell.error(f"schemas register {fresh()} --type protobuf --file -", input="\n")
+
+
+@pytest.mark.parametrize("kind, text", [
+    ("avro", '{"type": "record", "name": "R", "fields": [%s{"name": "a", "type": "int", "default": null}]}'),
+    ("json", '{"type": "object",%s"title": 1}'),
+    ("protobuf", 'syntax = "proto3"; message R { int32 a = 1;%sint32 b = 1; }')])
+def test_a_refusal_names_the_line_of_the_file_and_not_of_the_stored_text(node, kind, text):
+    for options in "", "--normalize":
+        assert "line 20" in node.shell.error(f"schemas register {fresh()} --type {kind} {options} --file -", input=text % ("\n" * 19))

@@ -35,6 +35,7 @@ package struct Registry: Sendable {
     private var contexts = Index<ExactText, ExactText>()
     /// By the name of a subject and an id, the contexts in which the name has the id. The default context is left out.
     private var holders = Index<Membership, ExactText>()
+    private(set) var recordSubjects = RecordSubjects()
 
     private struct Membership: Hashable {
         let subject: Subject
@@ -46,19 +47,6 @@ package struct Registry: Sendable {
     // MARK: - Schemas
 
     package subscript(key: SchemaKey) -> StoredSchema? { self.schemas[key] }
-
-    /// The schema that an id means to the readers of a subject. Each context counts its own ids, so the context in which the
-    /// subject has the id wins. If the subject has the id nowhere, the context of `hint` counts.
-    ///
-    /// - Parameter isUsable: limits the search of other contexts, so that a context cannot disturb readers who have no access.
-    package func key(ofID id: Int32, near hint: Subject, preferring isUsable: (SchemaKey) -> Bool = { _ in true })
-        -> SchemaKey?
-    {
-        let others = self.has(id: id, under: hint) ? [] : self.namesakes(of: hint)
-        let owner = others.first { self.has(id: id, under: $0) && isUsable(SchemaKey(id, in: $0.context)) }
-        let key = SchemaKey(id, in: (owner ?? hint).context)
-        return self[key] == nil ? nil : key
-    }
 
     /// The schemas with a GUID, in ascending order. They have the same content.
     package func keys(withGUID guid: KafkaUUID) -> [SchemaKey] { self.byGUID[guid].sorted() }
@@ -77,9 +65,18 @@ package struct Registry: Sendable {
     }
 
     /// Whether a subject of the default context has no versions, and its name has the id in another context.
-    /// The cost does not depend on the number of contexts.
-    package func hasElsewhere(id: Int32, under subject: Subject) -> Bool {
-        self.states[subject] == nil && self.holders[Membership(subject: subject, id: id)].contains { _ in true }
+    /// The subject there must come from an operator or from a trusted account.
+    ///
+    /// - Parameter triesMax: how many of the contexts with the id are tried.
+    package func hasElsewhere(id: Int32, under subject: Subject, triesMax: Int = .max, trusts: (Account) -> Bool)
+        -> Bool
+    {
+        guard self.states[subject] == nil else { return false }
+        for context in self.holders[Membership(subject: subject, id: id)].prefix(triesMax) {
+            guard let creator = self.creator(of: subject.in(context)) else { return true }
+            if trusts(creator) { return true }
+        }
+        return false
     }
 
     /// The schemas that refer to a version, in no order.
@@ -109,6 +106,13 @@ package struct Registry: Sendable {
     /// In ascending order, including deleted ones.
     package func versions(of subject: Subject) -> [SubjectVersion] { self.states[subject]?.versions ?? [] }
 
+    /// The account that has registered the oldest version; nil for an operator, and for a subject without versions.
+    package func creator(of subject: Subject) -> Account? {
+        guard let oldest = self.versions(of: subject).first else { return nil }
+        let owner = self.usage.owner(of: .version(VersionKey(subject, oldest.number)))
+        return owner.isEmpty ? nil : Account(of: owner)
+    }
+
     /// The subject that a read means: `subject` if it has versions and is readable, or else the first such subject of the same
     /// name in another context. Without either, it is `subject`.
     package func resolve(_ subject: Subject, isReadable: (Subject) -> Bool) -> Subject {
@@ -117,7 +121,7 @@ package struct Registry: Sendable {
     }
 
     /// The subjects of other contexts for which a name without a context can stand, in ascending order.
-    private func namesakes(of subject: Subject) -> [Subject] {
+    func namesakes(of subject: Subject) -> [Subject] {
         guard subject.context == Subject.defaultContext else { return [] }
         return self.contexts[subject.name].sorted().map { subject.in($0) }
     }
@@ -215,8 +219,9 @@ package struct Registry: Sendable {
                 precondition(sum >= 0, "a version is missing in the index of ids")
                 count = sum > 0 ? sum : nil
             }
-            guard key.subject.context != Subject.defaultContext else { continue }
             let isHeld = self.has(id: id, under: key.subject)
+            self.recordSubjects.set(key.subject, id: id, isHeld)
+            guard key.subject.context != Subject.defaultContext else { continue }
             let membership = Membership(subject: key.subject.in(Subject.defaultContext), id: id)
             self.holders.set(key.subject.context, for: membership, isHeld)
         }
@@ -254,7 +259,7 @@ package struct Registry: Sendable {
 }
 
 /// Sets of values by key, which copies share.
-private struct Index<Key: Hashable & Sendable, Value: Hashable & Sendable>: Sendable {
+struct Index<Key: Hashable & Sendable, Value: Hashable & Sendable>: Sendable {
     private var sets = PersistentDictionary<Key, PersistentDictionary<Value, Bool>>()
 
     subscript(key: Key) -> some Sequence<Value> { (self.sets[key] ?? [:]).lazy.map(\.key) }

@@ -49,6 +49,19 @@ package struct Subject: Hashable, Comparable, Sendable, CustomStringConvertible 
         return String(decoding: text.dropLast(suffix?.utf8.count ?? 0), as: UTF8.self)
     }
 
+    /// The topic of `TOPIC-key` or `TOPIC-value`; nil for any other name.
+    package var topic: ExactText? {
+        let topic = ExactText(self.in(Self.defaultContext).resource)
+        return topic == self.name ? nil : topic
+    }
+
+    /// The topic of `TOPIC-record.Name`; nil for any other name. A record's name has no hyphen.
+    package var recordTopic: ExactText? {
+        let name = self.name.text.utf8
+        guard self.topic == nil, let hyphen = name.lastIndex(of: UInt8(ascii: "-")) else { return nil }
+        return ExactText(String(decoding: name[..<hyphen], as: UTF8.self))
+    }
+
     /// Throws unless versions or settings can be stored under it.
     package func checkName() throws(RegistryError) {
         let text = self.description

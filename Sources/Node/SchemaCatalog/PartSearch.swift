@@ -1,4 +1,5 @@
 import AvroFormat
+import JSONSchemaFormat
 package import KafkaPrimitives
 package import KafkaRecords
 import ProtobufFormat
@@ -15,6 +16,7 @@ package final class PartSearch: Sendable {
     package let decoder: RecordDecoder?
     /// The tests of the condition for each Avro schema, whose records are searched without making JSON.
     private let searches = Mutex<[SchemaFrame.Name: [AvroSearch]]>([:])
+    private let firstWarning = Mutex<String?>(nil)
 
     package init(isKey: Bool, type: PartType = .auto, condition: FieldCondition? = nil, decoder: RecordDecoder? = nil) {
         self.isKey = isKey
@@ -23,12 +25,15 @@ package final class PartSearch: Sendable {
         self.decoder = type == .auto ? decoder : nil
     }
 
+    /// The first reason why a part that was read so far may have another schema or message. The part need not have matched.
+    package var warning: String? { self.firstWarning.withLock { $0 } }
+
     package func bytes(of record: Record) -> ByteSlice? { self.isKey ? record.key : record.value }
 
     /// Nil if the part is null, or has neither a schema nor a type.
     package func json(of record: Record, style: RecordStyle) -> Result<[UInt8], SchemaError>? {
         guard let decoder = self.decoder else { return self.bytes(of: record).flatMap { self.type.decode($0) } }
-        return record.frame(isKey: self.isKey).map { decoder.decode($0, style: style).json }
+        return record.frame(isKey: self.isKey).map { self.decode($0, style: style, decoder) }
     }
 
     /// Whether the part is these bytes, or decodes to this JSON, or to this string.
@@ -41,7 +46,7 @@ package final class PartSearch: Sendable {
     /// Whether the part fulfils the condition, if there is a condition. A part that cannot be decoded fulfils none.
     package func accepts(_ record: Record) -> Bool {
         guard let condition = self.condition else { return true }
-        guard let bytes = self.bytes(of: record) else { return false }
+        guard let bytes = self.bytes(of: record) else { return condition.holdsForNull }
         do {
             guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
                 return condition.holds(inJSON: try self.type.decode(bytes)?.get() ?? bytes.array)
@@ -58,19 +63,37 @@ package final class PartSearch: Sendable {
     package func columns(_ paths: [FieldPath], of bytes: ByteSlice?, frame: SchemaFrame?, bytesMax: Int = .max)
         throws(SchemaError) -> [String?]
     {
-        var paths = paths
-        var json: [UInt8] = []
-        if let decoder = self.decoder, let frame {
-            let schema = try decoder.schema(of: frame)
-            let message = try frame.content(schema.format).message
-            paths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
-            json = try decoder.decode(frame, style: .readable).json.get()
-        } else if let bytes, bytes.count <= SchemaLimits.outputBytesMax {
-            json = try self.type.decode(bytes)?.get() ?? bytes.array
-        }
-        return paths.map { path in
+        func cell(_ path: FieldPath, in json: [UInt8]) -> String? {
             path.text(inJSON: json).map { String(decoding: $0.utf8.prefix(bytesMax), as: UTF8.self) }
         }
+        guard let decoder = self.decoder, let frame else {
+            guard let bytes, bytes.count <= SchemaLimits.outputBytesMax else { return paths.map { _ in nil } }
+            let json = try self.type.decode(bytes)?.get() ?? bytes.array
+            return paths.map { cell($0, in: json) }
+        }
+        let schema = try decoder.schema(of: frame)
+        let message = try frame.content(schema.format).message
+        let readablePaths = paths.map { FieldPath(names: schema.parsed.readablePath($0.names, in: message)) }
+        let readable = try self.decode(frame, style: .readable, decoder).get()
+        let cells = readablePaths.map { cell($0, in: readable) }
+        // A path such as `day.year` leads into a value that the readable style shows in one piece.
+        guard cells.contains(nil), case .success(let expanded) = decoder.decode(frame, style: .expanded).json else {
+            return cells
+        }
+        return zip(cells, readablePaths).map { text, path in text ?? cell(path, in: expanded) }
+    }
+
+    private func decode(_ frame: SchemaFrame, style: RecordStyle, _ decoder: RecordDecoder)
+        -> Result<[UInt8], SchemaError>
+    {
+        let decoded = decoder.decode(frame, style: style)
+        self.note(decoded.warning)
+        return decoded.json
+    }
+
+    private func note(_ warning: String?) {
+        guard let warning else { return }
+        self.firstWarning.withLock { if $0 == nil { $0 = warning } }
     }
 
     private func holds(_ condition: FieldCondition, in frame: SchemaFrame, _ decoder: RecordDecoder) throws(SchemaError)
@@ -84,7 +107,9 @@ package final class PartSearch: Sendable {
             return isMatch
         }
         if let searches = self.searches.withLock({ $0[frame.name] }) { return try holdsInAvro(searches) }
-        switch try decoder.schema(of: frame) {
+        let entry = try decoder.entry(for: frame)
+        self.note(entry.ambiguity(of: frame))
+        switch entry.schema {
         case .avro(let schema):
             let searches = condition.tests.map { schema.search(for: $0) }
             guard decoder.keepsSchema(of: frame) else { return try holdsInAvro(searches) }
@@ -96,7 +121,7 @@ package final class PartSearch: Sendable {
         case .protobuf(let file):
             let (message, payload) = try frame.content(.protobuf)
             return try file.holds(condition, in: payload, as: message)
-        case .json: return condition.holds(inJSON: try decoder.decode(frame).json.get())
+        case .json(let schema): return try schema.holds(condition, in: frame.content(.json).payload)
         }
     }
 }

@@ -24,8 +24,8 @@ struct ReadRoute: Sendable {
     private let valueTests, keyTests: Parameter<[String]>
     private let keyType, valueType: Parameter<PartType>
     private let columns: Parameter<[FieldPath]>
-    private let isReadable: Parameter<Bool>
-    private let searchesReadable: Parameter<Bool?>
+    private let style: Parameter<RecordStyle>
+    private let searchStyle: Parameter<RecordStyle?>
     private let decoding: Parameter<DecodedPart.Form>
     private let parts: Parameter<[RecordFilter.Part]>
     private let isOrdered, ignoresCase, readsCommitted, isBase64: Parameter<Bool>
@@ -37,6 +37,7 @@ struct ReadRoute: Sendable {
         var stop: TopicRead.Stop
         var scan: BatchScan
         var readers: [PartitionReader]
+        var warning: String?
 
         /// Replaces the records by their first ones, and moves the cursor back to the others.
         mutating func keep(only first: [FoundRecord]) {
@@ -90,12 +91,12 @@ struct ReadRoute: Sendable {
         self.columns = r.query("column", path.list(1...20), default: [], "A field of the value to return as text.")
         self.keyType = r.query("key_as", .cases(), default: .auto, "How to read keys; default: auto.")
         self.valueType = r.query("value_as", .cases(), default: .auto, "How to read values; default: auto.")
-        self.isReadable = r.query(
-            "style", .oneOf(["standard": false, "readable": true]), default: false,
+        let styles = Input<RecordStyle>.oneOf(["standard": .standard, "readable": .readable])
+        self.style = r.query(
+            "style", styles, default: .standard,
             "readable has decimals, dates, times and UUIDs as people write them; default: standard.")
-        self.searchesReadable = r.query(
-            "search_style", optional: .oneOf(["standard": false, "readable": true]),
-            "The JSON that text, regex and key search; default: the same as style.")
+        self.searchStyle = r.query(
+            "search_style", optional: styles, "The JSON that text, regex and key search; default: the same as style.")
         self.decoding = r.query(
             "decode", .cases(), default: .json, "How data with a schema is returned; default: json.")
         self.parts = r.query(
@@ -120,7 +121,8 @@ struct ReadRoute: Sendable {
             throw APIError.invalid("cannot be latest together with offset or time", field: "from")
         }
         var cursor = try await self.cursor(topic, call)
-        let filter = try await self.filter(topic.name, call, schemas)
+        let lag = RegistryLag()
+        let filter = try self.filter(call, decoder: schemas.decoder(for: topic.name, lag: lag, call))
         var form = FoundRecord.Form()
         form.decodes = schemas.isEnabled && (call[self.decoding] != .none || !call[self.columns].isEmpty)
         form.keepsKeys = filter.keys.type != .auto
@@ -135,24 +137,25 @@ struct ReadRoute: Sendable {
         var read = TopicRead(
             leaders: TopicLeaders(topic, call), threads: threads, scan: scan,
             readers: cursor.positions.map { PartitionReader($0, isBackward: scan.isBackward, fetchBytes: fetchBytes) })
-        read.scan.filter.doubts = try await self.doubts(about: read, topic: topic.name, call, schemas)
+        try await self.prepareSchemas(for: &read, topic: topic.name, lag: lag, call, schemas)
         try await read.seek(
             ReadBounds(
                 start: call[self.start], offset: call[self.offset], time: call[self.time],
                 untilOffset: call[self.untilOffset], until: call[self.until], isOrdered: call[self.isOrdered]))
         let stop = try await read.run(waiting: .milliseconds(Int64(call[self.waitMs])))
+        // The cursor must not pass a record that might have matched.
+        if lag.hasRefused { throw APIError.unavailable("the schema registry does not respond; search again") }
         let failures = read.readers.compactMap(\.failure)
         if read.records.isEmpty, failures.count == read.readers.count, let failure = failures.first { throw failure }
-        for doubt in read.scan.filter.doubts {
-            if let problem = doubt.problem { throw APIError.invalid(problem, field: doubt.origin) }
-        }
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
+        let isWholeSearch = stop == .end && failures.isEmpty && call[self.waitMs] == 0 && call[self.start] != .latest
+        outcome.warning = try Self.warning(about: read.scan.filter, isWholeSearch: isWholeSearch)
         let page = PageDecoder(
-            filter: filter, form: call[self.decoding], style: call[self.isReadable] ? .readable : .standard,
+            filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
         if read.records.contains(where: page.hasWork) {
-            await schemas.catchUp(with: read.records)
+            await lag.catchUp { [records = read.records] in await schemas.catchUp(with: records, of: topic.name, call) }
             let decoded = try await read.compute { [records = read.records] in
                 page.decoded(records) { call.admin.cluster.now }
             }
@@ -161,7 +164,7 @@ struct ReadRoute: Sendable {
         return outcome
     }
 
-    private func filter(_ topic: String, _ call: Call, _ schemas: RegistryAccess) async throws -> RecordFilter {
+    private func filter(_ call: Call, decoder available: RecordDecoder?) throws -> RecordFilter {
         var filter = try RecordFilter(
             text: call[self.text], regex: call[self.regex], ignoresCase: call[self.ignoresCase], parts: call[self.parts]
         )
@@ -169,12 +172,11 @@ struct ReadRoute: Sendable {
         filter.until = call[self.until]
         filter.firstOffset = call[self.offset] ?? 0
         filter.key = call[self.key].map { Array($0.utf8) }
-        filter.style = (call[self.searchesReadable] ?? call[self.isReadable]) ? .readable : .standard
+        filter.style = call[self.searchStyle] ?? call[self.style]
         let onKeys = try Self.condition(call[self.keyTests], field: "key_where")
         let onValues = try Self.condition(call[self.valueTests], field: "where")
         let needsFields = filter.key != nil || onKeys != nil || onValues != nil || !call[self.columns].isEmpty
-        if needsFields { await schemas.catchUp() }
-        let decoder = call[self.decoding] != .none || needsFields ? schemas.decoder(for: topic, call) : nil
+        let decoder = call[self.decoding] != .none || needsFields ? available : nil
         filter.keys = PartSearch(isKey: true, type: call[self.keyType], condition: onKeys, decoder: decoder)
         filter.values = PartSearch(isKey: false, type: call[self.valueType], condition: onValues, decoder: decoder)
         return filter
@@ -187,6 +189,17 @@ struct ReadRoute: Sendable {
         } catch {
             throw .invalid(error.message, field: field)
         }
+    }
+
+    /// Checks the paths, and lets the scan see the schemas that were registered before its records were written.
+    private func prepareSchemas(
+        for read: inout TopicRead, topic: String, lag: RegistryLag, _ call: Call, _ schemas: RegistryAccess
+    ) async throws {
+        guard read.scan.filter.decodes || !call[self.columns].isEmpty else { return }
+        let catchUp: @Sendable () async -> Void = { await lag.catchUp { await schemas.catchUp() } }
+        await catchUp()
+        read.scan.filter.doubts = try await self.doubts(about: read, topic: topic, call, schemas)
+        if read.scan.filter.decodes { read.beforeScan = catchUp }
     }
 
     /// The paths that no subject of the topic has. Only the first page of a search is checked.
@@ -207,6 +220,21 @@ struct ReadRoute: Sendable {
             if let doubt = PathDoubt(check, origin: field, isKey: search.isKey) { doubts.append(doubt) }
         }
         return doubts
+    }
+
+    /// The warning about an ambiguous record, or else about the first path that the scanned records lack too.
+    ///
+    /// - Throws: 400 instead if the search has no further records that could have the path.
+    private static func warning(about filter: RecordFilter, isWholeSearch: Bool) throws(APIError) -> String? {
+        if let ambiguity = filter.values.warning ?? filter.keys.warning {
+            return "The search may have misread records: \(ambiguity)"
+        }
+        for doubt in filter.doubts {
+            guard let problem = doubt.problem else { continue }
+            if isWholeSearch { throw APIError.invalid(problem, field: doubt.origin) }
+            return "So far, \(problem)"
+        }
+        return nil
     }
 
     /// The given cursor with the partitions that were added since, or a new one.
@@ -273,5 +301,6 @@ struct ReadRoute: Sendable {
         o.field("stopped", .cases()) { $0.stop }
         o.field("scanned", scanned) { $0.scan }
         o.field("partitions", progress.list) { $0.readers }
+        o.optional("warning", .string, "Of an ambiguous schema, or of a path that only later records can have.") { $0.warning }
     }
 }
