@@ -88,7 +88,7 @@ package struct RegistrySettings: Equatable, Sendable {
 
     package var level: Level?
     package var normalizes: Bool?
-    /// Whether the names and defaults of a new Avro schema are checked.
+    /// Whether a new Avro or JSON schema is refused for faults that a stored schema may have.
     package var validates: Bool?
     package var mode: Mode?
     /// An operator has allowed new ids although another registry may hand out the same ones.

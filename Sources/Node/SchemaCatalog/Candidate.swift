@@ -126,20 +126,20 @@ package struct Candidate: Sendable {
         let refersToDeleted = self.stored.references.contains {
             self.registry[$0.target(in: context)]?.isDeleted == true
         }
-        guard !refersToDeleted, self.takesInvalidAvro, self.fault(of: self.stored, isNew: false) == nil else {
+        guard !refersToDeleted, self.toleratesFaults, self.fault(of: self.stored, isNew: false) == nil else {
             throw RegistryError(fault)
         }
     }
 
-    /// Unless the config decides, invalid names and defaults pass if the latest version has such faults too. Otherwise an
-    /// imported schema could not evolve.
-    private var takesInvalidAvro: Bool {
-        guard self.stored.format == .avro else { return false }
+    /// Unless the config decides, faults such as invalid defaults and patterns pass if the latest version has such
+    /// faults too. Otherwise an imported schema could not evolve.
+    private var toleratesFaults: Bool {
+        guard self.stored.format != .protobuf else { return false }
         if let validates = self.registry.validates(self.subject) { return !validates }
         guard let version = self.latest, let old = self.registry[SchemaKey(version.id, in: self.subject.context)] else {
             return false
         }
-        return old.format == .avro && self.fault(of: old, isNew: true) != nil
+        return old.format == self.stored.format && self.fault(of: old, isNew: true) != nil
             && self.fault(of: old, isNew: false) == nil
     }
 

@@ -14,8 +14,8 @@ struct PatternTests {
         ("^.{0,2000}$", String(repeating: "é", count: 2000), String(repeating: "a", count: 2001)),
     ]
 
-    private func parse(_ pattern: String) throws -> JSONSchema {
-        try JSONSchema(ExactJSON.object([.init("pattern", .text(pattern))]).compact, imports: [], isNew: true)
+    private func parse(_ pattern: String, isNew: Bool = true) throws -> JSONSchema {
+        try JSONSchema(ExactJSON.object([.init("pattern", .text(pattern))]).compact, imports: [], isNew: isNew)
     }
 
     private func refusal(of text: String, by schema: JSONSchema) -> SchemaError.Code? {
@@ -37,15 +37,24 @@ struct PatternTests {
     }
 
     @Test(
-        "An unusable pattern gives a warning, and fails only validation",
+        "Possessive repetitions and atomic groups give nothing back",
+        arguments: ["^a*+.$", "^a++.$", "^a{1,3}+.$", "^(?>a*).$"])
+    func possessive(pattern: String) throws {
+        #expect(self.refusal(of: "aab", by: try self.parse(pattern)) == nil)
+        #expect(self.refusal(of: "aaa", by: try self.parse(pattern)) == .invalidData)
+    }
+
+    @Test(
+        "An unusable pattern is refused by name in a new schema, and fails only validation in a stored schema",
         arguments: ["(", "[b-a]", "a{2,1}", "a{99999999999}", "(*ACCEPT)", #"\2"#, #"\p{Nothing}"#, "(?<=a+)b", "\\"])
     func unusable(pattern: String) throws {
-        let parsed = try self.parse(pattern)
+        #expect(failure { try self.parse(pattern) }?.message == "the pattern '\(pattern)' is invalid or not supported")
+        let parsed = try self.parse(pattern, isNew: false)
         #expect(parsed.warnings(after: parsed).count == 1)
         #expect(self.refusal(of: "a", by: parsed) == .invalidSchema)
     }
 
-    @Test("Backtracking ends with the budget", arguments: ["^(?=(a+)+$)", "(?=a*)b"])
+    @Test("Backtracking ends with the budget", arguments: ["^(?=(a+)+$)", "(?=a*)b", "a*+b"])
     func budget(pattern: String) throws {
         #expect(self.refusal(of: String(repeating: "a", count: 10_000) + "!", by: try self.parse(pattern)) == .tooLarge)
     }

@@ -60,6 +60,19 @@ struct CandidateTests {
         #expect([passes("old"), passes("new")] == [!validates, !validates])
     }
 
+    @Test("An unusable pattern is refused in a new subject, but an import names it and its subject evolves")
+    func unusablePattern() throws {
+        var harness = Harness()
+        let old = StoredSchema(format: .json, text: #"{"patternProperties":{"(?<=a+)b":{}},"maxProperties":1}"#)
+        let next = StoredSchema(format: .json, text: #"{"patternProperties":{"(?<=a+)b":{}}}"#)
+        #expect(throws: RegistryError(.invalidSchema, "")) { try harness.candidate(next).validate() }
+        let imported: Registry.Imported = (VersionKey(Subject("s"), 1), SubjectVersion(1, id: 1), old)
+        let faults = ImportFaults(of: [imported], after: harness.registry)
+        #expect(faults.invalid.map { $0.contains("the pattern '(?<=a+)b'") } == [true])
+        try harness.register(old)
+        try harness.candidate(next).validate()
+    }
+
     @Test("An inherited confluent:version counts on, and a schema without the property finds its version")
     func numberedMetadata() throws {
         var harness = Harness()

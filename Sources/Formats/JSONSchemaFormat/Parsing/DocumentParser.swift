@@ -34,7 +34,9 @@ final class DocumentParser {
         var budget = Budget.steps
         let source = JSONSource(text, allowsComments: false)
         let index = try DocumentIndex(source.parse(), imports: imports, &budget)
-        return try DocumentParser(index, source: source, isNew: isNew, budget: budget).parse()
+        let document = try DocumentParser(index, source: source, isNew: isNew, budget: budget).parse()
+        if isNew, let fault = document.patternFault() { throw fault }
+        return document
     }
 
     private init(_ index: DocumentIndex, source: JSONSource, isNew: Bool, budget: Budget) {

@@ -4,6 +4,8 @@ import SchemaLanguage
 /// Reads a regular expression with the flag `u`, as JSON Schema recommends. Like a browser without the flag, it takes
 /// stray brackets and escaped punctuation as literals. Each function returns nil for invalid syntax.
 ///
+/// Confluent's serializers use Java's patterns, so it also reads `(?i)`, possessive repetitions and atomic groups.
+///
 /// Source: ECMA-262, 2024 edition, sections 22.2.1 and B.1.2.
 struct PatternParser {
     /// Whether the pattern has a construct that RE2 lacks, or for which it builds a large program.
@@ -41,7 +43,6 @@ struct PatternParser {
     }
 
     private mutating func term(depth: Int) -> PatternTree? {
-        // The flag comes from Java, whose patterns Confluent's serializers use.
         if let mark = self.skip(oneOf: ["^", "$", #"\b"#, #"\B"#, "(?i)"]) {
             // RE2 finds `\B` between the bytes of a character.
             if mark == #"\B"# { self.prefersBacktracking = true }
@@ -49,7 +50,10 @@ struct PatternParser {
         }
         guard self.repetition() == nil, let atom = self.atom(depth: depth) else { return nil }
         guard var repetition = self.repetition() else { return atom }
-        if self.skip("?") { repetition.text += "?" }
+        if let mode = self.skip(oneOf: ["?", "+"]) {
+            repetition.text += mode
+            if mode == "+" { self.prefersBacktracking = true }
+        }
         if (repetition.most ?? repetition.least) > Self.copiesMax { self.prefersBacktracking = true }
         self.itemLengthMax = max(self.itemLengthMax, repetition.least)
         return .repeated(atom, repetition)
@@ -90,7 +94,8 @@ struct PatternParser {
 
     private mutating func group(depth: Int) -> PatternTree? {
         let lookaround = self.skip(oneOf: ["?=", "?!", "?<=", "?<!"])
-        var kind = lookaround ?? self.skip(oneOf: ["?:", "?i:"]) ?? ""
+        var kind = lookaround ?? self.skip(oneOf: ["?:", "?i:", "?>"]) ?? ""
+        if kind == "?>" { self.prefersBacktracking = true }
         if kind.isEmpty, self.skip("?<") {
             guard let name = self.groupName() else { return nil }
             kind = "?P<\(name)>"
