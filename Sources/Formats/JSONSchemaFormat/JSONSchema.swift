@@ -30,25 +30,9 @@ package struct JSONSchema: ParsedSchema {
         return try comparison.conflicts(reader: self.document.root, writer: writer.document.root)
     }
 
-    /// The patterns with which no value can be validated. They are not refused, because clients validate with other
-    /// engines.
+    /// Names an unusable pattern, which the registry tolerates in some subjects.
     package func warnings(after older: JSONSchema) -> [String] {
-        var patterns: Set<ExactText> = []
-        for node in self.document.nodes {
-            if let pattern = node.rules.plain.pattern { patterns.insert(pattern) }
-            patterns.formUnion(node.rules.plain.objects.patterns.entries.map(\.name))
-        }
-        var budget = Budget.steps
-        var warnings: [String] = []
-        for pattern in patterns.sorted() where warnings.count < SchemaLimits.conflictsMax {
-            do {
-                if try PatternCache.isUsable(pattern, &budget) { continue }
-            } catch {
-                return warnings + ["not all patterns were checked: \(error.message)"]
-            }
-            warnings.append("the pattern '\(pattern.text.excerpt)' is invalid or not supported, so validation fails")
-        }
-        return warnings
+        self.document.patternFault().map { [$0.message] } ?? []
     }
 
     /// The `title`.
