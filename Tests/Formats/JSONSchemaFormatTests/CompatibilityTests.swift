@@ -35,6 +35,8 @@ struct CompatibilityTests {
         ("{'minimum':1}", "{'allOf':[{'maximum':2},{'minimum':1}]}"),
         ("{'not':{'type':'integer'}}", "{'not':{'type':'number'}}"),
         ("{'maxItems':1,'contains':{'const':1}}", "{'maxItems':0,'contains':{'const':1,'title':'a'}}"),
+        ("{V2019,'contains':{'const':1},'minContains':3}", "{V2019,'contains':{'const':1},'minContains':4}"),
+        ("{V2020,'contains':{'const':1}}", "{V2020,'contains':{'const':1},'maxContains':4}"),
         ("{'items':{'$ref':'#'},'maxItems':2}", "{'items':{'$ref':'#'},'maxItems':1}"),
     ]
 
@@ -57,6 +59,14 @@ struct CompatibilityTests {
     func refusesAChangeBothWays(first: String, second: String) throws {
         #expect(try !schema(first).conflicts(reading: schema(second)).isEmpty)
         #expect(try !schema(second).conflicts(reading: schema(first)).isEmpty)
+    }
+
+    @Test("A repeated branch counts once", arguments: ["allOf", "anyOf"])
+    func aRepeatedBranchCountsOnce(keyword: String) throws {
+        let once = try schema("{'\(keyword)':[{'minimum':1},{'maximum':5}]}")
+        let twice = try schema("{'\(keyword)':[{'minimum':1},{'minimum':1},{'maximum':5}]}")
+        #expect(try once.conflicts(reading: twice) == [])
+        #expect(try twice.conflicts(reading: once) == [])
     }
 
     @Test("A property with a default may become required")

@@ -50,6 +50,8 @@ extension Comparison {
         var matching = Matching(leftCount: positions.count, rightCount: offers.count)
         let unmatched = try matching.firstUnmatched { left, right throws(SchemaError) in
             try self.probe(conjuncts[positions[left]], offers[right])
+        } areEqual: { first, second throws(SchemaError) in
+            try self.areEqual(conjuncts[positions[first]], conjuncts[positions[second]])
         }
         guard let position = unmatched.map({ positions[$0] }) else { return }
         self.report("a condition of the reader has no counterpart in the writer", at: step(position))
@@ -64,6 +66,8 @@ extension Comparison {
         var matching = Matching(leftCount: isAllowed ? branches.count : 0, rightCount: offers.count)
         let unmatched = try matching.firstUnmatched { left, right throws(SchemaError) in
             try self.probe(offers[right], branches[left])
+        } areEqual: { first, second throws(SchemaError) in
+            try self.areEqual(branches[first], branches[second])
         }
         if isAllowed, unmatched == nil { return }
         if branches != [writer] {
@@ -103,8 +107,15 @@ private struct Matching {
     func isFree(_ right: Int) -> Bool { self.leftOfRight[right] == nil }
 
     /// The first item on the left that no matching can add to those before it; nil if all are paired.
-    mutating func firstUnmatched(_ fits: Edge) throws(SchemaError) -> Int? {
-        for left in self.rightOfLeft.indices where try !self.augment(from: left, fits) { return left }
+    ///
+    /// - Parameter areEqual: compares two items on the left. An item that repeats an earlier item needs no partner.
+    mutating func firstUnmatched(_ fits: Edge, areEqual: (Int, Int) throws(SchemaError) -> Bool)
+        throws(SchemaError) -> Int?
+    {
+        items: for left in self.rightOfLeft.indices where try !self.augment(from: left, fits) {
+            for earlier in 0..<left where try areEqual(earlier, left) { continue items }
+            return left
+        }
         return nil
     }
 

@@ -77,8 +77,8 @@ extension Comparison {
         self.compareSizes(read.size, written.size, "Items")
         if read.isUnique, !written.isUnique { self.reportChange("uniqueItems") }
         if let slot = read.contains {
-            let same = read.containsCount == written.containsCount ? written.contains : nil
-            try self.requireEqual([slot], same.map { [$0] } ?? [], reader, writer, "contains")
+            try self.requireEqual([slot], written.contains.map { [$0] } ?? [], reader, writer, "contains")
+            self.compareSizes(read.containsCount, written.containsCount, "Contains")
         }
         var writtenRest = writer[written.rest]
         var writtenTail = writtenRest

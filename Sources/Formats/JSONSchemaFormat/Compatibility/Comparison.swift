@@ -113,6 +113,11 @@ final class Comparison {
         self.hasFailed = self.hasFailed || hadFailed
     }
 
+    func areEqual(_ first: SchemaView, _ second: SchemaView) throws(SchemaError) -> Bool {
+        let isEqual = try self.equality.holds([first.schema], [second.schema], &self.budget)
+        return isEqual && first.parts == second.parts && first.types == second.types
+    }
+
     /// Applies the result of a pair that was met before.
     private func isKnown(_ pair: Pair) throws(SchemaError) -> Bool {
         switch self.states[pair] {
@@ -125,8 +130,7 @@ final class Comparison {
             self.states[pair] = .inProgress(dataDepth: dataDepth, isAssumed: true)
         case .inProgress:
             // A cycle that never enters the data proves nothing. Otherwise every reader would read `{"$ref": "#"}`.
-            let isEqual = try self.equality.holds([pair.reader.schema], [pair.writer.schema], &self.budget)
-            if !isEqual || pair.reader.parts != pair.writer.parts || pair.reader.types != pair.writer.types {
+            if try !self.areEqual(pair.reader, pair.writer) {
                 self.report("the reader or the writer has a cycle of references here, and the two differ")
             }
         }
