@@ -48,6 +48,30 @@ def test_concurrent_registrations_agree_on_ids_and_versions(cluster):
     assert {(one["id"], one["schema"]) for one in stored} == set(zip(ids, (schema["schema"] for schema in schemas)))
 
 
+def test_a_check_names_a_missing_version_and_explains_an_invalid_schema(registry):
+    path, invalid = f"/compatibility/subjects/{fresh()}/versions", json_schema({"pattern": "(?<=a+)b"})
+    reason = "Invalid schema: the pattern '(?<=a+)b' is invalid or not supported."
+    registry.check((f"POST {path}/1", avro("A"), 40402), (f"POST {path}/latest", avro("A"), {"is_compatible": True}),
+                   (f"POST {path}", invalid, 42201), (f"POST /subjects/{fresh()}/versions", invalid, 42201))
+    assert registry("POST", path, invalid, verbose="true") == {"is_compatible": False, "messages": [reason]}
+
+
+def test_refusals_about_a_subject_begin_with_confluents_words(registry):
+    subject = fresh()
+    registry.register(subject, avro(fresh()))
+
+    def expect(method, path, words, **query):
+        assert registry.request(method, path, **query)[1]["message"].startswith(f"Subject '{subject}' {words}")
+
+    expect("GET", f"/config/{subject}", "does not have subject-level compatibility configured")
+    expect("GET", f"/mode/{subject}", "does not have subject-level mode configured")
+    expect("DELETE", f"/subjects/{subject}", "was not deleted first", permanent="true")
+    expect("DELETE", f"/subjects/{subject}/versions/1", "Version 1 was not deleted first", permanent="true")
+    registry("DELETE", f"/subjects/{subject}")
+    expect("DELETE", f"/subjects/{subject}", "was soft deleted")
+    expect("DELETE", f"/subjects/{subject}/versions/1", "Version 1 was soft deleted")
+
+
 def test_errors_have_confluents_codes(registry):
     subject, schema = fresh(), avro(fresh(), a="int")
     registry.register(subject, schema)

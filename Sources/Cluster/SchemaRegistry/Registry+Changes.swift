@@ -166,11 +166,11 @@ extension Registry {
     package func delete(_ number: Int32?, of subject: Subject, permanently: Bool) throws(RegistryError) -> Change<Int32>
     {
         let version = try self.version(number, of: subject, orDeleted: number != nil || permanently)
-        let name = "Version \(version.number) of subject '\(subject)'"
+        let name = "Subject '\(subject)' Version \(version.number)"
         guard version.isDeleted == permanently else {
             throw permanently
-                ? RegistryError(.versionNotDeleted, "\(name) must be deleted softly first.")
-                : RegistryError(.versionDeleted, "\(name) is already deleted softly. Use permanent=true to remove it.")
+                ? RegistryError(.versionNotDeleted, "\(name) was not deleted first before being permanently deleted.")
+                : RegistryError(.versionDeleted, "\(name) was soft deleted. Use permanent=true to remove it.")
         }
         return (try self.deletion(of: [version], subject, permanently: permanently), version.number)
     }
@@ -181,9 +181,9 @@ extension Registry {
         guard !all.isEmpty else { throw .missing(subject) }
         guard live.isEmpty == permanently else {
             throw permanently
-                ? RegistryError(.subjectNotDeleted, "Subject '\(subject)' must be deleted softly first.")
+                ? RegistryError(.subjectNotDeleted, "Subject '\(subject)' was not deleted first before being permanently deleted.")
                 : RegistryError(
-                    .subjectDeleted, "Subject '\(subject)' is already deleted softly. Use permanent=true to remove it.")
+                    .subjectDeleted, "Subject '\(subject)' was soft deleted. Use permanent=true to remove it.")
         }
         let versions = permanently ? all : live
         return (try self.deletion(of: versions, subject, permanently: permanently), versions.map(\.number))
@@ -198,7 +198,7 @@ extension Registry {
         if let needed = keys.first(where: { self.isReferenced($0, byLive: !permanently, except: leaving) }) {
             throw RegistryError(
                 .referenced,
-                "Other schemas refer to version \(needed.number) of subject '\(subject)'. Delete them first.")
+                "One or more references exist to the schema in version \(needed.number) of subject '\(subject)'.")
         }
         // The last version of an array is the cheapest to remove.
         var records = zip(keys, versions).reversed().map { key, version in

@@ -78,7 +78,9 @@ private struct Scope: Sendable {
                 try Self.requireToRead(name, call)
                 let registry = try await self.access.current(call)
                 guard name.isWholeContext || call[inherits] || registry.ownSettings(of: name).hasConfig else {
-                    throw RegistryError(.noConfig, "Subject '\(name.description.excerpt)' has no config of its own.")
+                    throw RegistryError(
+                        .noConfig,
+                        "Subject '\(name.description.excerpt)' does not have subject-level compatibility configured.")
                 }
                 return Self.effectiveConfig(of: name, registry)
             }
@@ -150,7 +152,9 @@ private struct Scope: Sendable {
                 try Self.requireToRead(name, call)
                 let registry = try await self.access.current(call)
                 guard name.isWholeContext || call[inherits] || registry.ownSettings(of: name).mode != nil else {
-                    throw RegistryError(.noMode, "Subject '\(name.description.excerpt)' has no mode of its own.")
+                    throw RegistryError(
+                        .noMode,
+                        "Subject '\(name.description.excerpt)' does not have subject-level mode configured.")
                 }
                 return registry.mode(of: name)
             }

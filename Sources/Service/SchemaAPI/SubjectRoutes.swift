@@ -211,21 +211,21 @@ struct SubjectRoutes: Sendable {
             // Some clients refuse a member that Confluent's registry does not have.
             let warns = r.flag("warnings", "Also return the allowed changes that give old records another meaning.")
             return r.returns(output) { call in
-                let (subject, candidate, registry) = try await parse(call)
-                var only: SubjectVersion?
-                // A subject without versions takes any schema as its latest.
-                if let number, call[number] != nil || registry.versions(of: subject).contains(where: { !$0.isDeleted })
-                {
-                    only = try registry.version(call[number], of: subject)
+                do {
+                    let (subject, candidate, registry) = try await parse(call)
+                    let only = try number.flatMap { try registry.comparedVersion(call[$0], of: subject) }
+                    let conflicts = try await call.compute {
+                        guard only != nil || candidate.match() == nil else { return [String]() }
+                        try candidate.validate()
+                        return try candidate.conflicts(with: only)
+                    }
+                    guard call[warns] else { return (conflicts, call[verbose], nil) }
+                    let warnings = try await call.compute { candidate.warnings(after: only) }
+                    return (conflicts, call[verbose], warnings)
+                } catch let error as RegistryError where error.code == .invalidSchema && call[verbose] {
+                    // Confluent's registry gives the fault of an invalid schema as the reason.
+                    return ([error.message], true, nil)
                 }
-                let conflicts = try await call.compute { [only] in
-                    guard only != nil || candidate.match() == nil else { return [String]() }
-                    try candidate.validate()
-                    return try candidate.conflicts(with: only)
-                }
-                guard call[warns] else { return (conflicts, call[verbose], nil) }
-                let warnings = try await call.compute { [only] in candidate.warnings(after: only) }
-                return (conflicts, call[verbose], warnings)
             }
         }
     }
@@ -271,6 +271,15 @@ extension RouteDeclaration {
 
 extension Registry {
     static let anyContext = ":*:"
+
+    /// The version that a check names. Nil for the latest version of a subject without versions, which takes any schema.
+    fileprivate func comparedVersion(_ number: Int32?, of subject: Subject) throws(RegistryError) -> SubjectVersion? {
+        guard let number else { return self.versions(of: subject).last { !$0.isDeleted } }
+        guard let version = self[VersionKey(subject, number)], !version.isDeleted else {
+            throw RegistryError(.versionNotFound, "Version \(number) not found.")
+        }
+        return version
+    }
 
     /// Those that the caller may describe, in ascending order.
     func subjects(withPrefix prefix: Subject, _ call: Call) -> [(subject: Subject, versions: [SubjectVersion])] {
