@@ -80,7 +80,7 @@ def test_the_commands_register_check_show_list_and_delete(node, tmp_path):
     assert [line.split() for line in shell.run("schemas list").stdout.splitlines()[1:]] == [
         ["a/b-value", "AVRO", "2", "2", "2", "BACKWARD"], ["carts", "AVRO", "2", "2", "5", "BACKWARD"],
         ["events", "JSON", "1", "1", "3", "BACKWARD"]]
-    for words, reason in [("delete a/b-value", "refer"), ("delete carts --permanent", "softly first"), ("show none", "not found"),
+    for words, reason in [("delete a/b-value", "refer"), ("delete carts --permanent", "deleted first"), ("show none", "not found"),
                           ("show --id 99", "not found"), ("import", "does not exist"), ("export", "READONLY")]:
         assert reason in shell.error(f"schemas {words}")
     assert (shell.json("schemas delete carts --version 2"), shell.json("schemas delete carts")) == (2, [1])
