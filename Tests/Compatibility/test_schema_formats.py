@@ -66,7 +66,7 @@ class Registry:
 
     def reads(self, kind, text, subject):
         """Whether the schema is called a compatible reader of the subject's."""
-        path = f"/compatibility/subjects/{subject}/versions/latest?verbose=true"
+        path = f"/compatibility/subjects/{subject}/versions/latest?verbose=true&warnings=true"
         answer = self.ask("POST", path, {"schemaType": kind, "schema": text})
         assert answer["is_compatible"] != bool(answer.get("messages")), f"{answer} for {text}"
         return answer["is_compatible"]

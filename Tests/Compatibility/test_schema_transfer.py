@@ -69,6 +69,7 @@ def test_the_commands_register_check_show_list_and_delete(node, tmp_path):
     assert shell.json("schemas check a/b-value --file -", input=TWO["schema"])["is_compatible"]
     breaking = avro("Order", amount="int")["schema"]
     assert "amount" in shell.run("schemas check a/b-value --file -", input=breaking, code=1).stdout
+    assert "Invalid schema" in shell.error("schemas check a/b-value --file -", input="{", code=1)
     assert "amount" in shell.error("schemas register a/b-value --file -", input=breaking)
     assert shell.json("schemas register a/b-value --file -", input=TWO["schema"])["version"] == 2
     assert shell.json("schemas register events --file", file)["schemaType"] == "JSON"

@@ -222,8 +222,9 @@ struct SubjectRoutes: Sendable {
                     guard call[warns] else { return (conflicts, call[verbose], nil) }
                     let warnings = try await call.compute { candidate.warnings(after: only) }
                     return (conflicts, call[verbose], warnings)
-                } catch let error as RegistryError where error.code == .invalidSchema && call[verbose] {
-                    // Confluent's registry gives the fault of an invalid schema as the reason.
+                } catch let error as RegistryError where error.code == .invalidSchema && call[verbose] && !call[warns] {
+                    // Confluent's registry gives the fault of an invalid schema as the reason. The command and the
+                    // console, which ask for warnings, must tell an invalid schema from an incompatible schema.
                     return ([error.message], true, nil)
                 }
             }
