@@ -72,6 +72,12 @@ def test_refusals_about_a_subject_begin_with_confluents_words(registry):
     expect("DELETE", f"/subjects/{subject}/versions/1", "Version 1 was soft deleted")
 
 
+@pytest.mark.parametrize("rest", ["first", "2147483648", "1.0/schema", "x/subjects", "x/versions"])
+def test_a_malformed_id_is_not_found(registry, rest):
+    status, refusal = registry.request("GET", f"/schemas/ids/{rest}")
+    assert (status, refusal["error_code"]) == (404, 404)
+
+
 def test_errors_have_confluents_codes(registry):
     subject, schema = fresh(), avro(fresh(), a="int")
     registry.register(subject, schema)

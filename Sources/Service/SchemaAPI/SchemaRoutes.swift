@@ -27,7 +27,7 @@ package struct SchemaRoutes: Sendable {
 
     private typealias Found = (key: SchemaKey, registry: Registry)
 
-    private static let id = Input<Int32>.int32(Int32.min...Int32.max).map { SchemaFrame.Name.id($0) }
+    private static let id = Input<Int32>.int32(Int32.min...Int32.max).orNotFound.map { SchemaFrame.Name.id($0) }
 
     /// Declares how a schema is named, and returns the function that finds it.
     private func finder(_ name: Parameter<SchemaFrame.Name>, _ r: inout RouteDeclaration)

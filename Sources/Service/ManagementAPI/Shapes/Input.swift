@@ -44,6 +44,16 @@ package struct Input<Value: Sendable>: Sendable {
         return input
     }
 
+    /// For a part of a path: an invalid text names no resource, so it gets 404 instead of 400.
+    package var orNotFound: Input {
+        guard let parse = self.parse else { return self }
+        var input = self
+        input.parse = { texts throws(APIError) -> Value in
+            do throws(APIError) { return try parse(texts) } catch { throw APIError.notFound(error.reason) }
+        }
+        return input
+    }
+
     /// Refuses JSON with more than `count` values at all levels, before it is read. A tree of small values takes up to
     /// sixty times the memory of its text.
     package func limited(toValues count: Int) -> Input {
