@@ -124,6 +124,15 @@ def test_the_habits_of_clients_are_accepted(registry):
     assert status == 404 and refusal.keys() == {"error_code", "message"} and str(refusal["error_code"]).startswith("404")
 
 
+@pytest.mark.parametrize("path", ["/config", "/schemas?limit=1", "/schemas/ids/999999"])
+def test_a_response_has_the_registrys_type_on_request(registry, path):
+    first, latest = "application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json"
+    for accepted, expected in (f"{first}, application/json", first), (latest, latest), ("*/*", "application/json"):
+        with connection_to(registry.port, 15 * PATIENCE) as connection:
+            connection.request("GET", path, headers={"Authorization": f"Basic {registry.credentials}", "Accept": accepted})
+            assert connection.getresponse().getheader("Content-Type") == expected
+
+
 def test_what_counts_as_the_same_schema(registry):
     subject = fresh()
     registry("PUT", f"/config/{subject}", {"compatibility": "NONE"})

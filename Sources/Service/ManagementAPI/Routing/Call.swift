@@ -191,7 +191,7 @@ package final class Call: Sendable {
     package var hasBegun: Bool { self.progress.withLock { $0 != .waiting } }
 
     package func send<Value>(_ value: Value, as reply: Reply<Value>, headers: [(String, String)] = []) async throws {
-        let type = reply.type.isEmpty ? [] : [("Content-Type", reply.type)]
+        let type = reply.type.isEmpty ? [] : [self.exchange.contentType(reply.type)]
         self.progress.withLock { $0 = .complete }
         self.exchange.respond(status: reply.status, headers: type + headers, body: reply.encode(value))
     }
@@ -199,13 +199,13 @@ package final class Call: Sendable {
     /// Sends the response that another broker has made for the same route.
     package func send(json: [UInt8], status: Int) {
         self.progress.withLock { $0 = .complete }
-        self.exchange.respond(status: status, headers: [("Content-Type", RouteDeclaration.jsonType)], body: json)
+        self.exchange.respond(status: status, headers: [self.exchange.contentType()], body: json)
     }
 
     /// Begins a streamed response. It ends when the handler returns, and is aborted if the handler throws.
     package func begin<Value>(_ reply: Reply<Value>, headers: [(String, String)] = []) async throws {
         self.progress.withLock { $0 = .streaming }
-        self.exchange.begin(status: reply.status, headers: [("Content-Type", reply.type)] + headers)
+        self.exchange.begin(status: reply.status, headers: [self.exchange.contentType(reply.type)] + headers)
     }
 
     /// Returns when there is room for more. Throws if the client has left.
@@ -244,7 +244,13 @@ extension APIExchange {
     }
 
     func respond(_ error: APIError, headers: [(String, String)] = []) {
-        self.respond(
-            status: error.status, headers: [("Content-Type", RouteDeclaration.jsonType)] + headers, body: error.body)
+        self.respond(status: error.status, headers: [self.contentType()] + headers, body: error.body)
+    }
+
+    /// The header for a response of this type. JSON gets a type of the schema registry if `Accept` begins with that type.
+    fileprivate func contentType(_ type: String = RouteDeclaration.jsonType) -> (String, String) {
+        let preferred = (self.header("accept") ?? "").prefix { $0 != "," }.lowercased()
+        let registryTypes = ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json"]
+        return ("Content-Type", type == RouteDeclaration.jsonType && registryTypes.contains(preferred) ? preferred : type)
     }
 }
