@@ -50,6 +50,7 @@ struct CompatibilityTests {
         "Refuses a change both ways",
         arguments: [
             ("{'const':1}", "{'const':2}"), ("{'pattern':'a'}", "{'pattern':'b'}"),
+            ("{'items':{'type':'null'}}", "{'items':[{'type':'null'}]}"),
             ("{'contains':{'minimum':1}}", "{'contains':{'minimum':2}}"),
             (
                 "{'if':{'$ref':'#/x'},'then':false,'x':{'const':1}}",
