@@ -20,6 +20,7 @@ struct CompatibilityTests {
         ),
         ("{'properties':{'ab':{'type':'number'}}}", "{'patternProperties':{'^a':{'type':'integer'}}}"),
         ("{'items':[{},{}],'additionalItems':false}", "{'items':[{}],'additionalItems':false}"),
+        ("{V2020,'prefixItems':[{'type':'null'}],'items':false}", "{V2020,'items':false}"),
         ("{'items':{'type':'number'}}", "{V2020,'prefixItems':[{'type':'integer'}],'unevaluatedItems':false}"),
         (
             "{V2019,'allOf':[{'properties':{'a':{}}}],'properties':{'b':{}},'unevaluatedProperties':false}",
