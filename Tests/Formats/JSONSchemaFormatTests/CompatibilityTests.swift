@@ -20,7 +20,6 @@ struct CompatibilityTests {
         ),
         ("{'properties':{'ab':{'type':'number'}}}", "{'patternProperties':{'^a':{'type':'integer'}}}"),
         ("{'items':[{},{}],'additionalItems':false}", "{'items':[{}],'additionalItems':false}"),
-        ("{V2020,'prefixItems':[{'type':'null'}],'items':false}", "{V2020,'items':false}"),
         ("{'items':{'type':'number'}}", "{V2020,'prefixItems':[{'type':'integer'}],'unevaluatedItems':false}"),
         (
             "{V2019,'allOf':[{'properties':{'a':{}}}],'properties':{'b':{}},'unevaluatedProperties':false}",
@@ -51,7 +50,6 @@ struct CompatibilityTests {
         "Refuses a change both ways",
         arguments: [
             ("{'const':1}", "{'const':2}"), ("{'pattern':'a'}", "{'pattern':'b'}"),
-            ("{'items':{'type':'null'}}", "{'items':[{'type':'null'}]}"),
             ("{'contains':{'minimum':1}}", "{'contains':{'minimum':2}}"),
             (
                 "{'if':{'$ref':'#/x'},'then':false,'x':{'const':1}}",

@@ -80,12 +80,6 @@ extension Comparison {
             try self.requireEqual([slot], written.contains.map { [$0] } ?? [], reader, writer, "contains")
             self.compareSizes(read.containsCount, written.containsCount, "Contains")
         }
-        if written.prefix.isEmpty, written.rest != nil, !written.isOldTuple, !writer[written.rest].isFalse {
-            // Confluent's rules take a list for an open tuple, unless its `items` are `false`.
-            for slot in read.prefix where try !self.probe(SchemaView(reader[slot]), SchemaView(writer.open)) {
-                return self.report("the reader has a tuple, but the writer has a list", at: Step(read.prefixKeyword))
-            }
-        }
         var writtenRest = writer[written.rest]
         var writtenTail = writtenRest
         if written.rest == nil, written.unevaluated != nil {
