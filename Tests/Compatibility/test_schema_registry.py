@@ -48,6 +48,36 @@ def test_concurrent_registrations_agree_on_ids_and_versions(cluster):
     assert {(one["id"], one["schema"]) for one in stored} == set(zip(ids, (schema["schema"] for schema in schemas)))
 
 
+def test_a_check_names_a_missing_version_and_explains_an_invalid_schema(registry):
+    path, invalid = f"/compatibility/subjects/{fresh()}/versions", json_schema({"pattern": "(?<=a+)b"})
+    reason = "Invalid schema: the pattern '(?<=a+)b' is invalid or not supported."
+    registry.check((f"POST {path}/1", avro("A"), 40402), (f"POST {path}/latest", avro("A"), {"is_compatible": True}),
+                   (f"POST {path}", invalid, 42201), (f"POST /subjects/{fresh()}/versions", invalid, 42201))
+    assert registry("POST", path, invalid, verbose="true") == {"is_compatible": False, "messages": [reason]}
+
+
+def test_refusals_about_a_subject_begin_with_confluents_words(registry):
+    subject = fresh()
+    registry.register(subject, avro(fresh()))
+
+    def expect(method, path, words, **query):
+        assert registry.request(method, path, **query)[1]["message"].startswith(f"Subject '{subject}' {words}")
+
+    expect("GET", f"/config/{subject}", "does not have subject-level compatibility configured")
+    expect("GET", f"/mode/{subject}", "does not have subject-level mode configured")
+    expect("DELETE", f"/subjects/{subject}", "was not deleted first", permanent="true")
+    expect("DELETE", f"/subjects/{subject}/versions/1", "Version 1 was not deleted first", permanent="true")
+    registry("DELETE", f"/subjects/{subject}")
+    expect("DELETE", f"/subjects/{subject}", "was soft deleted")
+    expect("DELETE", f"/subjects/{subject}/versions/1", "Version 1 was soft deleted")
+
+
+@pytest.mark.parametrize("rest", ["first", "2147483648", "1.0/schema", "x/subjects", "x/versions"])
+def test_a_malformed_id_is_not_found(registry, rest):
+    status, refusal = registry.request("GET", f"/schemas/ids/{rest}")
+    assert (status, refusal["error_code"]) == (404, 404)
+
+
 def test_errors_have_confluents_codes(registry):
     subject, schema = fresh(), avro(fresh(), a="int")
     registry.register(subject, schema)
@@ -92,6 +122,15 @@ def test_the_habits_of_clients_are_accepted(registry):
     assert sorted(registry.get("/schemas/types")) == ["AVRO", "JSON", "PROTOBUF"]
     status, refusal = registry.request("GET", "/associations/resources/-/orders", resourceType="topic")
     assert status == 404 and refusal.keys() == {"error_code", "message"} and str(refusal["error_code"]).startswith("404")
+
+
+@pytest.mark.parametrize("path", ["/config", "/schemas?limit=1", "/schemas/ids/999999"])
+def test_a_response_has_the_registrys_type_on_request(registry, path):
+    first, latest = "application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json"
+    for accepted, expected in (f"{first}, application/json", first), (latest, latest), ("*/*", "application/json"):
+        with connection_to(registry.port, 15 * PATIENCE) as connection:
+            connection.request("GET", path, headers={"Authorization": f"Basic {registry.credentials}", "Accept": accepted})
+            assert connection.getresponse().getheader("Content-Type") == expected
 
 
 def test_what_counts_as_the_same_schema(registry):

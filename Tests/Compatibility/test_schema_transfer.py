@@ -69,6 +69,7 @@ def test_the_commands_register_check_show_list_and_delete(node, tmp_path):
     assert shell.json("schemas check a/b-value --file -", input=TWO["schema"])["is_compatible"]
     breaking = avro("Order", amount="int")["schema"]
     assert "amount" in shell.run("schemas check a/b-value --file -", input=breaking, code=1).stdout
+    assert "Invalid schema" in shell.error("schemas check a/b-value --file -", input="{", code=1)
     assert "amount" in shell.error("schemas register a/b-value --file -", input=breaking)
     assert shell.json("schemas register a/b-value --file -", input=TWO["schema"])["version"] == 2
     assert shell.json("schemas register events --file", file)["schemaType"] == "JSON"
@@ -80,7 +81,7 @@ def test_the_commands_register_check_show_list_and_delete(node, tmp_path):
     assert [line.split() for line in shell.run("schemas list").stdout.splitlines()[1:]] == [
         ["a/b-value", "AVRO", "2", "2", "2", "BACKWARD"], ["carts", "AVRO", "2", "2", "5", "BACKWARD"],
         ["events", "JSON", "1", "1", "3", "BACKWARD"]]
-    for words, reason in [("delete a/b-value", "refer"), ("delete carts --permanent", "softly first"), ("show none", "not found"),
+    for words, reason in [("delete a/b-value", "refer"), ("delete carts --permanent", "deleted first"), ("show none", "not found"),
                           ("show --id 99", "not found"), ("import", "does not exist"), ("export", "READONLY")]:
         assert reason in shell.error(f"schemas {words}")
     assert (shell.json("schemas delete carts --version 2"), shell.json("schemas delete carts")) == (2, [1])
