@@ -83,3 +83,8 @@ struct RegistryUsage: Sendable {
         }
     }
 }
+
+extension Registry {
+    /// The account that has first registered a schema; empty for operators.
+    package func owner(of key: SchemaKey) -> String { self.usage.owner(of: .schema(key)) }
+}

@@ -5,9 +5,11 @@ package import SchemaRegistry
 import Synchronization
 
 /// Parses the schemas of a registry, and keeps those that were used recently. Thread-safe.
+///
+/// All users of a schema share its parsed form, which counts for the account that has registered the schema.
 package final class SchemaCatalog: Sendable {
     /// With the GUID, an entry cannot outlive its schema.
-    private struct Key: Hashable {
+    private struct Key: Hashable, Sendable {
         let schema: SchemaKey
         let guid: KafkaUUID
     }
@@ -23,14 +25,7 @@ package final class SchemaCatalog: Sendable {
         var weight: Int { self.referenced.values.reduce(self.size + 256, +) }
     }
 
-    /// When the young generation is full, it replaces the old one.
-    private struct Generations {
-        var young: [Key: Entry] = [:]
-        var old: [Key: Entry] = [:]
-        var youngSize = 0
-    }
-
-    private let cache = Mutex(Generations())
+    private let cache: Mutex<SchemaCache<Key, Entry>>
     /// The weights of the schemas that requests keep under a `SchemaClaim`.
     let claims: Mutex<SharedBudget>
 
@@ -38,11 +33,16 @@ package final class SchemaCatalog: Sendable {
     private static let sizeMax = 4 << 20
     /// In Avro and JSON Schema, each importer may have a copy of its imports. This limits the sum of their sizes.
     private static let copiesMax = 8 << 20
-    /// A parsed schema takes ten to thirty times the memory of its text.
-    private static let generationSizeMax = 4 << 20
 
-    /// - Parameter claimedBytesMax: the text of the schemas that all requests together may keep in parsed form.
-    package init(claimedBytesMax: Int = 8 << 20) { self.claims = Mutex(SharedBudget(limit: claimedBytesMax)) }
+    /// The limits are in bytes of text. A parsed schema takes ten to thirty times the memory of its text.
+    ///
+    /// - Parameters:
+    ///   - cachedBytesMax: the schemas that the catalog keeps in parsed form.
+    ///   - claimedBytesMax: the schemas that all requests together may keep in parsed form.
+    package init(cachedBytesMax: Int = 8 << 20, claimedBytesMax: Int = 8 << 20) {
+        self.cache = Mutex(SchemaCache(limit: cachedBytesMax))
+        self.claims = Mutex(SharedBudget(limit: claimedBytesMax))
+    }
 
     /// The schema with an id of the registry. A request keeps it for later use only under a `SchemaClaim`.
     package func schema(_ key: SchemaKey, in registry: Registry) throws(SchemaError) -> AnySchema {
@@ -80,7 +80,9 @@ package final class SchemaCatalog: Sendable {
         }
         let entry = try self.parse(stored, in: key.context, registry, isNew: false, depth: depth, &parsed)
         parsed[key] = entry
-        self.cache.withLock { Self.add(entry, as: name, to: &$0) }
+        let owner = ExactText(registry.owner(of: key))
+        // The dropped schemas are freed after the lock is released, because data loops take the lock too.
+        _ = self.cache.withLock { $0.add(entry, for: name, weight: entry.weight, owner: owner) }
         return entry
     }
 
@@ -126,20 +128,7 @@ package final class SchemaCatalog: Sendable {
             referenced: referenced, size: size)
     }
 
-    private func cached(_ name: Key) -> Entry? {
-        self.cache.withLock { cache in
-            if let entry = cache.young[name] { return entry }
-            guard let entry = cache.old.removeValue(forKey: name) else { return nil }
-            Self.add(entry, as: name, to: &cache)
-            return entry
-        }
-    }
-
-    private static func add(_ entry: Entry, as name: Key, to cache: inout Generations) {
-        if cache.youngSize > Self.generationSizeMax { cache = Generations(old: cache.young) }
-        cache.young[name] = entry
-        cache.youngSize += entry.weight
-    }
+    private func cached(_ name: Key) -> Entry? { self.cache.withLock { $0.use(name) } }
 }
 
 extension Registry {
