@@ -75,8 +75,8 @@ struct ReceiverRoutes: Sendable {
                 "secret", optional: .text(1...500), "Signs the messages. A webhook needs it, DingTalk may have it.")
             let isDefault = r.field(
                 "default", .bool, default: false, "Whether it gets the findings of the cluster's own checks.")
+            r.authorize { call in try call.require(.alterConfigs, on: .cluster) }
             return r.returns(Self.receiver, status: 201) { call in
-                try call.require(.alterConfigs, on: .cluster)
                 let service = try self.service.running
                 let destination = Destination(
                     ReceiverConfiguration(

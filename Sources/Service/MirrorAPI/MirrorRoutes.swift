@@ -50,15 +50,15 @@ package final class MirrorRoutes: Sendable {
 
     /// A route of one link.
     ///
-    /// - Parameter declare: gets the function that checks the caller's right, and finds the link.
+    /// - Parameter declare: gets the function that finds the link.
     private func route(
         _ method: Route.Method, _ tail: String = "", id: String, _ summary: String,
         _ declare: (inout RouteDeclaration, _ find: @escaping @Sendable (Call) throws -> MirrorLink) -> Route.Handler
     ) -> Route {
         Route(method, "/apus/v1/mirrors/{mirror}" + tail, id: id, tag: Self.tag, summary) { r in
             let name = r.path("mirror", Self.name)
+            r.authorize { call in try call.require(method == .get ? .describe : .alter, on: .cluster) }
             return declare(&r) { call in
-                try call.require(method == .get ? .describe : .alter, on: .cluster)
                 guard let link = call.node.image.mirrorLink(named: call[name]) else {
                     throw APIError.notFound(
                         "mirror '\(call[name])' does not exist; 'apus mirror list' shows the mirrors")
@@ -158,8 +158,8 @@ package final class MirrorRoutes: Sendable {
             let storage = r.field("storage", optional: Input<MirrorLink.Storage>.cases())
             let factor = r.field("replication_factor", optional: .int32(1...Int32(Int16.max)))
             let isDryRun = r.field("dry_run", .bool, default: false, "Only tell what would be copied.")
+            r.authorize { call in try call.require(.alter, on: .cluster) }
             return r.returns(MirrorShapes.preview) { call in
-                try call.require(.alter, on: .cluster)
                 let id = self.random.withLock { Int64(bitPattern: $0.next()) }
                 var link = MirrorLink(name: call[name], id: id, file: call[file])
                 (link.topics, link.excludedTopics, link.groups) = (call[topics], call[excluded], call[groups])

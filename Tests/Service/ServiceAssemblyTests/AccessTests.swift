@@ -12,6 +12,24 @@ struct AccessTests {
         }
     }
 
+    @Test("a user with other rights is refused before a large body is parsed")
+    func otherRights() throws {
+        try APICluster.run { api in
+            try api.allow("bob", "CREATE TOPIC new")
+            try api.play(#"until bob: POST topics {"name":"new"} -> 204"#)
+            let body = #"{"unknown":"\#(String(repeating: "a", count: 256 << 10))"}"#
+            let routes = [
+                "POST acls", "POST v3/acls:batch", "POST reassignments", "POST reassignments/verify",
+                "POST reassignments/cancel", "POST elections", "POST recoveries", "POST brokers/1/log-dirs/move",
+                "PUT users?name=a", "POST mirrors", "PATCH mirrors/a", "POST alerts/receivers", "PATCH topics/a",
+                "PUT topics/a/note", "POST topics/a/delete-records", "POST group/offsets?id=a", "POST group/reset?id=a",
+            ]
+            for route in routes {
+                try api.expect(try api.send("\(route) \(body)", APICluster.login("bob")), "403 message~User:bob needs")
+            }
+        }
+    }
+
     @Test("each right allows only its own operation, and a refusal says what is missing")
     func rights() throws {
         try APICluster.run { api in

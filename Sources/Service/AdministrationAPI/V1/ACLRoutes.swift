@@ -55,6 +55,7 @@ enum ACLRoutes {
         let entries = r.field(
             "acls", ACLWords.entry("AclDraft", hasDefaults: true).map(Self.effective).list(1...Inputs.countMax))
         r.blame("acls", for: .invalidRequest)
+        r.authorizeLargeBodies { call in try call.require(.alter, on: .cluster) }
         return r.returnsNothing { call in try await call.admin.createAccessControlEntries(call[entries]) }
     }
 

@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
@@ -114,6 +115,7 @@ enum LogDirectoryRoutes {
         let (broker, target) = (Self.declareBroker(&r), r.field("to", Inputs.name))
         let partitions = r.field("partitions", Inputs.partition.list(1...Inputs.countMax))
         r.blameArguments(on: "body")
+        r.authorizeLargeBodies { call in try call.require(.alter, on: .cluster) }
         return r.returns(Self.moves) { call in
             for name in call[partitions] { _ = try call.partition(name.partition, of: name.topic) }
             let plan = try DirectoryMovePlan(moving: call[partitions], to: call[target], in: try await broker(call))

@@ -97,11 +97,11 @@ struct PartitionRoutes: Sendable {
             fail, so check the error of each.
             """
         r.blame("before_offset", for: .offsetOutOfRange)
+        r.authorize { call in try call.require(.delete, on: .topic, call[name]) }
         return r.returns(Self.deletion.data("RecordDeletionList")) { call in
             try V1.requireOne(of: [
                 "before_offset": call[offset] != nil, "before_time": call[time] != nil, "all": call[isAll],
             ])
-            try call.require(.delete, on: .topic, call[name])
             let cutoff: RecordCutoff = call[offset].map { .offset($0) } ?? call[time].map { .time($0) } ?? .all
             let partitions =
                 try call[indexes]?.map { try call.partition($0, of: call[name]).name }

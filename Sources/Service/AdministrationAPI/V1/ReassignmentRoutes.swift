@@ -126,6 +126,7 @@ enum ReassignmentRoutes {
         let isAdditional = r.field("additional", .bool, default: false, "Also if other reassignments are running.")
         let mayChange = r.field("allow_replication_factor_change", .bool, default: true)
         r.blame("partitions", for: .unknownTopicOrPartition, .invalidReplicationFactor)
+        r.authorizeLargeBodies { call in try call.require(.alter, on: .cluster) }
         return r.returns(Self.started) { call in
             for broker in Set(call[plan].entries.flatMap(\.replicas)) {
                 _ = try call.broker(broker, field: "partitions")
@@ -143,6 +144,7 @@ enum ReassignmentRoutes {
     ) { r in
         let plan = r.field("partitions", optional: Self.wantedPlan, "Default: the running reassignments.")
         let preserves = r.field("preserve_throttles", .bool, default: false)
+        r.authorizeLargeBodies { call in try call.require(.describe, on: .cluster) }
         return r.returns(Self.verification) { call in
             let rows = try await call.admin.progress(of: call[plan]).rows.filter {
                 call.mayDescribe($0.partition.topic)
@@ -156,6 +158,7 @@ enum ReassignmentRoutes {
         .post, "/reassignments/cancel", id: "cancelReassignments", tag: "Moves", "Cancel running reassignments."
     ) { r in
         let (choice, preserves) = (Self.declareChoice(&r), r.field("preserve_throttles", .bool, default: false))
+        r.authorizeLargeBodies { call in try call.require(.alter, on: .cluster) }
         return r.returns(V1.outcomes) { call in
             let outcomes = try await call.admin.cancelMoves(of: try choice(call))
             if !call[preserves] { _ = try await call.admin.removeIdleThrottles(of: nil) }
@@ -169,9 +172,9 @@ enum ReassignmentRoutes {
         let types = Input<LeaderElection>.oneOf(["preferred": .preferred, "unclean": .unclean])
         let type = r.field("type", types, default: .preferred, "An unclean election may lose acknowledged records.")
         let choice = Self.declareChoice(&r)
+        r.authorize { call in try call.require(.alter, on: .cluster) }
         return r.returns(V1.outcomes) { call in
             let chosen = try choice(call)
-            try call.require(.alter, on: .cluster)
             let partitions =
                 try chosen ?? Set(call.partitions(of: call.node.image.topicIDs.keys.filter(call.mayDescribe)))
             return try await call.admin.elect(call[type], in: partitions)

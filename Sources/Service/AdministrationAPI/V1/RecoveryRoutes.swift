@@ -84,8 +84,8 @@ package struct RecoveryRoutes: Sendable {
             let leader = r.field(
                 "leader", optional: .node, "The default is the replica with the highest epoch and the longest log.")
             let isDryRun = r.field("dry_run", .bool, default: false, "Only report what the elections would lose.")
+            r.authorize { call in try call.require(.alter, on: .cluster) }
             return r.returns(Self.result.data("RecoveryList")) { call in
-                try call.require(.alter, on: .cluster)
                 let request = RecoveryRequest(
                     partitions: Set(call[partitions]).sorted(), leader: call[leader], isDryRun: call[isDryRun],
                     principal: call.caller.principal.description)

@@ -127,6 +127,7 @@ struct TopicRoutes: Sendable {
             "assignment", optional: Inputs.replicas.list(1...Inputs.countMax),
             "The replicas of all partitions. Only those of the new ones are used.")
         r.blameTopic(name: "topic", partitions: "partitions", assignment: "assignment")
+        r.authorizeLargeBodies { call in try call.require(.alter, on: .topic, call[name]) }
         return r.returnsNothing { call in try await call.grow(call[name], to: call[count], assignment: call[assignment])
         }
     }
@@ -144,8 +145,8 @@ struct TopicRoutes: Sendable {
             let (name, remark) = (r.path("topic", .topic), r.field("remark", .text(0...1024), default: ""))
             let tags = r.field("tags", .text(0...256).dictionary(max: 20), default: [:])
             r.discussion = "Needs AlterConfigs on the topic. A topic that is created again has no note."
+            r.authorize { call in try call.require(.alterConfigs, on: .topic, call[name]) }
             return r.returnsNothing { call in
-                try call.require(.alterConfigs, on: .topic, call[name])
                 // AlterConfigs does not imply Describe.
                 guard let topic = call.node.image.topic(named: call[name]) else {
                     throw APIError(.unknownTopicOrPartition, "topic '\(call[name])' does not exist")

@@ -58,9 +58,9 @@ enum UserRoutes {
             "Default: both.")
         let iterations = r.field("iterations", .int32(ScramUser.iterations), default: ScramUser.iterations.lowerBound)
         r.blame("name", for: .unacceptableCredential)
+        // The hashing comes before the controller's check.
+        r.authorize { call in try call.require(.alter, on: .cluster) }
         return r.returnsNothing { call in
-            // The hashing comes before the controller's check.
-            try call.require(.alter, on: .cluster)
             for function in call[functions] {
                 try await call.admin.setScramCredential(
                     of: call[name], function, password: call[password], iterations: call[iterations])

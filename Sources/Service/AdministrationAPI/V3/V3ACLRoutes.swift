@@ -42,6 +42,7 @@ enum V3ACLRoutes {
     ) { r in
         let (entries, created) = (r.field("data", Self.entry.list(0...Inputs.countMax)), r.emptyResponse(status: 201))
         r.blame("data", for: .invalidRequest)
+        r.authorizeLargeBodies { call in try call.require(.alter, on: .cluster) }
         return r.handles { call in
             try await call.admin.createAccessControlEntries(call[entries])
             try await call.send((), as: created)

@@ -18,6 +18,16 @@ struct LargeBodies: Sendable {
     init(virtual: BlockingPool?) { self.threads = RemoteCallThreads(name: "bodies", virtual: virtual) }
 }
 
+extension RouteDeclaration {
+    /// `authorize` for a right that the handler or its Kafka request checks anyway. A small body is left to the later
+    /// check, so that the audit log has one decision for an ordinary request.
+    package mutating func authorizeLargeBodies(_ check: @escaping @Sendable (Call) throws -> Void) {
+        self.authorize { call in
+            if call.body.count > LargeBodies.smallBytesMax { try check(call) }
+        }
+    }
+}
+
 extension Call {
     /// Parses a body that the handler has read itself, under the same rules as a declared body.
     package func parse<Value>(_ bytes: [UInt8], as input: Input<Value>) async throws -> Value {

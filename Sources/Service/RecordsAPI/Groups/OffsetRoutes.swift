@@ -43,6 +43,7 @@ struct OffsetRoutes: Sendable {
             let entries = r.field("offsets", optional: Self.entry.list(1...Self.partitionsMax))
             let cursor = r.field("cursor", optional: ReadCursor.input, "Of a read of the oldest records first.")
             let share = r.shareChoice()
+            r.authorizeLargeBodies { call in try call.require(.read, on: .group, call[id]) }
             return r.returnsNothing { call in
                 guard !call[id].isEmpty else { throw APIError.invalid("must not be empty", field: "id") }
                 var offsets: [TopicPartition: Offset] = [:]
@@ -75,6 +76,7 @@ struct OffsetRoutes: Sendable {
             let choices = r.field("topics", optional: Self.choice.list(1...1000), "Default: those with offsets.")
             let executes = r.field("execute", .bool, default: false, "Otherwise nothing is changed.")
             let share = r.shareChoice()
+            r.authorizeLargeBodies { call in try call.require(.describe, on: .group, call[id]) }
             return r.returns(Self.plan) { call in
                 let target = try Self.target(call[goal], call[offset], call[shift], call[time])
                 let isShareGroup = try await call.isShareGroup(call[id], asked: call[share])
