@@ -1,53 +1,84 @@
-"""Derives the largest requests that the limits of a route allow from the API's OpenAPI description."""
+"""Derives the largest requests that the limits of a route allow from the API's OpenAPI description and a valid example."""
 
+import dataclasses
+import functools
 import itertools
 import json
-import re
+import urllib.parse
 
-# The server's limit, less room for the members around the one that grows.
-BODY_BYTES = (8 << 20) - 4096
-QUERY_BYTES = 8000
-# Each occurrence in a body becomes another number, so that the elements of a list differ.
-SERIAL = "######"
-NAME = f'"alice.{SERIAL}"'
-# The largest values of these parameters only make a request wait.
-WAITS = {"wait_ms", "sample_seconds", "timeout"}
+from registries import compact
 
-
-def repeated(text, most, brackets="[]"):
-    count = max(1, min(most, BODY_BYTES // (len(text) + 1)))
-    return brackets[0] + ",".join([text] * count) + brackets[1]
-
-
-def numbered(text):
-    serials = itertools.count()
-    return re.sub(SERIAL, lambda _: f"{next(serials) % 1_000_000:06}", text).encode()
+# The sizes to which a part of a request grows. The first is the server's limit, less room for the other parts. The further
+# sizes are just below limits that the description does not show.
+BODY_SIZES = ((8 << 20) - 8192, 1_950_000, 990_000, 190_000, 30_000, 4000, 200)
+QUERY_SIZES = (4000, 1000, 200, 16)
+# In a string of an example, SERIAL becomes the index in the enclosing list, or else the number of the request.
+SERIAL = "####"
+# The same as a JSON number.
+INDEX = "#index#"
+# These never grow. They only make a request wait, or name an address to which the node would connect.
+FIXED = {"wait_ms", "sample_seconds", "timeout", "endpoint", "url"}
+REQUEST_NUMBERS = itertools.count()
 
 
-class Description:
-    def __init__(self, document):
-        self.components = document["components"]["schemas"]
-        self.routes = [(method.upper(), path, operation) for path, operations in document["paths"].items()
-                       for method, operation in operations.items()]
+def numbered(text, number):
+    return text.replace(f'"{INDEX}"', str(number)).replace(SERIAL, f"{number:04}")
 
-    def requests(self, path, operation, names):
-        """Yields paths with a query and a body: the smallest request, and one with each parameter or member at its limit.
 
-        `names` has the values of required parameters that should name something that exists."""
-        parameters = operation.get("parameters", [])
-        values = {one["name"]: names.get(one["name"], json.loads(numbered(self.smallest(one["schema"]))))
-                  for one in parameters if one["required"]}
-        query = {name: value for name, value in values.items() if f"{{{name}}}" not in path}
-        path = path.format(**values)
-        schema = operation["requestBody"]["content"]["application/json"]["schema"] if "requestBody" in operation else None
-        body = None if schema is None else numbered(self.smallest(schema))
-        yield path, query, body
+def repeated(item, most, size, brackets="[]"):
+    """The JSON of as many items as fit into `size`. Here and below, a part is a function from a size to JSON."""
+    text = item(size)
+    count = max(1, min(most, size // (len(text) + 1)))
+    items = [numbered(text, index) for index in range(count)] if "#" in text else [text] * count
+    return brackets[0] + ",".join(items) + brackets[1]
+
+
+def constant(text):
+    return lambda _: text
+
+
+@dataclasses.dataclass
+class Route:
+    """`example` has the values of parameters, and of members at any depth, by name. Each request has all of them.
+
+    A value may be a function of a size. `usual` has values for the other names, which are sent only where needed."""
+
+    method: str
+    template: str
+    operation: dict
+    components: dict
+    example: dict
+    usual: dict
+
+    @property
+    def id(self):
+        return self.operation["operationId"]
+
+    def series(self):
+        """Yields the name of each part that can grow, with requests in which the part gets smaller and smaller.
+
+        A request is a target and a body. The last series has the name "", and only the example itself."""
+        parameters = self.operation.get("parameters", [])
+        values = {one["name"]: json.loads(numbered(self.small(one["schema"], one["name"]), 0))
+                  for one in parameters if one["required"] or one["name"] in self.example}
+        query = {name: value for name, value in values.items() if f"{{{name}}}" not in self.template}
+        schema = self.operation.get("requestBody", {}).get("content", {}).get("application/json", {}).get("schema")
+        body = schema and self.small(schema, "")
+
+        def requests(pairs):
+            for (more, text), _ in itertools.groupby(pairs):
+                target = f"{self.template.format(**values)}?{urllib.parse.urlencode(query | more, doseq=True)}"
+                yield target, text and numbered(text, next(REQUEST_NUMBERS)).encode()
+
+        for name, part in self.growing(schema, "") if schema else []:
+            yield name, requests(({}, part(size)) for size in BODY_SIZES)
         for one in parameters:
-            if not one["required"] and one["name"] not in WAITS:
-                yield path, query | {one["name"]: self.largest_parameter(one["schema"], QUERY_BYTES)}, body
-        if schema is not None:
-            for text in self.largest(schema):
-                yield path, query, numbered(text)
+            if not one["required"] and (name := one["name"]) not in FIXED:
+                yield f"?{name}", requests(({name: self.parameter(one["schema"], name, size)}, body) for size in QUERY_SIZES)
+        yield "", requests([({}, body)])
+
+    def value(self, name):
+        return self.example.get(name, self.usual.get(name))
 
     def forms(self, schema):
         """The alternatives of a schema, without references."""
@@ -55,56 +86,71 @@ class Description:
             return [self.components[schema["$ref"].rsplit("/", 1)[1]]]
         return [form for one in schema["anyOf"] for form in self.forms(one)] if "anyOf" in schema else [schema]
 
-    def smallest(self, schema, is_element=False):
-        """The JSON of a short value."""
+    def small(self, schema, name):
+        """The JSON of a short valid value. The value of a list's name stands for its elements, and `...` for any value."""
         forms = self.forms(schema)
         form = next((one for one in forms if one.get("type") == "integer"), forms[0])
+        if form.get("type") == "array":
+            return "[" + numbered(self.small(form["items"], name), 0) + "]"
+        if "properties" in form:
+            return self.members(form)
+        if (value := self.value(name)) not in (None, ...):
+            return compact(value(100) if callable(value) else value)
         match form.get("type"):
-            case "object":
-                return self.members(form, {}, is_element)
-            case "array":
-                return "[" + ",".join([self.smallest(form["items"], True)] * form.get("minItems", 0)) + "]"
             case "string":
-                return json.dumps(form["enum"][0]) if "enum" in form else NAME
+                return compact(form.get("enum", [f"alice.{SERIAL}"])[0])
             case "integer" | "number":
-                return f"1{SERIAL}" if is_element and form.get("maximum", 0) > 2_000_000 else str(form.get("minimum", 1))
-        return "false"
+                return str(max(form.get("minimum", 1), 0))
+            case "boolean":
+                return "false"
+        return "{}"
 
-    def members(self, form, given, is_element):
-        """The JSON of an object with the given members and the required members."""
-        members = {name: self.smallest(form["properties"][name], is_element) for name in form.get("required", [])} | given
-        return "{" + ",".join(f'"{name}":{text}' for name, text in members.items()) + "}"
+    def members(self, form, name=None, part=None, size=None):
+        """The JSON of an object with its required members, the members of the example, and one growing part."""
+        texts = {key: self.small(member, key) for key, member in form["properties"].items()
+                 if key in form.get("required", []) or key in self.example}
+        if part:
+            texts[name] = part(size)
+        return "{" + ",".join(f'"{key}":{text}' for key, text in texts.items()) + "}"
 
-    def largest(self, schema):
-        """Yields the JSON of one value for each string, list and map in the schema, with that part at its limit."""
-        for form in self.forms(schema):
+    def growing(self, schema, name):
+        """Yields each string, list and map of a schema: its path, and the whole value as a function of its size."""
+        forms = self.forms(schema)
+        if name in FIXED or any(form.get("type") == "integer" for form in forms):
+            return
+        for form in forms:
             match form.get("type"):
-                case None:
-                    # A tree of small values takes the most memory. The smaller trees pass the limits on values.
-                    yield from ('{"a":' + repeated("[0]", count) + "}" for count in (49_000, 490_000, BODY_BYTES))
-                case "string" if not form.keys() & {"enum", "pattern"}:
-                    yield '"' + "a" * min(form.get("maxLength", BODY_BYTES), BODY_BYTES) + '"'
                 case "array":
-                    for item in self.elements(form["items"]):
-                        yield repeated(item, form.get("maxItems", BODY_BYTES))
+                    items = [("", constant(self.small(form["items"], name))), *self.growing(form["items"], name)]
+                    for index, (path, item) in enumerate(items):
+                        yield f"[]{path}" if index else "", functools.partial(repeated, item, form.get("maxItems", 1 << 30))
                 case "object" if "properties" in form:
                     others = {} if form.get("additionalProperties") is False else {"other": {}}
-                    for name, member in (form["properties"] | others).items():
-                        yield from (self.members(form, {name: text}, False) for text in self.largest(member))
+                    for key, member in (form["properties"] | others).items():
+                        for path, part in self.growing(member, key):
+                            yield f".{key}{path}", functools.partial(self.members, form, key, part)
+                case "string" | "object" | None if callable(make := self.value(name)):
+                    yield "", lambda size: compact(make(size))
                 case "object":
-                    for item in self.elements(form.get("additionalProperties", {})):
-                        yield repeated(f"{NAME}:{item}", form.get("maxProperties", BODY_BYTES), "{}")
+                    member = form.get("additionalProperties", {})
+                    for path, item in [("", constant(self.small(member, ""))), *self.growing(member, "")]:
+                        yield "{}" + path, functools.partial(repeated, lambda size, item=item: f'"{SERIAL}":{item(size)}',
+                                                             form.get("maxProperties", 1 << 30), brackets="{}")
+                case "string" if not form.keys() & {"enum", "pattern"}:
+                    start = json.loads(self.small(form, name))
+                    yield "", lambda size, most=form.get("maxLength", 1 << 30): compact(start.ljust(min(most, size), "a"))
+                case None:
+                    # A tree of small values takes the most memory.
+                    yield "", lambda size: '{"a":' + repeated(constant("[0]"), size, size) + "}"
 
-    def elements(self, schema):
-        yield self.smallest(schema, True)
-        yield from self.largest(schema)
-
-    def largest_parameter(self, schema, size):
+    def parameter(self, schema, name, size):
+        """The largest value of a parameter."""
         form = self.forms(schema)[0]
-        match form.get("type"):
-            case "array":
-                count = min(form["maxItems"], 200)
-                return [self.largest_parameter(form["items"], size // count)] * count
-            case "string":
-                return form["enum"][-1] if "enum" in form else "1" * min(form.get("maxLength", size), size)
+        if form.get("type") == "array":
+            count = max(1, min(form["maxItems"], size // 20))
+            return [self.parameter(form["items"], name, size // count)] * count
+        if (value := self.value(name)) is not None:
+            return value(size) if callable(value) else json.loads(numbered(compact(value), 0))
+        if form.get("type") == "string":
+            return form["enum"][-1] if "enum" in form else "1" * min(form.get("maxLength", size), size)
         return form.get("maximum", "true")

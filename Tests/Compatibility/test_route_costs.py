@@ -4,20 +4,24 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import os
+import shutil
 from pathlib import Path
 
 import pytest
-from cluster import PATIENCE, wait_until
+from cluster import PATIENCE, free_port, wait_until
 from confluent_kafka import Producer
-from dearest_requests import Description
-from managed import Client
+from dearest_requests import Route
+from managed import MANAGEMENT
 from proc_files import memory_bytes
-from registries import Registry, avro, framed, new_topic, registry_cluster
-from secured import SECRETS
+from registries import Registry, avro, framed, registry_node
+from route_examples import EXAMPLES, LAST, OBSTACLES, SCHEMAS, USUAL, WIDE_TOPIC, WIDTH
+from secured import AUTHORIZER, PLAIN, SECRETS, jaas
+from single_node import Node, serving
 
 # The threads that exist for long work. All other threads count as shared.
 SET_APART = ("bodies-", "schemas-", "search-", "compute-", "large")
-LARGE_BODY_BYTES = 256 << 10
+# These routes leave so much behind that each gets its own node.
+ALONE = ["growTopic", "updatePartitionCountKafkaTopic", "produceRecord", "produceRecords"]
 
 
 @dataclasses.dataclass
@@ -33,7 +37,8 @@ class Cost:
 
 
 # A node receives the body of a user without rights, and does nothing with it.
-WITHOUT_RIGHTS = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.05)
+WITH_OTHER_RIGHTS = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.5)
+WITHOUT_ANY_RIGHT = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.05)
 WITH_RIGHTS = Cost(mebibytes=256, shared_seconds=1, apart_seconds=15)
 
 
@@ -53,9 +58,9 @@ def seconds_apart(process):
 
 
 @contextlib.contextmanager
-def measured(cluster, node=0):
+def measured(node):
     """Yields a cost, which has the figures of the node when the block ends."""
-    pid = cluster.processes[node].pid
+    pid = node.process.pid
     process = Path(f"/proc/{pid}")
     # This resets the peak of the resident memory.
     (process / "clear_refs").write_text("5")
@@ -67,50 +72,157 @@ def measured(cluster, node=0):
     cost.shared_seconds = processor_seconds(process) - seconds - cost.apart_seconds
 
 
+@contextlib.contextmanager
+def tenants_node(apus, folder):
+    """Alice and Dora own the names that begin with their own name and a dot. Carol has no ACL."""
+    (folder / "sources").mkdir(parents=True)
+    port = free_port()
+    users = jaas(PLAIN, **{f"user_{user}": secret for user, secret in SECRETS.items()})
+    with serving(Node(apus, folder, port, [
+        f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},SASL_PLAINTEXT://127.0.0.1:{port + 2}",
+        f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", "sasl.enabled.mechanisms=PLAIN",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+        f"listener.name.sasl_plaintext.plain.sasl.jaas.config={users}", AUTHORIZER, "super.users=User:admin;User:ANONYMOUS",
+        "apus.schema.registry.enable=true", "delegation.token.secret.key=t0ken-s3cret", "broker.rack=a",
+        "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
+        f"apus.mirror.credentials.dir={folder}/sources", f"apus.alert.allowed.urls=http://127.0.0.1:{port + MANAGEMENT}",
+    ])) as node:
+        node.admin, node.alice = Registry(node).await_leader(), Registry(node, "alice")
+        node.admin("POST", "acls", {"acls": [
+            {"principal": f"User:{user}", "operation": "ALL", "resource_type": kind, "resource_name": f"{user}.",
+             "pattern_type": "PREFIXED"} for kind in ("TOPIC", "GROUP") for user in ("alice", "dora")]})
+        node.admin("POST", "topics", {"name": "alice.t", "partitions": 1})
+        wait_until(lambda: node.alice.request("GET", "topics/alice.t")[0] == 200, 10, "the node knows the ACLs and the topic")
+        yield node
+    shutil.rmtree(folder)
+
+
 @pytest.fixture
-def cluster(apus, request):
-    """Alice owns the names that begin with `alice.`, and Carol has no ACL."""
-    with registry_cluster(apus, request) as cluster:
-        admin = Client(cluster)
-        admin("PUT", "users", {"password": SECRETS["carol"]}, name="carol")
-        admin("POST", "acls", {"acls": [
-            {"principal": "User:alice", "operation": "ALL", "resource_type": kind, "resource_name": "alice.",
-             "pattern_type": "PREFIXED"} for kind in ("TOPIC", "GROUP")]})
-        new_topic(cluster, name="alice.t")
-        wait_until(lambda: all(Client(cluster, "alice", node).request("GET", "topics/alice.t")[0] == 200 for node in range(3)),
-                   10, "all nodes know the user, the ACLs and the topic")
-        yield cluster
+def node(apus, tmp_path):
+    with tenants_node(apus, tmp_path / "node") as node:
+        yield node
 
 
-def test_the_dearest_requests_of_every_route_have_bounded_costs(cluster):
-    alice = Registry(cluster, "alice")
-    version = alice("POST", "/subjects/alice.t-value/versions", avro("R"))
+@pytest.fixture
+def source(apus, tmp_path):
+    """The source of a mirror."""
+    with registry_node(apus, tmp_path / "source") as source:
+        source.registry.await_leader()("POST", "topics", {"name": "copied"})
+        yield source
+
+
+def furnish(node, source, is_wide):
+    """Creates the resources that the examples name. Returns the values that differ from node to node."""
+    admin, alice = node.admin, node.alice
+    for example in SCHEMAS:
+        # The first version is small, and the second leaves just enough room for a larger version.
+        alice("PUT", f"/config/{example['subject']}", {"compatibility": "NONE"})
+        for size in (100, 950_000):
+            alice.register(example["subject"], {"schemaType": example["schemaType"], "schema": example["schema"](size)})
+        alice("PUT", f"/config/{example['subject']}", {"compatibility": "BACKWARD"})
+    large = alice.get("/subjects/alice.t-value/versions/2")
+    alice("PUT", "/mode/alice.t-value", {"mode": "READWRITE"})
     alice.produce("alice.t", [{"value": {"schema_version": 1, "data": {}}}] * 10_000)
-    names = {"cluster_id": alice.v3.rsplit("/", 1)[1], "topic": "alice.t", "topic_name": "alice.t", "subject": "alice.t-value",
-             "version": 1, "group_name": "alice.g", "instance": "i", "schema": version["id"], "guid": version["guid"]}
-    description = Description(alice.get("openapi.json"))
-    excesses = []
+    alice("POST", "group/offsets", {"offsets": [{"topic": "alice.t", "partition": 0, "offset": 0}]}, id="alice.g")
+    admin("PUT", "users", {"password": SECRETS["dora"]}, name="dora")
+    admin("PATCH", "configs", {"set": {"compression.type": "producer"}}, type="broker_defaults")
+    (node.folder / "sources/old.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.port}\n")
+    admin("POST", "mirrors", {"name": "old", "source": "old.properties", "topics": ["copied"]})
+    # The node is the receiver of its own alerts.
+    receiver = {"name": "alice.hook", "format": "slack", "url": f"http://127.0.0.1:{admin.port}/hook"}
+    wait_until(lambda: admin.request("POST", "alerts/receivers", receiver)[0] == 201, 20, "the inspector runs")
+    alice("POST", "alerts/rules", {"name": "alice.rule", "group": "alice.g", "measure": "stalled"})
+    if is_wide:
+        admin("POST", "topics", {"name": WIDE_TOPIC, "partitions": WIDTH})
+        wait_until(lambda: alice.request("GET", "records", topic=WIDE_TOPIC, partition=WIDTH - 1)[0] == 200, 60, "the logs exist")
+    return {"cluster_id": alice.v3.rsplit("/", 1)[1], "guid": large["guid"], "schema_id": large["id"],
+            "url": receiver["url"], "path": f"{node.folder}/data", "to": f"{node.folder}/data"}
 
-    def send(user, bound, method, path, query, body):
-        with measured(cluster) as cost:
-            status, _ = Client(cluster, user).request(method, path, body, **query)
-        if status == 500 or not cost.is_within(bound):
-            excesses.append(f"{user}: {method} {path} {list(query)} {(body or b'')[:100]} -> {status}, {cost}")
+
+def prepare(node, route):
+    """Creates what only a few routes need, or what an earlier route may have changed."""
+    alice = node.alice
+    if "{instance}" in route.template:
+        instance = "/consumers/alice.r/instances/i"
+        alice.request("DELETE", instance)
+        alice("POST", "/consumers/alice.r", {"name": "i", "consumer.request.timeout.ms": 0, "auto.offset.reset": "earliest"})
+        if not route.template.endswith("/subscription"):
+            topic = route.value("topic")
+            partitions = [{"topic": topic, "partition": index} for index in range(WIDTH if topic == WIDE_TOPIC else 1)]
+            alice("POST", f"{instance}/assignments", {"partitions": partitions})
+    elif "/ids/" in route.template or "{schema}" in route.template:
+        route.example = dict.fromkeys(["id", "schema"], route.usual["schema_id"])
+    elif "/tokens/" in route.template:
+        route.example = {"id": alice("POST", "tokens", {})["id"]}
+    elif route.id == "deleteSilence":
+        route.example = {"id": alice("POST", "alerts/silences", {"rule": "alice.rule", "duration_seconds": 600})["id"]}
+    elif route.id == "deleteMirror":
+        node.admin("POST", "mirrors/old/failover", {})
+    elif route.id == "deleteKafkaTopic":
+        alice("POST", "topics", {"name": route.example["topic_name"]})
+    elif route.id == "removeThroughputSchedule":
+        node.admin("POST", "throughput/schedules", route.example)
+
+
+def outcome(status, result):
+    """The status of a response, or of a record that has failed in it."""
+    if status >= 300 or not isinstance(result, dict):
         return status
+    return int(str((result.get("failures") or [result])[0].get("error_code") or status)[:3])
 
-    assert Client(cluster, "carol").get("session")["principal"] == "User:carol"
-    # Deletions take away what other routes need.
-    for method, template, operation in sorted(description.routes, key=lambda route: route[0] == "DELETE"):
-        if "{instance}" in template:
-            alice.request("POST", "/consumers/alice.g", {"name": "i", "consumer.request.timeout.ms": 0})
-        own_id = {"id": version["id"]} if template.startswith("/schemas/") else {}
-        for path, query, body in description.requests(template, operation, names | own_id):
-            send("carol", WITHOUT_RIGHTS, method, path, query, body)
-            status = send("alice", WITH_RIGHTS, method, path, query, body)
-            # The small changes of an admin are cheap, and would take the cluster apart.
-            if status == 403 and (method == "GET" or len(body or b"") > LARGE_BODY_BYTES):
-                send("admin", WITH_RIGHTS, method, path, query, body)
-    assert not excesses, "\n".join(excesses)
+
+def faults(node, route):
+    """Sends each series of a route until a request succeeds. Yields the excesses, and a route that never succeeds."""
+    statuses = set()
+    for part, requests in route.series():
+        for index, (target, body) in enumerate(requests):
+            for user in ("carol", "dora", "alice", "admin")[2 if index else 0:]:
+                with measured(node) as cost:
+                    status, result = Registry(node, user).request(route.method, target, body)
+                status = outcome(status, result)
+                line = f"{route.id} {part} of {len(body or b'')} bytes by {user}: {status}, {cost}"
+                print(line, str(result)[:200] if status >= 300 else "")
+                bound = WITH_RIGHTS if status != 403 else WITHOUT_ANY_RIGHT if user == "carol" else WITH_OTHER_RIGHTS
+                if status == 500 or not cost.is_within(bound):
+                    yield line
+                if user == "alice" and status != 403:
+                    break
+            statuses.add(status)
+            if status < 300:
+                break
+    if min(statuses) >= 300 and status != OBSTACLES.get(route.id):
+        yield f"{route.id} needs a valid example: {status} {result}"
+
+
+def section(route):
+    """The routes of a section share a node."""
+    if WIDE_TOPIC in route.example.values():
+        return "partitions"
+    if route.method in ("GET", "DELETE"):
+        return "reads" if route.method == "GET" else "deletions"
+    if route.id in ALONE:
+        return route.id
+    return "schemas" if "schema" in route.example else "changes"
+
+
+@pytest.mark.parametrize("name", ["reads", "changes", "schemas", "partitions", "deletions", *ALONE])
+def test_the_dearest_requests_of_every_route_have_bounded_costs(node, source, name):
+    usual = USUAL | furnish(node, source, is_wide=name == "partitions")
+    description = node.admin.get("openapi.json")
+    paths = description["paths"]
+    # The description has no body for a GET. This route takes the body of an assignment.
+    instance = "/consumers/{group_name}/instances/{instance}"
+    paths[f"{instance}/offsets"]["get"]["requestBody"] = paths[f"{instance}/assignments"]["post"]["requestBody"]
+    routes = [Route(method.upper(), path, operation, description["components"]["schemas"], example, usual)
+              for path, operations in paths.items() for method, operation in operations.items()
+              for example in EXAMPLES.get(operation["operationId"], [{}])]
+    assert EXAMPLES.keys() | OBSTACLES.keys() <= {route.id for route in routes}
+    found = []
+    for route in sorted(routes, key=lambda route: LAST.get(route.id, -1)):
+        if section(route) == name:
+            prepare(node, route)
+            found += faults(node, route)
+    assert not found, "\n".join(found)
 
 
 def register_large_schemas(registry):
@@ -119,15 +231,15 @@ def register_large_schemas(registry):
     return [registry.register(f"alice.R{number}", avro(f"alice.R{number}", **fields)) for number in range(24)]
 
 
-def test_validation_does_not_parse_a_large_schema_for_each_record(cluster):
-    ids = register_large_schemas(Registry(cluster, "alice"))
-    topic = new_topic(cluster, name="alice.validated", config={
+def test_validation_does_not_parse_a_large_schema_for_each_record(node):
+    ids = register_large_schemas(node.alice)
+    topic = "alice.validated"
+    node.admin("POST", "topics", {"name": topic, "partitions": 1, "configs": {
         "confluent.value.schema.validation": "true",
-        "confluent.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy"})
-    producer = Producer(cluster.settings("alice") | {"linger.ms": 60_000})
-    leader = producer.list_topics(topic, 15 * PATIENCE).topics[topic].partitions[0].leader
+        "confluent.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy"}})
+    producer = Producer({"bootstrap.servers": f"127.0.0.1:{node.port}", "linger.ms": 60_000})
     errors = []
-    with measured(cluster, leader) as cost:
+    with measured(node) as cost:
         for schema_id in ids * 100:
             producer.produce(topic, framed(schema_id), on_delivery=lambda error, _: errors.append(error))
         producer.flush(30 * PATIENCE)
@@ -135,8 +247,8 @@ def test_validation_does_not_parse_a_large_schema_for_each_record(cluster):
     assert cost.shared_seconds + cost.apart_seconds <= WITH_RIGHTS.apart_seconds
 
 
-def test_small_requests_that_name_large_schemas_stay_within_the_share(cluster):
-    alice = Registry(cluster, "alice")
+def test_small_requests_that_name_large_schemas_stay_within_the_share(node):
+    alice = node.alice
     ids = register_large_schemas(alice)
     entries = [{"id": str(one), "value": {"schema_id": one, "data": {}}} for one in ids]
     references = [{"name": f"alice.R{number}", "subject": f"alice.R{number}", "version": 1} for number in range(4)]
@@ -148,8 +260,9 @@ def test_small_requests_that_name_large_schemas_stay_within_the_share(cluster):
                 (32, "GET", "/subjects/alice.R0/versions/1?format=resolved", None),
                 (32, "POST", "/compatibility/subjects/alice.all/versions", referrer)]
     for count, *request in requests:
-        with measured(cluster) as cost, concurrent.futures.ThreadPoolExecutor(count) as pool:
+        with measured(node) as cost, concurrent.futures.ThreadPoolExecutor(count) as pool:
             responses = [pool.submit(alice.request, *request) for _ in range(count)]
+        print(*request[:2], cost)
         statuses = {response.result()[0] for response in responses}
         assert statuses - {429} in ({200}, {207}), request[:2]
         # The bound has room for the node's cache, the account's share, and a parser on each of its threads.
