@@ -23,6 +23,7 @@ struct AccessTests {
                 "POST reassignments/cancel", "POST elections", "POST recoveries", "POST brokers/1/log-dirs/move",
                 "PUT users?name=a", "POST mirrors", "PATCH mirrors/a", "POST alerts/receivers", "PATCH topics/a",
                 "PUT topics/a/note", "POST topics/a/delete-records", "POST group/offsets?id=a", "POST group/reset?id=a",
+                "PATCH configs?type=group&name=a", "POST v3/topics/a/configs:alter", "POST v3/broker-configs:alter",
             ]
             for route in routes {
                 try api.expect(try api.send("\(route) \(body)", APICluster.login("bob")), "403 message~User:bob needs")

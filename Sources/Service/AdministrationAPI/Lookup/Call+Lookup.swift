@@ -64,6 +64,16 @@ extension Call {
         try await self.admin.alter(try self.checked(owner), changes, validateOnly: validateOnly)
     }
 
+    /// - Throws: 403 without the right that the Kafka request of `alter` needs.
+    func requireToAlter(_ owner: SettingOwner) throws(APIError) {
+        switch owner {
+        case .topic(let name): try self.require(.alterConfigs, on: .topic, name)
+        case .group(let id): try self.require(.alterConfigs, on: .group, id)
+        case .brokerLoggers: try self.require(.clusterAction, on: .cluster)
+        case .allBrokers, .broker, .clientMetrics: try self.require(.alterConfigs, on: .cluster)
+        }
+    }
+
     /// Adds partitions, unless the topic has that many, so that the request can be repeated.
     func grow(_ topic: String, to count: Int32, assignment: [[NodeID]]? = nil) async throws {
         try self.require(.alter, on: .topic, topic)

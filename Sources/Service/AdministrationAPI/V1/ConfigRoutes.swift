@@ -76,6 +76,7 @@ enum ConfigRoutes {
         let subtract = r.field("subtract", values, default: [:], "Values to remove from lists.")
         let isTrial = r.field("validate_only", .bool, default: false, "Only checks the request.")
         r.blame("set", for: .invalidConfig)
+        r.authorizeLargeBodies { call in try call.requireToAlter(try owner(call)) }
         return r.returnsNothing { call in
             if case .topic = try owner(call), let name = call[delete].first(where: { ConfigTable.topic[$0] == nil }) {
                 throw APIError.invalid("'\(name.excerpt)' is not a config of topics", field: "delete")

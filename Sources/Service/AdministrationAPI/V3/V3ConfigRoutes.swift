@@ -116,6 +116,7 @@ struct V3ConfigRoutes: Sendable {
             let changes = r.field("data", Self.change.list(0...1000))
             let isTrial = r.field("validate_only", .bool, default: false)
             r.blame("data", for: .invalidConfig, .invalidRequest)
+            r.authorizeLargeBodies { call in try call.requireToAlter(owner(call)) }
             return r.returnsNothing { call in
                 try Self.requireKnown(call[changes], of: owner(call), field: "data")
                 try await call.alter(owner(call), call[changes], validateOnly: call[isTrial])
