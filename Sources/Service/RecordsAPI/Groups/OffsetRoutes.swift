@@ -154,7 +154,10 @@ struct OffsetRoutes: Sendable {
         // Offsets of deleted topics cannot be reset.
         let image = call.node.image
         var partitions = choices == nil ? Set(committed.keys.filter { image.partition($0) != nil }) : []
+        var wholeTopics: Set<String> = []
         for (index, choice) in (choices ?? []).enumerated() {
+            // A short body can name a topic with thousands of partitions a thousand times.
+            if choice.partitions == nil, !wholeTopics.insert(choice.topic).inserted { continue }
             partitions.formUnion(try choice.resolved(call, field: "topics[\(index)].partitions"))
         }
         guard !partitions.isEmpty else {
