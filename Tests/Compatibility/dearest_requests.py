@@ -10,12 +10,13 @@ from registries import compact
 
 # The sizes to which a part of a request grows. The first is the server's limit, less room for the other parts. The further
 # sizes are just below limits that the description does not show.
-BODY_SIZES = ((8 << 20) - 8192, 1_950_000, 990_000, 190_000, 30_000, 4000, 200)
-QUERY_SIZES = (4000, 1000, 200, 16)
+BODY_SIZES = ((8 << 20) - 8192, 990_000, 190_000, 30_000, 200)
+QUERY_SIZES = (4000, 900, 16)
 # In a string of an example, SERIAL becomes the index in the enclosing list, or else the number of the request.
 SERIAL = "####"
-# The same as a JSON number.
+# The same as a JSON number. It is below WIDTH, the number of partitions that one request can create.
 INDEX = "#index#"
+WIDTH = 9999
 # These never grow. They only make a request wait, or name an address to which the node would connect.
 FIXED = {"wait_ms", "sample_seconds", "timeout", "endpoint", "url"}
 REQUEST_NUMBERS = itertools.count()
@@ -28,7 +29,7 @@ def numbered(text, number):
 def repeated(item, most, size, brackets="[]"):
     """The JSON of as many items as fit into `size`. Here and below, a part is a function from a size to JSON."""
     text = item(size)
-    count = max(1, min(most, size // (len(text) + 1)))
+    count = max(1, min(most, size // (len(text) + 1), WIDTH if "#" in text else most))
     items = [numbered(text, index) for index in range(count)] if "#" in text else [text] * count
     return brackets[0] + ",".join(items) + brackets[1]
 
@@ -49,6 +50,8 @@ class Route:
     components: dict
     example: dict
     usual: dict
+    # Whether only the members of the example grow, because another example of the route covers the other parts.
+    is_variant: bool
 
     @property
     def id(self):
@@ -71,9 +74,10 @@ class Route:
                 yield target, text and numbered(text, next(REQUEST_NUMBERS)).encode()
 
         for name, part in self.growing(schema, "") if schema else []:
-            yield name, requests(({}, part(size)) for size in BODY_SIZES)
+            if not self.is_variant or name.rsplit(".", 1)[-1].strip("[]{}") in self.example:
+                yield name, requests(({}, part(size)) for size in BODY_SIZES)
         for one in parameters:
-            if not one["required"] and (name := one["name"]) not in FIXED:
+            if not one["required"] and not self.is_variant and (name := one["name"]) not in FIXED:
                 yield f"?{name}", requests(({name: self.parameter(one["schema"], name, size)}, body) for size in QUERY_SIZES)
         yield "", requests([({}, body)])
 

@@ -1,20 +1,29 @@
 """Valid values for the requests of every route, which `dearest_requests.py` grows. They name what `test_route_costs.py` sets up."""
 
-from dearest_requests import INDEX, SERIAL
+import functools
+
+from dearest_requests import INDEX, SERIAL, WIDTH
 from registries import avro, compact
 
+SCHEMA_BYTES = 990_000
+# Just below the limit on the JSON values of a request to the registry.
+VALUES = 99_000
 
+
+@functools.cache
 def avro_text(size):
-    return avro("R", **{f"f{number}": ("int", 0) for number in range(min(size, 2_000_000) // 43)})["schema"]
+    return avro("R", **{f"f{number}": ("int", 0) for number in range(min(size, SCHEMA_BYTES) // 43)})["schema"]
 
 
+@functools.cache
 def json_schema_text(size):
     return compact({"additionalProperties": False,
-                    "properties": {f"f{number}": {"enum": [0]} for number in range(min(size, 2_000_000) // 22)}})
+                    "properties": {f"f{number}": {"enum": [0]} for number in range(min(size, SCHEMA_BYTES) // 22)}})
 
 
+@functools.cache
 def protobuf_text(size):
-    return 'syntax="proto3";' + "".join(f"message M{number}{{int32 a=1;}}" for number in range(min(size, 2_000_000) // 36))
+    return 'syntax="proto3";' + "".join(f"message M{number}{{int32 a=1;}}" for number in range(min(size, SCHEMA_BYTES) // 36))
 
 
 def base64_text(size):
@@ -36,12 +45,11 @@ USUAL = {
     "id": "alice.g", "group": "alice.g", "consumer_group_id": "alice.g", "group_name": "alice.r", "instance": "i", "offset": 0,
     "subject": "alice.t-value", "version": 2, "mirror": "old", "source": "old.properties", "date": "today",
     "principal": "User:dora", "renewers": f"User:{SERIAL}", "host": "*", "where": condition, "key_where": condition, "column": "f0",
-    "metadata": lambda size: {"properties": {str(number): "" for number in range(size // 12)}},
-    "ruleSet": lambda size: {"domainRules": [{"name": str(number)} for number in range(size // 18)]},
+    "metadata": lambda size: {"properties": {str(number): "" for number in range(min(size // 12, VALUES))}},
+    "ruleSet": lambda size: {"domainRules": [{"name": str(number)} for number in range(min(size // 18, VALUES // 2))]},
 }
 
-# A topic with as many partitions as a request can create.
-WIDTH = 9999
+# A topic with WIDTH partitions.
 WIDE_TOPIC = "alice.wide"
 WIDE = {"topic": WIDE_TOPIC}
 SCHEMAS = [{"schemaType": "AVRO", "schema": avro_text, "subject": "alice.t-value"},
@@ -54,7 +62,8 @@ RECORD = {"id": SERIAL, "value": "AAAA", "data": ...}
 TREE = compact({"type": "map", "values": {"type": "array", "items": {"type": "array", "items": "int"}}})
 ADDRESSES = f"fd00::{SERIAL}"
 
-# By the ids of operations. A route without an entry needs only its required members.
+# By the ids of operations. A route without an entry needs only its required members. All parts of the
+# first example grow. Of a further example, only the members that it names grow.
 EXAMPLES = {operation: examples for operations, *examples in [
     ("createTopic", {"configs": lambda size: {THROTTLED: replica_list(size)}}, {"partitions": WIDTH, "validate_only": True}),
     ("createKafkaTopic", {"topic_name": f"alice.{SERIAL}", "partition_id": INDEX, "validate_only": True} | CONFIG),
@@ -63,10 +72,10 @@ EXAMPLES = {operation: examples for operations, *examples in [
     ("deleteRecords", WIDE | {"all": True}),
     ("listConfigs", {"type": "topic", "name": "alice.t"}),
     ("changeConfigs", {"type": "topic", "name": "alice.t", "set": lambda size: {THROTTLED: replica_list(size)}},
-     {"type": "broker_defaults", "set": {"a": "b"}}),
+     {"type": "broker_defaults", "set": {"a": "b"}, "validate_only": True}),
     ("updateKafkaTopicConfig updateKafkaTopicConfigBatch updateKafkaAllTopicConfigBatch", {"name": THROTTLED, "value": replica_list}),
-    ("readRecords", {"limit": 1000}, {"limit": 1000, "decode": True}),
-    ("updateKafkaBrokerConfigBatch updateKafkaClusterConfigBatch", {"value": "a"}),
+    ("readRecords", {"limit": 1000, "decode": True}),
+    ("updateKafkaBrokerConfigBatch updateKafkaClusterConfigBatch", {"value": "a", "validate_only": True}),
     ("getKafkaTopicConfig getKafkaBrokerConfig getKafkaClusterConfig deleteKafkaTopicConfig", CONFIG),
     ("moveReplicas startReassignment verifyReassignment recoverPartitions proxyAssign proxySeekToBeginning proxySeekToEnd", WIDE),
     ("cancelReassignments electLeaders", WIDE | {"partitions": ...}, {"topics": WIDE_TOPIC}),

@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 from cluster import PATIENCE, free_port, wait_until
 from confluent_kafka import Producer
-from dearest_requests import Route
+from dearest_requests import WIDTH, Route
 from managed import MANAGEMENT
 from proc_files import memory_bytes
 from registries import Registry, avro, framed, registry_node
-from route_examples import EXAMPLES, LAST, OBSTACLES, SCHEMAS, USUAL, WIDE_TOPIC, WIDTH
+from route_examples import EXAMPLES, LAST, OBSTACLES, SCHEMAS, USUAL, WIDE_TOPIC
 from secured import AUTHORIZER, PLAIN, SECRETS, jaas
 from single_node import Node, serving
 
@@ -111,13 +111,13 @@ def source(apus, tmp_path):
         yield source
 
 
-def furnish(node, source, is_wide):
+def furnish(node, source, section):
     """Creates the resources that the examples name. Returns the values that differ from node to node."""
     admin, alice = node.admin, node.alice
     for example in SCHEMAS:
         # The first version is small, and the second leaves just enough room for a larger version.
         alice("PUT", f"/config/{example['subject']}", {"compatibility": "NONE"})
-        for size in (100, 950_000):
+        for size in (100, 950_000 if section in ("reads", "schemas", "produceRecord", "produceRecords") else 200):
             alice.register(example["subject"], {"schemaType": example["schemaType"], "schema": example["schema"](size)})
         alice("PUT", f"/config/{example['subject']}", {"compatibility": "BACKWARD"})
     large = alice.get("/subjects/alice.t-value/versions/2")
@@ -132,7 +132,7 @@ def furnish(node, source, is_wide):
     receiver = {"name": "alice.hook", "format": "slack", "url": f"http://127.0.0.1:{admin.port}/hook"}
     wait_until(lambda: admin.request("POST", "alerts/receivers", receiver)[0] == 201, 20, "the inspector runs")
     alice("POST", "alerts/rules", {"name": "alice.rule", "group": "alice.g", "measure": "stalled"})
-    if is_wide:
+    if section == "partitions":
         admin("POST", "topics", {"name": WIDE_TOPIC, "partitions": WIDTH})
         wait_until(lambda: alice.request("GET", "records", topic=WIDE_TOPIC, partition=WIDTH - 1)[0] == 200, 60, "the logs exist")
     return {"cluster_id": alice.v3.rsplit("/", 1)[1], "guid": large["guid"], "schema_id": large["id"],
@@ -175,8 +175,9 @@ def faults(node, route):
     """Sends each series of a route until a request succeeds. Yields the excesses, and a route that never succeeds."""
     statuses = set()
     for part, requests in route.series():
-        for index, (target, body) in enumerate(requests):
-            for user in ("carol", "dora", "alice", "admin")[2 if index else 0:]:
+        users = ["carol", "dora", "alice", "admin"]
+        for target, body in requests:
+            for user in users:
                 with measured(node) as cost:
                     status, result = Registry(node, user).request(route.method, target, body)
                 status = outcome(status, result)
@@ -187,6 +188,7 @@ def faults(node, route):
                     yield line
                 if user == "alice" and status != 403:
                     break
+            users = users[users.index(user):]
             statuses.add(status)
             if status < 300:
                 break
@@ -207,15 +209,15 @@ def section(route):
 
 @pytest.mark.parametrize("name", ["reads", "changes", "schemas", "partitions", "deletions", *ALONE])
 def test_the_dearest_requests_of_every_route_have_bounded_costs(node, source, name):
-    usual = USUAL | furnish(node, source, is_wide=name == "partitions")
+    usual = USUAL | furnish(node, source, name)
     description = node.admin.get("openapi.json")
     paths = description["paths"]
     # The description has no body for a GET. This route takes the body of an assignment.
     instance = "/consumers/{group_name}/instances/{instance}"
     paths[f"{instance}/offsets"]["get"]["requestBody"] = paths[f"{instance}/assignments"]["post"]["requestBody"]
-    routes = [Route(method.upper(), path, operation, description["components"]["schemas"], example, usual)
+    routes = [Route(method.upper(), path, operation, description["components"]["schemas"], example, usual, index > 0)
               for path, operations in paths.items() for method, operation in operations.items()
-              for example in EXAMPLES.get(operation["operationId"], [{}])]
+              for index, example in enumerate(EXAMPLES.get(operation["operationId"], [{}]))]
     assert EXAMPLES.keys() | OBSTACLES.keys() <= {route.id for route in routes}
     found = []
     for route in sorted(routes, key=lambda route: LAST.get(route.id, -1)):
