@@ -36,10 +36,11 @@ class Cost:
         return all(own <= most for own, most in zip(dataclasses.astuple(self), dataclasses.astuple(bound)))
 
 
-# A node receives the body of a user without rights, and does nothing with it.
-WITH_OTHER_RIGHTS = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.5)
-WITHOUT_ANY_RIGHT = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.05)
-WITH_RIGHTS = Cost(mebibytes=256, shared_seconds=1, apart_seconds=15)
+# A node receives the body of a user without any ACL, and does nothing with it.
+WITHOUT_ANY_RIGHT = Cost(mebibytes=32, shared_seconds=0.25, apart_seconds=0.05)
+# Some bodies name the resources that decide about their request, so a node parses them for every tenant.
+WITH_OTHER_RIGHTS = Cost(mebibytes=64, shared_seconds=0.75, apart_seconds=0.75)
+WITH_RIGHTS = Cost(mebibytes=256, shared_seconds=1.5, apart_seconds=15)
 
 
 def processor_seconds(folder):
