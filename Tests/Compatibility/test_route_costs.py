@@ -1,4 +1,6 @@
-"""What the dearest requests cost a node in memory and in processor time. The bounds are for a release build."""
+"""What the dearest requests cost a node in memory and in processor time. The bounds are for a release build.
+
+With `-s`, the tests print the cost of each request."""
 
 import concurrent.futures
 import contextlib
@@ -39,8 +41,10 @@ class Cost:
 # A node receives the body of a user without any ACL, and does nothing with it.
 WITHOUT_ANY_RIGHT = Cost(mebibytes=32, shared_seconds=0.25, apart_seconds=0.05)
 # Some bodies name the resources that decide about their request, so a node parses them for every tenant.
-WITH_OTHER_RIGHTS = Cost(mebibytes=64, shared_seconds=0.75, apart_seconds=0.75)
+WITH_OTHER_RIGHTS = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.75)
 WITH_RIGHTS = Cost(mebibytes=256, shared_seconds=1.5, apart_seconds=15)
+# These routes create thousands of logs.
+BOUNDS = dict.fromkeys(["growTopic", "updatePartitionCountKafkaTopic"], dataclasses.replace(WITH_RIGHTS, shared_seconds=5))
 
 
 def processor_seconds(folder):
@@ -184,7 +188,9 @@ def faults(node, route):
                 status = outcome(status, result)
                 line = f"{route.id} {part} of {len(body or b'')} bytes by {user}: {status}, {cost}"
                 print(line, str(result)[:200] if status >= 300 else "")
-                bound = WITH_RIGHTS if status != 403 else WITHOUT_ANY_RIGHT if user == "carol" else WITH_OTHER_RIGHTS
+                bound = BOUNDS.get(route.id, WITH_RIGHTS)
+                if status == 403:
+                    bound = WITHOUT_ANY_RIGHT if user == "carol" else WITH_OTHER_RIGHTS
                 if status == 500 or not cost.is_within(bound):
                     yield line
                 if user == "alice" and status != 403:
