@@ -1,5 +1,6 @@
 """A browser walks through the console's pages for schemas, and finds, exports and edits decoded records."""
 
+import base64
 import datetime
 import decimal
 import json
@@ -10,7 +11,8 @@ import uuid
 import pytest
 from browser import Console, chromium, expect
 from cluster import wait_until
-from confluent_kafka.admin import AclOperation, ResourceType
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AclOperation, AdminClient, ResourceType
 from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record
 from proxy import browser_configs, url_of
 from records import produce, read_to_end
@@ -229,7 +231,7 @@ def test_a_record_is_edited_and_sent_to_another_topic_with_all_its_digits(cluste
         b"order-0", {"id": LARGE, "name": "edited"})
 
 
-def test_a_record_is_shown_readably_but_saved_and_sent_in_its_standard_form(cluster, console):
+def test_a_record_is_shown_readably_but_saved_in_its_standard_form(cluster, console):
     name = sales_topic(cluster)
     console.open("topic", name=name, search="total < 100", match="field")
     expect(console.main.locator("td.wide")).to_have_text(['Avro {"total":5.00,"day":"2027-01-04","email":"ann@example.com"}'])
@@ -239,10 +241,46 @@ def test_a_record_is_shown_readably_but_saved_and_sent_in_its_standard_form(clus
     assert json.loads(saved["value"]["decoded"]["data"]) == {"total": "\x01\xf4", "day": 20822, "email": {"string": "ann@example.com"}}
     console.row("ann@").click()
     expect(console.dialog).to_contain_text('"total": 5.00')
+
+
+def test_an_edit_has_readable_values_and_keeps_the_branches_of_unions(cluster, console):
+    def record(name, **types):
+        return {"type": "record", "name": name, "fields": [{"name": field, "type": kind} for field, kind in types.items()]}
+
+    money = {"type": "bytes", "logicalType": "decimal", "precision": 400, "scale": 2}
+    schema = record("Event", kind=[record("Paid", total=money), record("Refunded", total=money)], tip=["double", money], huge=money,
+                    days=["null", {"type": "map", "values": {"type": "array", "items": {"type": "int", "logicalType": "date"}}}],
+                    rate=record("io.debezium.data.VariableScaleDecimal", scale="int", value="bytes"))
+    event = {"kind": {"Refunded": {"total": 125.94}}, "tip": {"bytes": 0.25}, "huge": "x" * 129,
+             "days": {"map": {"map": ["2027-01-04"]}}, "rate": 1.125}
+    name = topic(cluster)
+    register(cluster, f"{name}-value", json.dumps(schema))
+    console.open("topic", name=name)
+    console.click("Produce")
+    console.complete("Wrote offset 0", value=json.dumps(event))
+    console.row("125.94").click()
     console.dialog.get_by_role("button", name="Edit and send").click()
-    console.complete("Wrote offset 3")
-    first, *_, last = read_to_end(cluster.client, name)[0]
+    assert json.loads(console.dialog.locator("[name=value]").input_value()) == event
+    console.complete("Wrote offset 1")
+    first, last = read_to_end(cluster.client, name)[0]
     assert last.value() == first.value()
+
+
+def test_a_download_shares_requests_and_keeps_the_bytes_of_a_deleted_record(cluster, console):
+    name, admin = orders_topic(cluster, "avro"), AdminClient(cluster.client)
+    console.open("topic", name=name, **{"from": "oldest"})
+    expect(console.main.locator("tbody tr")).to_have_count(50)
+    first = read_to_end(cluster.client, name)[0][0]
+    for deletion in admin.delete_records([TopicPartition(name, 0, 1)]).values():
+        deletion.result()
+    urls = []
+    console.page.on("request", lambda request: urls.append(request.url))
+    with console.page.expect_download() as file:
+        console.click("Download these records")
+    deleted, *kept = [json.loads(line)["value"] for line in pathlib.Path(file.value.path()).read_text().splitlines()]
+    assert (base64.b64decode(deleted["data"]), deleted.get("decoded")) == (first.value(), None)
+    assert [json.loads(value["decoded"]["data"]) for value in kept] == ORDERS[1:50]
+    assert sum("/records?" in url for url in urls) == 1
 
 
 def test_an_export_searches_the_readable_form_and_saves_the_standard_form(cluster, console):

@@ -117,7 +117,7 @@ interface Destination {
   title: string;
   /** The section of the navigation. */
   section: string;
-  icon: keyof typeof import("../Site/ui/icons.js").shapes;
+  icon: Icon;
   /** `g` and this key open the page. */
   key: string;
   /** The page shows nothing without Describe on the cluster. */
@@ -125,4 +125,29 @@ interface Destination {
   render(view: View): Child;
   /** The page of one item of the list. */
   detail?: { path: string; render(view: View): Child };
+}
+
+type Icon = keyof typeof import("../Site/ui/icons.js").shapes;
+
+type Right = API.Rights["operations"][number];
+type Rights = (right: Right) => boolean;
+
+/** The resource that has a config. */
+type ConfigOwner = { type: string; name?: string };
+
+/** Parsed JSON whose scalars are still their tokens. */
+type Tree = string | { [name: string]: Tree };
+
+/** What the fields of a key or a value begin with. */
+type Draft = { type: string; text?: string; schema?: string; message?: string };
+
+/** What the dialog of a new record begins with. */
+interface RecordDraft {
+  title: string;
+  key: Draft;
+  value: Draft;
+  headers?: API.RecordHeader[];
+  asksForTopic?: boolean;
+  /** The dialog shows this warning before it writes a value as plain text. */
+  warning?: string;
 }

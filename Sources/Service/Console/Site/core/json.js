@@ -12,6 +12,13 @@ export function tokens(text) {
   return text.match(TOKEN);
 }
 
+/** @param {string} text Compact JSON. @returns {Tree} */
+export const tree = (text) =>
+  JSON.parse(
+    text.replace(TOKEN, (token, at) =>
+      "{}[],:".includes(token) || text[at + token.length] === ":" ? token : JSON.stringify(token)),
+  );
+
 /** The elements of the first array in a JSON text, as they were written. @param {string} text */
 export function firstArray(text) {
   const all = text.match(TOKEN) ?? [""];

@@ -2,9 +2,6 @@
 
 import { get, optional } from "./api.js";
 
-/** @typedef {API.Rights["operations"][number]} Right */
-/** @typedef {(right: Right) => boolean} Rights */
-
 /** The rights on one resource, or without a name on any of the type. All, if the node does not tell. @param {string} type @param {string} [name] @returns {Promise<Rights>} */
 export async function rightsOn(type, name) {
   const answer = await optional(get("rights", { resource_type: type, resource_name: name }, {}));

@@ -12,9 +12,7 @@ import { choice, localPage, pagedTable, searchField, toolbar } from "../ui/table
 import { badge, button, iconButton, mono, muted } from "../ui/widgets.js";
 import { losses } from "./topics/losses.js";
 
-/** @typedef {{ type: string, name?: string }} Owner */
-
-/** @param {Owner} owner @param {API.Config} [config] */
+/** @param {ConfigOwner} owner @param {API.Config} [config] */
 function setConfig(owner, config) {
   change({
     title: config ? config.name : "Set a config",
@@ -41,7 +39,7 @@ function setConfig(owner, config) {
   });
 }
 
-/** @param {Owner} owner @param {API.Config} config */
+/** @param {ConfigOwner} owner @param {API.Config} config */
 function resetConfig(owner, { name }) {
   change({
     title: `Reset ${name}`,
@@ -61,13 +59,13 @@ function shownValue({ name, value, sensitive }) {
   return [mono(value), gloss && muted(` · ${gloss}`)];
 }
 
-/** @param {Owner} owner */
+/** @param {ConfigOwner} owner */
 async function mayChange({ type, name }) {
   if (type === "topic" || type === "group") return (await rightsOn(type.toUpperCase(), name))("ALTER_CONFIGS");
   return may.onCluster("ALTER_CONFIGS");
 }
 
-/** @param {View} view @param {Owner} owner */
+/** @param {View} view @param {ConfigOwner} owner */
 export function configsTab(view, owner) {
   const actions = h("div.actions");
   let isEditable = false;

@@ -15,7 +15,7 @@ import { icon } from "../ui/icons.js";
 import { name } from "../ui/widgets.js";
 import { toggleTheme } from "./theme.js";
 
-/** @typedef {{ title: string, kind: string, icon: Parameters<typeof icon>[0], run: () => unknown }} Entry */
+/** @typedef {{ title: string, kind: string, icon: Icon, run: () => unknown }} Entry */
 
 const MATCHES_MAX = 6;
 

@@ -5,7 +5,7 @@ import { session } from "../core/session.js";
 import { icon } from "./icons.js";
 import { button } from "./widgets.js";
 
-/** @param {Parameters<typeof icon>[0]} symbol @param {string} title @param {Child} text @param {Child} [action] */
+/** @param {Icon} symbol @param {string} title @param {Child} text @param {Child} [action] */
 function state(symbol, title, text, action) {
   return h("div.state", { class: symbol }, icon(symbol), h("strong", title), text && h("p", text), action);
 }

@@ -5,8 +5,6 @@ import { dateTime, duration, MISSING, words } from "../core/format.js";
 import { href } from "../core/router.js";
 import { icon } from "./icons.js";
 
-/** @typedef {Parameters<typeof icon>[0]} Icon */
-
 /**
  * @param {string} label @param {() => unknown} onclick
  * @param {{ icon?: Icon, kind?: "primary" | "danger" | "small" }} style

@@ -12,8 +12,7 @@ import { usersTab } from "./users.js";
 /** @param {View} view */
 export function accessPage(view) {
   /** @typedef {[string, string, () => Child]} Tab */
-  const needing = (/** @type {import("../../core/rights.js").Right} */ right, /** @type {Tab[]} */ ...all) =>
-    may.onCluster(right) ? all : [];
+  const needing = (/** @type {Right} */ right, /** @type {Tab[]} */ ...all) => may.onCluster(right) ? all : [];
   return [
     heading("Access"),
     tabs(view, "access", {}, [

@@ -100,7 +100,7 @@ function rebalances(view, group) {
   ], none);
 }
 
-/** @param {View} view @param {API.GroupDetails} group @param {import("../../core/rights.js").Rights} allows */
+/** @param {View} view @param {API.GroupDetails} group @param {Rights} allows */
 function content(view, group, allows) {
   const { id, lag } = group;
   const actions = [

@@ -53,8 +53,7 @@ const columns = (view, topic) => [
 /** Saves the records of the list as JSON lines. @param {string} topic @param {RecordReader} reader */
 async function save(topic, reader) {
   try {
-    const lines = [];
-    for (const record of reader.records) lines.push(`${JSON.stringify(await standard(topic, record))}\n`);
+    const lines = (await standard(topic, reader.records)).map((record) => `${JSON.stringify(record)}\n`);
     download(`${topic}.jsonl`, lines.join(""));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -6,6 +6,7 @@ import { bytes, plural } from "../../core/format.js";
 import { firstArray, parse } from "../../core/json.js";
 import { openDialog } from "../../ui/dialog.js";
 import { button, notice } from "../../ui/widgets.js";
+import { checked } from "./reader.js";
 
 /** The file is in the browser's memory until it is complete. */
 const LENGTH_MAX = 200_000_000;
@@ -32,9 +33,7 @@ export async function exportMatches(topic, query) {
       const page = /** @type {API.RecordPage} */ (parse(text));
       for (const record of firstArray(text)) lines.push(`${record}\n`);
       length += text.length;
-      const failed = page.partitions.find(({ error }) => error);
-      if (failed) throw new ApiError(503, `Partition ${failed.partition} cannot be read: ${failed.error}`);
-      if (page.done) return save();
+      if (checked(page).done) return save();
       cursor = page.cursor;
       fill(progress, `${plural(lines.length, "record")} so far, ${bytes(length)}`);
     }

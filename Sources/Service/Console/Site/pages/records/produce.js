@@ -6,14 +6,12 @@ import { cluster } from "../../core/cluster.js";
 import { h } from "../../core/dom.js";
 import { plural } from "../../core/format.js";
 import { integer, pairs } from "../../core/input.js";
-import { tokens, Verbatim } from "../../core/json.js";
+import { tokens, tree, Verbatim } from "../../core/json.js";
 import { change } from "../../ui/change.js";
 import { indented } from "../../ui/code.js";
 import { openDialog } from "../../ui/dialog.js";
 import { loading } from "../../ui/states.js";
 import { outlinesOfTopic } from "../schemas/outline.js";
-
-/** @typedef {{ type: string, text?: string, schema?: string, message?: string }} Draft What a key or value begins with. */
 
 /** JSON is sent as text, so that its numbers and spaces arrive as they were typed. @type {[string, string][]} */
 const TYPES = [["STRING", "Text or JSON"], ["SCHEMA", "JSON for a schema"], ["BINARY", "Base64"], ["", "Null"]];
@@ -39,11 +37,32 @@ const encoded = (bytes) => bytes && (bytes.type === "STRING" ? base64(bytes.data
 /** Text that a field does not change. @param {API.RecordBytes} bytes @param {RegExp} others */
 const isPlain = ({ type, data }, others) => type === "STRING" && !others.test(data);
 
-/** @param {API.RecordBytes | null} given @param {RegExp} others What its field would change. @returns {Draft} */
-function draftOf(given, others) {
+/**
+ * Avro's standard JSON with readable values. Unions keep their wrappers, or the node could choose another branch.
+ * @param {Tree} standard @param {Tree} readable @returns {string}
+ */
+function merged(standard, readable) {
+  // A decimal of over 128 bytes is shown in hex, which the node does not read.
+  if (typeof readable === "string" && readable.length > 258) readable = standard;
+  if (typeof standard === "string") return String(readable);
+  const names = Object.keys(standard);
+  // Debezium's decimal of a variable scale is a record.
+  if (typeof readable === "string" && names.length > 1) return readable;
+  const isWrapper = names.length === 1 && names[0] !== Object.keys(readable).join();
+  const value = (/** @type {string} */ name) => merged(standard[name], isWrapper ? readable : Object(readable)[name]);
+  return Array.isArray(standard)
+    ? `[${names.map(value)}]`
+    : `{${names.map((name) => `${JSON.stringify(name)}:${value(name)}`)}}`;
+}
+
+/** @param {API.RecordBytes | null} given @param {RegExp} others What its field would change. @param {API.DecodedData} [shown] @returns {Draft} */
+function draftOf(given, others, shown) {
   if (given === null) return { type: "" };
   const { data, schema_id, message } = given.decoded ?? {};
-  if (typeof data === "string") return { type: "SCHEMA", text: data, schema: String(schema_id), message };
+  if (typeof data === "string") {
+    const text = shown?.type === "AVRO" && shown.data ? merged(tree(data), tree(String(shown.data))) : data;
+    return { type: "SCHEMA", text, schema: String(schema_id), message };
+  }
   return isPlain(given, others) ? { type: "STRING", text: given.data } : { type: "BINARY", text: encoded(given) ?? "" };
 }
 
@@ -120,13 +139,13 @@ export async function produce(topic) {
   });
 }
 
-/** Begins with a record, which may go to any topic. @param {string} topic @param {API.Record} record */
-export function editAndSend(topic, record) {
+/** Begins with a record, which may go to any topic. @param {string} topic @param {API.Record} record @param {API.Record} readable */
+export function editAndSend(topic, record, readable) {
   compose(topic, {
     title: "Edit and send",
     asksForTopic: true,
-    key: draftOf(record.key, /[\0\r\n]/),
-    value: draftOf(record.value, /[\0\r]/),
+    key: draftOf(record.key, /[\0\r\n]/, readable.key?.decoded),
+    value: draftOf(record.value, /[\0\r]/, readable.value?.decoded),
     // A record that is encoded again names its schema before its data.
     headers: record.headers.filter(({ name }) => {
       const part = /^__(key|value)_schema_id$/.exec(name.data)?.[1];
@@ -136,9 +155,9 @@ export function editAndSend(topic, record) {
 }
 
 /**
- * The dialog of a new record. It shows `warning` before it writes a value as plain text.
+ * The dialog of a new record.
  * @param {string} topic
- * @param {{ title: string, key: Draft, value: Draft, headers?: API.RecordHeader[], asksForTopic?: boolean, warning?: string }} start
+ * @param {RecordDraft} start
  */
 function compose(topic, { title, key, value, headers = [], asksForTopic, warning }) {
   const kept = headers.filter(({ name, value }) =>

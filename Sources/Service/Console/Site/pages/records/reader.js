@@ -19,6 +19,9 @@ const TAIL_BACKLOG_MAX = 500n;
 const TAIL_PAUSE_MS = 400;
 const TAIL_IDLE_PAUSE_MS = 1000;
 
+/** Records that are read again share a request if their offsets differ by less than this. */
+const WINDOW = 200;
+
 /** The list needs only the beginning of large keys and values. As text, decoded data keeps the digits of its numbers. */
 const PREVIEW = { truncate: 2048, decode: "text", style: "readable" };
 
@@ -56,27 +59,62 @@ export function recordQuery(view, topic) {
   };
 }
 
+/** Throws if a partition has failed. @param {API.RecordPage} page */
+export function checked(page) {
+  const failed = page.partitions.find(({ error }) => error);
+  if (failed) throw new ApiError(503, `Partition ${failed.partition} cannot be read: ${failed.error}`);
+  return page;
+}
+
+/** @param {API.Record} to @param {API.Record} from */
+const distance = (to, from) => Number(BigInt(to.offset) - BigInt(from.offset));
+
 /** @param {API.Record} record */
 function isTruncated({ key, value, headers }) {
   const parts = [key, value, ...headers.flatMap(({ name, value }) => [name, value])];
   return parts.some((part) => part?.truncated || part?.decoded?.truncated);
 }
 
-/** @param {string} topic @param {API.Record} record @param {Query} [form] */
-async function readAgain(topic, { partition, offset }, form) {
-  const { records: [found] } = await get("records", { topic, partition, offset, limit: 1, decode: "text", ...form });
-  if (found?.offset !== offset) throw new ApiError(404, `The record at offset ${offset} has been deleted.`);
+/**
+ * Maps records to their whole content. A record that has been deleted or compacted since has no entry.
+ * @param {string} topic @param {API.Record[]} records @param {Query} [form]
+ */
+async function readAgain(topic, records, form) {
+  /** @type {Map<API.Record, API.Record>} */
+  const found = new Map();
+  const sorted = records.toSorted(distance);
+  for (const first of sorted) {
+    if (found.has(first)) continue;
+    const { partition, offset } = first;
+    const near = sorted.filter((one) => one.partition === partition && distance(one, first) < WINDOW);
+    const limit = distance(near[near.length - 1], first) + 1;
+    const page = checked(await get("records", { topic, partition, offset, limit, decode: "text", ...form }));
+    for (const record of page.records) {
+      const listed = near.findLast((one) => one.offset === record.offset);
+      if (listed) found.set(listed, record);
+    }
+  }
   return found;
 }
 
 /** A listed record with its whole key, value and headers. @param {View} view @param {string} topic @param {API.Record} record */
 export async function whole(view, topic, record) {
-  return isTruncated(record) ? await readAgain(topic, record, { style: "readable", ...readings(view) }) : record;
+  if (!isTruncated(record)) return record;
+  const found = (await readAgain(topic, [record], { style: "readable", ...readings(view) })).get(record);
+  if (!found) throw new ApiError(404, `The record at offset ${record.offset} has been deleted.`);
+  return found;
 }
 
-/** A whole record in its format's standard JSON, which names the branches of unions. @param {string} topic @param {API.Record} record */
-export async function standard(topic, record) {
-  return isTruncated(record) || record.key?.decoded || record.value?.decoded ? await readAgain(topic, record) : record;
+/** Whole records in standard JSON. A deleted record keeps only its listed bytes. @param {string} topic @param {API.Record[]} records */
+export async function standard(topic, records) {
+  const found = await readAgain(
+    topic,
+    records.filter((one) => isTruncated(one) || one.key?.decoded || one.value?.decoded),
+  );
+  const raw = (/** @type {API.RecordBytes | null} */ part) => part && { ...part, decoded: undefined };
+  return records.map((one) =>
+    found.get(one) ?? { ...one, key: raw(one.key), value: raw(one.value), columns: undefined }
+  );
 }
 
 export class RecordReader {

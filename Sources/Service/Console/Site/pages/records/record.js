@@ -103,11 +103,11 @@ export async function showRecord(view, topic, listed) {
     const record = await whole(view, topic, listed);
     fill(body, details(topic, record));
     if (record.headers.some(({ name }) => name.type === "BINARY")) return;
-    const editable = may.onSomeTopic("WRITE") && await optional(standard(topic, record));
+    const editable = may.onSomeTopic("WRITE") && await optional(standard(topic, [record]));
     if (editable) {
       footer.append(button("Edit and send", () => {
         dialog.close();
-        editAndSend(topic, editable);
+        editAndSend(topic, editable[0], record);
       }));
     }
     if (!(await rightsOn("TOPIC", topic))("WRITE")) return;

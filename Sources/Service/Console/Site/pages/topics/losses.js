@@ -128,7 +128,7 @@ async function lossesByBrokerConfig(name, value) {
 
 /**
  * What the user must know before a config changes.
- * @param {{ type: string, name?: string }} owner @param {string} name @param {string | null} value Null for a reset.
+ * @param {ConfigOwner} owner @param {string} name @param {string | null} value Null for a reset.
  */
 export async function losses(owner, name, value) {
   const ofTopic = NAMES.find((one) => name === (owner.type === "topic" ? one : `log.${one}`));

@@ -16,9 +16,9 @@ import { addPartitions, deleteRecords, deleteTopic, editNote, electLeaders, reas
 import { figuresAge, topicHealth } from "./list.js";
 import { partitionsTab } from "./partitions.js";
 
-/** @param {API.Topic} topic @param {import("../../core/rights.js").Rights} allows */
+/** @param {API.Topic} topic @param {Rights} allows */
 function actions(topic, allows) {
-  const mayChange = (/** @type {Parameters<typeof allows>[0]} */ right) => !topic.internal && allows(right);
+  const mayChange = (/** @type {Right} */ right) => !topic.internal && allows(right);
   return [
     !topic.read_only && mayChange("WRITE") &&
     button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
@@ -40,7 +40,7 @@ function readOnlyNotice({ mirror }) {
   return notice("info", "This topic is read-only. ", owner, " writes it until the topic is promoted.");
 }
 
-/** @param {[API.Topic, import("../../core/rights.js").Rights]} loaded */
+/** @param {[API.Topic, Rights]} loaded */
 function summary([topic, allows]) {
   const isRemote = topic.storage !== "local";
   const tags = Object.entries(topic.tags ?? {}).map(([key, value]) => badge(value ? `${key}: ${value}` : key));
