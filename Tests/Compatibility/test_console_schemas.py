@@ -308,8 +308,11 @@ def test_a_search_takes_one_row_and_its_address_keeps_the_columns(cluster, conso
     console.click("Follow live")
     console.sees("Waiting for records")
     expect(form.locator("[name=columns]")).to_have_value("total, email")
+    produce(cluster.client, name, [{"key": "gone", "value": None}])
+    console.open("topic", name=name, columns="total")
+    expect(console.row("gone")).to_contain_text("Tombstone")
     console.open("topic", name=name, columns="totl")
-    console.sees("the nearest is total")
+    console.sees("The search is not valid", "the nearest is total")
     console.forgive("400")
 
 

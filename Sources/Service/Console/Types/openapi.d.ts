@@ -33,3 +33,12 @@ interface Description {
   paths: Record<string, Record<string, Operation>>;
   components: { schemas: Record<string, Schema> };
 }
+
+/** An operation with its method and path. */
+type Route = { method: Call["method"]; path: string; operation: Operation };
+
+/** A parameter, or a member of a body. */
+type Member = { name: string; schema: Schema; isRequired: boolean; description?: string };
+
+/** Follows a schema's reference. */
+type Resolve = (schema: Schema) => Schema;

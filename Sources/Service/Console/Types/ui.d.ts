@@ -129,6 +129,12 @@ interface Destination {
 
 type Icon = keyof typeof import("../Site/ui/icons.js").shapes;
 
+/** A row of the palette. */
+type Entry = { title: string; kind: string; icon: Icon; run: () => unknown };
+
+/** A number; 64-bit integers are strings. */
+type Figure = number | string | null | undefined;
+
 type Right = API.Rights["operations"][number];
 type Rights = (right: Right) => boolean;
 

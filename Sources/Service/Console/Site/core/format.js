@@ -2,8 +2,6 @@
 
 import { wallTime, zoneOffset } from "./zone.js";
 
-/** @typedef {number | string | null | undefined} Figure A number; 64-bit integers are strings. */
-
 export const MISSING = "–";
 
 /** @param {(value: number) => string} format @returns {(value: Figure) => string} */

@@ -10,10 +10,6 @@ import { empty } from "../ui/states.js";
 import { choice, searchField, table, toolbar } from "../ui/table.js";
 import { badge, button, card, heading, mono, muted } from "../ui/widgets.js";
 
-/** @typedef {{ method: Call["method"], path: string, operation: Operation }} Route */
-/** @typedef {{ name: string, schema: Schema, isRequired: boolean, description?: string }} Member */
-/** @typedef {(schema: Schema) => Schema} Resolve */
-
 /** Members of members are listed to this depth. */
 const DEPTH_MAX = 3;
 

@@ -15,8 +15,6 @@ import { icon } from "../ui/icons.js";
 import { name } from "../ui/widgets.js";
 import { toggleTheme } from "./theme.js";
 
-/** @typedef {{ title: string, kind: string, icon: Icon, run: () => unknown }} Entry */
-
 const MATCHES_MAX = 6;
 
 /** @param {string} search @returns {Entry[]} */

@@ -110,7 +110,7 @@ export function createMirror() {
 export function editMirror(mirror) {
   change({
     title: `Edit ${mirror.name}`,
-    text: "Its topics stay mirrored, whatever the patterns are. Another client file must lead to the same cluster.",
+    text: "New patterns do not remove mirrored topics. Another client file must lead to the same cluster.",
     fields: settingFields(mirror),
     submit: "Save",
     call: (values) => ({

@@ -47,7 +47,12 @@ const columns = (view, topic) => [
   { title: "Key", minor: true, cell: (record) => h("span.clipped", preview(record.key)) },
   ...columnPaths(view).map(fieldColumn),
   columnPaths(view).length === 0 && { title: "Value", kind: "wide", cell: (record) => preview(record.value) },
-  { title: "Size", kind: "number", minor: true, cell: (record) => muted(bytes(record.value?.size)) },
+  {
+    title: "Size",
+    kind: "number",
+    minor: true,
+    cell: (record) => muted(record.value ? bytes(record.value.size) : "Tombstone"),
+  },
 ];
 
 /** Saves the records of the list as JSON lines. @param {string} topic @param {RecordReader} reader */
@@ -105,13 +110,16 @@ function controls(view, topic, reader) {
 /** @param {View} view @param {string} topic @param {RecordReader} reader */
 function results(view, topic, reader) {
   const { records, error, isReading, isTail, isDone, query, failedPartitions: failed } = reader;
+  if (error?.status === 400 && records.length === 0) {
+    return notice("bad", "The search is not valid: ", error.message.replace(/^\w*where: /, ""));
+  }
   if (error && !isReading && records.length === 0) return h("div.card", failure(error, () => reader.read()));
   if (isReading && !reader.hasPosition && !error) return loading();
   const none = () => {
     const search = view.get("search");
-    if (isDone && (query.text ?? query.regex) && /^(not\b|[(\s])*[\w.-]+\s*([=!<>]=|[<>])/.test(search)) {
+    if ((query.text ?? query.regex) && /^(not\b|[(\s])*[\w.-]+\s*([=!<>]=|[<>])/.test(search)) {
       const asField = button("Search as a field", () => changeSearch(view, { match: "field" }));
-      return empty("No records have this text", "It looks like a condition on a field.", asField);
+      return empty("This text looks like a condition", "No record has had the text so far.", asField);
     }
     if (isTail) return empty("Waiting for records", "Records appear here as they are written.");
     if (!isDone) return empty(isReading ? "Searching" : "Nothing found so far");

@@ -170,7 +170,13 @@ function compose(topic, { title, key, value, headers = [], asksForTopic, warning
     title,
     fields: [
       ...asksForTopic ? [{ name: "topic", label: "Topic", value: topic, required: true, half: true }] : [],
-      { name: "partition", label: "Partition", type: "integer", placeholder: "By the key", half: true },
+      {
+        name: "partition",
+        label: "Partition",
+        type: "integer",
+        placeholder: "By the key",
+        half: asksForTopic || !key.type,
+      },
       ...partFields("key", key),
       ...partFields("value", value),
       {

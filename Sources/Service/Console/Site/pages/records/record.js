@@ -104,14 +104,16 @@ export async function showRecord(view, topic, listed) {
     fill(body, details(topic, record));
     if (record.headers.some(({ name }) => name.type === "BINARY")) return;
     const editable = may.onSomeTopic("WRITE") && await optional(standard(topic, [record]));
+    const isWritable = (await rightsOn("TOPIC", topic))("WRITE") &&
+      !(await optional(get("topics/{topic}", { topic })))?.read_only;
+    // The buttons appear together, so that neither moves under the pointer.
     if (editable) {
       footer.append(button("Edit and send", () => {
         dialog.close();
         editAndSend(topic, editable[0], record);
       }));
     }
-    if (!(await rightsOn("TOPIC", topic))("WRITE")) return;
-    if ((await optional(get("topics/{topic}", { topic })))?.read_only) return;
+    if (!isWritable) return;
     footer.append(button("Produce again", () => {
       dialog.close();
       produceAgain(topic, record);

@@ -30,7 +30,7 @@ export function fieldsCard({ record_name, fields }) {
     table("Fields", fields, [
       { title: "Field", kind: "text", cell: (field) => mono(name(field.path)) },
       { title: "Type", kind: "text", cell: (field) => field.type },
-      { title: "Default", kind: "text", cell: (field) => mono(field.default) },
+      { title: "Default", kind: "text", minor: true, cell: (field) => mono(field.default) },
       fields.some((field) => field.doc) && { title: "Description", kind: "text", cell: (field) => field.doc },
     ]),
   );
