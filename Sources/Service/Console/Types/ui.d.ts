@@ -157,3 +157,15 @@ interface RecordDraft {
   /** The dialog shows this warning before it writes a value as plain text. */
   warning?: string;
 }
+
+/** How a request is sent. */
+type CallOptions = { signal?: AbortSignal; authorization?: string; timeoutMs?: number };
+
+/** What an alert rule watches. */
+type RuleScope = Pick<API.AlertRule, "group" | "group_prefix" | "topic">;
+
+/** A rule with the reasons why it watches nothing, or notifies no receiver. */
+type CheckedRule = API.AlertRule & { idle: string | null; mute: string | null };
+
+/** A mirror, or one of its topics. */
+type Copy = API.MirrorSummary | API.MirrorTopic;

@@ -58,8 +58,6 @@ export function target({ path, query = {} }) {
   return location.origin + PREFIX + (path.startsWith("/") ? path : `/apus/v1/${path}`) + queryString(query);
 }
 
-/** @typedef {{ signal?: AbortSignal, authorization?: string, timeoutMs?: number }} Options */
-
 /** Returns when the user has a session again. @type {(() => Promise<void>) | null} */
 let renewLogin = null;
 
@@ -70,7 +68,7 @@ export function onLoginEnded(renew) {
 
 /**
  * Sends a request and returns the text of the response. If the session has ended, a read waits for the next login.
- * @param {Call} call @param {Options} options @returns {Promise<string>}
+ * @param {Call} call @param {CallOptions} options @returns {Promise<string>}
  */
 export async function sendForText(call, { signal, authorization, timeoutMs = TIMEOUT_MS } = {}) {
   const login = authorization ?? (token.get() && `Bearer ${token.get()}`);
@@ -110,7 +108,7 @@ function messageOf(text) {
   }
 }
 
-/** Sends a request and returns its JSON. @template T @param {Call} call @param {Options} [options] @returns {Promise<T>} */
+/** Sends a request and returns its JSON. @template T @param {Call} call @param {CallOptions} [options] @returns {Promise<T>} */
 export async function send(call, options) {
   return /** @type {T} */ (parse(await sendForText(call, options) || "null"));
 }
@@ -119,7 +117,7 @@ export async function send(call, options) {
  * Reads a resource.
  * @template {keyof API.Resources} Path
  * @param {Path} path Each `{name}` in it takes the parameter of that name.
- * @param {Query} parameters @param {Options} options By default, the read ends when the user leaves the page.
+ * @param {Query} parameters @param {CallOptions} options By default, the read ends when the user leaves the page.
  * @returns {Promise<API.Resources[Path]>}
  */
 export function get(path, parameters = {}, options = { signal: pageReads.signal }) {

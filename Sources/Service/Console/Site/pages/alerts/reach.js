@@ -4,23 +4,21 @@ import { get, optional } from "../../core/api.js";
 import { may } from "../../core/rights.js";
 import { session } from "../../core/session.js";
 
-/** @typedef {Pick<API.AlertRule, "group" | "group_prefix" | "topic">} Scope */
-
 /** The most that the API lists at once. */
 const GROUPS_MAX = 1000;
 
-/** @param {Scope} rule @param {string} id */
+/** @param {RuleScope} rule @param {string} id */
 export const covers = ({ group, group_prefix }, id) =>
   group === null ? id.startsWith(group_prefix ?? "") : id === group;
 
 /** @param {API.GroupSummaryPage | null} page */
 const isComplete = (page) => page !== null && page.total === page.data.length && page.missing_brokers.length === 0;
 
-/** Returns a function that says why a rule watches nothing, or null if it may watch something. @param {Scope[]} rules */
+/** Returns a function that says why a rule watches nothing, or null if it may watch something. @param {RuleScope[]} rules */
 export async function idleReasons(rules) {
   const list = (/** @type {string} */ search) => optional(get("groups", { search, limit: GROUPS_MAX }));
   const all = rules.length > 0 ? await list("") : null;
-  /** @type {Map<Scope, string>} */
+  /** @type {Map<RuleScope, string>} */
   const reasons = new Map();
   for (const rule of rules) {
     const page = all && all.total > GROUPS_MAX ? await list((rule.group ?? rule.group_prefix ?? "").slice(0, 60)) : all;
@@ -33,7 +31,7 @@ export async function idleReasons(rules) {
       reasons.set(rule, `No such group has offsets${rule.topic ? ` in ${rule.topic}` : ""}.`);
     }
   }
-  return (/** @type {Scope} */ rule) => reasons.get(rule) ?? null;
+  return (/** @type {RuleScope} */ rule) => reasons.get(rule) ?? null;
 }
 
 /** Returns a function that says why a rule tells no one, or null if it may tell somebody. */

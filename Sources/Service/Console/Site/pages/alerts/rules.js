@@ -127,8 +127,6 @@ function condition({ measure, threshold, for_seconds }) {
   return [text, for_seconds > 0 && muted(`, after ${duration(for_seconds)}`)];
 }
 
-/** @typedef {API.AlertRule & { idle: string | null, mute: string | null }} CheckedRule With why it watches nothing or tells no one. */
-
 /** @param {API.AlertRule[]} rules @returns {Promise<CheckedRule[]>} */
 export async function checkRules(rules) {
   const [idle, mute] = await Promise.all([idleReasons(rules), muteReasons()]);

@@ -3,8 +3,6 @@
 import { count, MISSING, percent } from "../../core/format.js";
 import { badge, meter, muted, status } from "../../ui/widgets.js";
 
-/** @typedef {API.MirrorSummary | API.MirrorTopic} Copy */
-
 /** @type {Record<Copy["state"], Tone>} */
 const TONES = { mirroring: "good", paused: "warn", failed: "bad", promoting: "info", promoted: "plain" };
 
