@@ -479,8 +479,8 @@ let targets: [Target] =
             target(
                 "RecordsAPI",
                 [
-                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "KafkaAdmin",
-                    "KafkaClient",
+                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "EventLoop", "JSONSchemaFormat",
+                    "KafkaAdmin", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "ManagementAPI", "Networking",
                     "RegularExpressions", "Reporting", "Serving", "ClientMetrics", "ProtobufFormat", "SchemaAPI",
                     "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Telemetry",

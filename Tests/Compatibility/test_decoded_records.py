@@ -163,6 +163,26 @@ def test_a_column_shows_a_field_of_a_date_or_a_decimal(cluster):
         assert record["columns"] == list(cells.values())
 
 
+def test_records_of_the_json_converter_are_read_with_their_own_schemas(cluster):
+    def change(scale):
+        total = {"type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", "parameters": {"scale": scale}, "field": "total"}
+        schema = {"type": "struct", "fields": [{"type": "struct", "fields": [total], "field": "after"}], "name": "Change"}
+        return json.dumps({"schema": schema, "payload": {"after": {"total": "MTI="}}}, separators=(",", ":"))
+
+    name, values, large = topic(cluster), [change("3"), change("2"), change("2")[:-1]], "payload.after.total > 100"
+    readable = '{"payload":{"after":{"total":125.94}}}'
+    produce(cluster.client, name, [{"key": value, "value": value} for value in values])
+    for query in ({"where": large}, {"key_where": large}, {"text": "125.94", "style": "readable"}):
+        assert found(cluster, name, **query) == [1]
+    assert decoded(cluster, name) == [None] * 3
+    assert decoded(cluster, name, style="readable", decode="text", truncate=50)[1:] == [{"data": readable}, None]
+    assert decoded(cluster, name, style="readable", decode="text", value_as="json")[1] == {"data": values[1]}
+    records = get(cluster, "records", topic=name, column=["payload.after.total", "schema.name"])["records"]
+    assert [record["columns"] for record in records] == [["12.594", "Change"], ["125.94", "Change"], [None, None]]
+    assert consumed(cluster, name, "--where", large) == [values[1]]
+    assert consumed(cluster, name, "--where", large, "--readable") == [readable]
+
+
 def test_avro_is_produced_from_values_as_people_write_them(cluster):
     name = topic(cluster)
     types = {"total": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},

@@ -17,6 +17,8 @@ package final class PartSearch: Sendable {
     /// The tests of the condition for each Avro schema, whose records are searched without making JSON.
     private let searches = Mutex<[SchemaFrame.Name: [AvroSearch]]>([:])
     private let firstWarning = Mutex<String?>(nil)
+    /// Consecutive records mostly repeat their schema, which is then parsed once.
+    private let lastEnvelope = Mutex<ConnectEnvelope?>(nil)
 
     package init(isKey: Bool, type: PartType = .auto, condition: FieldCondition? = nil, decoder: RecordDecoder? = nil) {
         self.isKey = isKey
@@ -32,8 +34,16 @@ package final class PartSearch: Sendable {
 
     /// Nil if the part is null, or has neither a schema nor a type.
     package func json(of record: Record, style: RecordStyle) -> Result<[UInt8], SchemaError>? {
-        guard let decoder = self.decoder else { return self.bytes(of: record).flatMap { self.type.decode($0) } }
-        return record.frame(isKey: self.isKey).map { self.decode($0, style: style, decoder) }
+        guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
+            return self.bytes(of: record).flatMap { self.json(ofUnframed: $0, style: style) }
+        }
+        return self.decode(frame, style: style, decoder)
+    }
+
+    /// A part that names no registered schema, as its type shows it, or in the readable style as its `ConnectEnvelope` does.
+    package func json(ofUnframed bytes: ByteSlice, style: RecordStyle) -> Result<[UInt8], SchemaError>? {
+        if style == .readable, let json = self.envelope(of: bytes)?.readable(bytes) { return .success(json) }
+        return self.type.decode(bytes)
     }
 
     /// Whether the part is these bytes, or decodes to this JSON, or to this string.
@@ -49,6 +59,7 @@ package final class PartSearch: Sendable {
         guard let bytes = self.bytes(of: record) else { return condition.holdsForNull }
         do {
             guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
+                if let envelope = self.envelope(of: bytes) { return envelope.holds(condition, in: bytes) }
                 return condition.holds(inJSON: try self.type.decode(bytes)?.get() ?? bytes.array)
             }
             return try self.holds(condition, in: frame, decoder)
@@ -69,7 +80,11 @@ package final class PartSearch: Sendable {
         guard let decoder = self.decoder, let frame else {
             guard let bytes, bytes.count <= SchemaLimits.outputBytesMax else { return paths.map { _ in nil } }
             let json = try self.type.decode(bytes)?.get() ?? bytes.array
-            return paths.map { cell($0, in: json) }
+            guard let readable = self.envelope(of: bytes)?.readable(bytes) else {
+                return paths.map { cell($0, in: json) }
+            }
+            // Only the stored form has the schema, and the fields of a decimal.
+            return paths.map { cell($0, in: readable) ?? cell($0, in: json) }
         }
         let schema = try decoder.schema(of: frame)
         let message = try frame.content(schema.format).message
@@ -89,6 +104,14 @@ package final class PartSearch: Sendable {
         let decoded = decoder.decode(frame, style: style)
         self.note(decoded.warning)
         return decoded.json
+    }
+
+    private func envelope(of bytes: ByteSlice) -> ConnectEnvelope? {
+        guard self.type == .auto, bytes.withUnsafeBytes({ ConnectEnvelope.mayEnclose($0) }) else { return nil }
+        if let last = self.lastEnvelope.withLock({ $0 }), last.encloses(bytes) { return last }
+        guard let envelope = ConnectEnvelope(of: bytes) else { return nil }
+        self.lastEnvelope.withLock { $0 = envelope }
+        return envelope
     }
 
     private func note(_ warning: String?) {

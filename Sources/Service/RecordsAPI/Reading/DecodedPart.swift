@@ -53,7 +53,8 @@ struct DecodedPart: Sendable {
     fileprivate init?(_ bytes: FoundRecord.Bytes?, _ search: PartSearch, _ page: PageDecoder) {
         guard let bytes, page.form != .none else { return nil }
         let decoded = bytes.frame.flatMap { search.decoder?.decode($0, style: page.style) }
-        guard let result = decoded?.json ?? bytes.whole.flatMap({ search.type.decode($0) }) else { return nil }
+        guard let result = decoded?.json ?? bytes.whole.flatMap({ search.json(ofUnframed: $0, style: page.style) })
+        else { return nil }
         self.schema = decoded?.schema
         self.version = decoded?.version
         self.warning = decoded?.warning

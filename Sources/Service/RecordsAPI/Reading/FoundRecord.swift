@@ -1,4 +1,5 @@
 package import ApusCore
+import JSONSchemaFormat
 import KafkaPrimitives
 import KafkaRecords
 import ManagementAPI
@@ -33,6 +34,8 @@ package struct FoundRecord: Sendable {
         /// Whether all keys, and all values, are kept whole, to be read as a type or for columns.
         var keepsKeys = false
         var keepsValues = false
+        /// Whether keys and values in a `ConnectEnvelope` are kept whole, to be made readable.
+        var keepsEnvelopes = false
 
         package init() {}
     }
@@ -58,10 +61,14 @@ package struct FoundRecord: Sendable {
         func bytes(_ slice: ByteSlice) -> Bytes {
             Bytes(shown: kept(slice[0..<min(slice.count, form.bytesMax)]), size: slice.count, isBase64: form.isBase64)
         }
+        func isKeptEnvelope(_ slice: ByteSlice?) -> Bool {
+            guard form.keepsEnvelopes, let slice else { return false }
+            return slice.withUnsafeBytes { ConnectEnvelope.mayEnclose($0) }
+        }
         (self.partition, self.offset, self.timestamp, self.epoch) = (partition, record.offset, record.timestamp, epoch)
         (self.key, self.value) = (record.key.map(bytes), record.value.map(bytes))
-        if form.keepsKeys { self.key?.whole = record.key.map(kept) }
-        if form.keepsValues { self.value?.whole = record.value.map(kept) }
+        if form.keepsKeys || isKeptEnvelope(record.key) { self.key?.whole = record.key.map(kept) }
+        if form.keepsValues || isKeptEnvelope(record.value) { self.value?.whole = record.value.map(kept) }
         if form.decodes {
             self.key?.frame = record.frame(isKey: true).map { copies ? $0.copied : $0 }
             self.value?.frame = record.frame(isKey: false).map { copies ? $0.copied : $0 }

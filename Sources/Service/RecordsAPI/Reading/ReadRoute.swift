@@ -127,6 +127,7 @@ struct ReadRoute: Sendable {
         form.decodes = schemas.isEnabled && (call[self.decoding] != .none || !call[self.columns].isEmpty)
         form.keepsKeys = filter.keys.type != .auto
         form.keepsValues = filter.values.type != .auto || !call[self.columns].isEmpty
+        form.keepsEnvelopes = call[self.style] == .readable && call[self.decoding] != .none
         form.bytesMax = call[self.truncation]
         form.isBase64 = call[self.isBase64]
         let scan = BatchScan(

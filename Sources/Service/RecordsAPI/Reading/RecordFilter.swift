@@ -1,4 +1,5 @@
 import ApusCore
+import JSONSchemaFormat
 import KafkaPrimitives
 import KafkaRecords
 package import ManagementAPI
@@ -70,6 +71,8 @@ package struct RecordFilter: Sendable {
 
     private var hasType: Bool { self.keys.type != .auto || self.values.type != .auto }
 
+    private var readsEnvelopes: Bool { self.style == .readable }
+
     private var usesSchemas: Bool { self.keys.decoder != nil || self.values.decoder != nil }
 
     /// Whether a scan looks up the schemas of records.
@@ -78,7 +81,7 @@ package struct RecordFilter: Sendable {
     /// Whether one record can take seconds.
     var mayBeSlow: Bool {
         if case .expression = self.pattern { return true }
-        return self.hasCondition || self.decodes || self.hasType && self.isSelective
+        return self.hasCondition || self.decodes || (self.hasType || self.readsEnvelopes) && self.isSelective
     }
 
     /// False if none of the decompressed records of a batch can match.
@@ -87,9 +90,11 @@ package struct RecordFilter: Sendable {
         guard case .literal = self.pattern, !records.withUnsafeBytes({ self.occurs(in: $0) }) else { return true }
         let hasEscapes = records.withUnsafeBytes { RegularExpression.literal([JSONEscapes.backslash], occursIn: $0) }
         let decodes = self.usesSchemas
-        guard hasEscapes || decodes else { return false }
+        guard hasEscapes || decodes || self.readsEnvelopes else { return false }
         func hasOtherForm(_ bytes: UnsafeRawBufferPointer?) -> Bool {
-            bytes.map { decodes && $0.first == 0 || hasEscapes && JSONEscapes.mayBeJSON($0) } ?? false
+            guard let bytes else { return false }
+            if self.readsEnvelopes, ConnectEnvelope.mayEnclose(bytes) { return true }
+            return decodes && bytes.first == 0 || hasEscapes && JSONEscapes.mayBeJSON(bytes)
         }
         var mayMatch = false
         RawRecord.forEach(in: records) { _, record in
