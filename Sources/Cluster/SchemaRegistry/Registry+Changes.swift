@@ -181,7 +181,8 @@ extension Registry {
         guard !all.isEmpty else { throw .missing(subject) }
         guard live.isEmpty == permanently else {
             throw permanently
-                ? RegistryError(.subjectNotDeleted, "Subject '\(subject)' was not deleted first before being permanently deleted.")
+                ? RegistryError(
+                    .subjectNotDeleted, "Subject '\(subject)' was not deleted first before being permanently deleted.")
                 : RegistryError(
                     .subjectDeleted, "Subject '\(subject)' was soft deleted. Use permanent=true to remove it.")
         }

@@ -30,7 +30,8 @@ extension Call {
         guard case .id = name else { return nil }
         let other = registry.alternative(to: key, near: hint) { self.mayMean($0, topic: hint.resource, in: registry) }
         guard let other else { return nil }
-        return "\(name) is read in the context '\(key.context.text.excerpt)', but may mean another schema of the context "
+        return
+            "\(name) is read in the context '\(key.context.text.excerpt)', but may mean another schema of the context "
             + "'\(other.context.text.excerpt)'"
     }
 }

@@ -82,7 +82,8 @@ package struct RecordContent {
             }
         }
         for case let warning? in [keys.warning, values.warning] where self.isNew(warning) {
-            report("warning: records of \(topic) may be misread, first at offset \(record.offset): \(warning.printable)")
+            report(
+                "warning: records of \(topic) may be misread, first at offset \(record.offset): \(warning.printable)")
         }
         if let outage = self.schemas?.outage() { throw ClientError(.system, outage) }
         return isWanted ? shown : nil

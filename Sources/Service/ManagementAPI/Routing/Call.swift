@@ -251,6 +251,8 @@ extension APIExchange {
     fileprivate func contentType(_ type: String = RouteDeclaration.jsonType) -> (String, String) {
         let preferred = (self.header("accept") ?? "").prefix { $0 != "," }.lowercased()
         let registryTypes = ["application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json"]
-        return ("Content-Type", type == RouteDeclaration.jsonType && registryTypes.contains(preferred) ? preferred : type)
+        return (
+            "Content-Type", type == RouteDeclaration.jsonType && registryTypes.contains(preferred) ? preferred : type
+        )
     }
 }

@@ -109,7 +109,8 @@ struct SchemaCopy: Sendable {
     }
 
     /// The versions that `Registry.key(ofID:near:preferring:)` needs to give an id the meaning that it has at the source.
-    private static func history(of name: SchemaFrame.Name, near hint: Subject, in log: ForeignLog) -> [VersionDocument] {
+    private static func history(of name: SchemaFrame.Name, near hint: Subject, in log: ForeignLog) -> [VersionDocument]
+    {
         guard case .id(let id) = name else { return log.history { name == .guid($0.schema.guid) } }
         let topic = hint.topic
         let nearest = log.history { document in

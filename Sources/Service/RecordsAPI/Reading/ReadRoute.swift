@@ -302,6 +302,8 @@ struct ReadRoute: Sendable {
         o.field("stopped", .cases()) { $0.stop }
         o.field("scanned", scanned) { $0.scan }
         o.field("partitions", progress.list) { $0.readers }
-        o.optional("warning", .string, "Of an ambiguous schema, or of a path that only later records can have.") { $0.warning }
+        o.optional("warning", .string, "Of an ambiguous schema, or of a path that only later records can have.") {
+            $0.warning
+        }
     }
 }

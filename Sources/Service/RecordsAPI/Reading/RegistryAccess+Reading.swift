@@ -52,7 +52,9 @@ extension RegistryAccess {
     /// Checks paths against the schemas of a topic that the caller may read. It may parse them, so it takes time.
     func check(_ paths: [FieldPath], topic: String, isKey: Bool, _ call: Call) -> PathCheck {
         let registry = self.copy
-        let candidates = registry.subjects { $0.name.text.hasPrefix(topic) && call.mayMean($0, topic: topic, in: registry) }
+        let candidates = registry.subjects {
+            $0.name.text.hasPrefix(topic) && call.mayMean($0, topic: topic, in: registry)
+        }
         var check = PathCheck(paths)
         for subject in PathCheck.subjects(of: topic, isKey: isKey, among: candidates.map(\.subject)) {
             for version in registry.versions(of: subject).reversed() where !check.isSettled {
