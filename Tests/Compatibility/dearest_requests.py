@@ -34,6 +34,10 @@ def repeated(item, most, size, brackets="[]"):
     return brackets[0] + ",".join(items) + brackets[1]
 
 
+def padded(start, most, size):
+    return compact(start.ljust(min(most, size), "a"))
+
+
 def constant(text):
     return lambda _: text
 
@@ -142,7 +146,7 @@ class Route:
                                                              form.get("maxProperties", 1 << 30), brackets="{}")
                 case "string" if not form.keys() & {"enum", "pattern"}:
                     start = json.loads(self.small(form, name))
-                    yield "", lambda size, most=form.get("maxLength", 1 << 30): compact(start.ljust(min(most, size), "a"))
+                    yield "", functools.partial(padded, start, form.get("maxLength", 1 << 30))
                 case None:
                     # A tree of small values takes the most memory.
                     yield "", lambda size: '{"a":' + repeated(constant("[0]"), size, size) + "}"

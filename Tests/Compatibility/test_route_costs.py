@@ -40,9 +40,11 @@ class Cost:
 
 # A node receives the body of a user without any ACL, and does nothing with it.
 WITHOUT_ANY_RIGHT = Cost(mebibytes=32, shared_seconds=0.25, apart_seconds=0.05)
-# Some bodies name the resources that decide about their request, so a node parses them for every tenant.
 WITH_OTHER_RIGHTS = Cost(mebibytes=48, shared_seconds=0.3, apart_seconds=0.75)
 WITH_RIGHTS = Cost(mebibytes=256, shared_seconds=1.5, apart_seconds=15)
+# The bodies of these routes name their topics, so only the controller can refuse a tenant.
+REFUSAL_BOUNDS = dict.fromkeys(["createTopic", "createKafkaTopic", "updateKafkaAllTopicConfigBatch"],
+                               dataclasses.replace(WITH_OTHER_RIGHTS, mebibytes=64, shared_seconds=0.75))
 # These routes create thousands of logs.
 BOUNDS = dict.fromkeys(["growTopic", "updatePartitionCountKafkaTopic"], dataclasses.replace(WITH_RIGHTS, shared_seconds=5))
 
@@ -190,7 +192,7 @@ def faults(node, route):
                 print(line, str(result)[:200] if status >= 300 else "")
                 bound = BOUNDS.get(route.id, WITH_RIGHTS)
                 if status == 403:
-                    bound = WITHOUT_ANY_RIGHT if user == "carol" else WITH_OTHER_RIGHTS
+                    bound = WITHOUT_ANY_RIGHT if user == "carol" else REFUSAL_BOUNDS.get(route.id, WITH_OTHER_RIGHTS)
                 if status == 500 or not cost.is_within(bound):
                     yield line
                 if user == "alice" and status != 403:
