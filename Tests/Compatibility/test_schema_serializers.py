@@ -181,6 +181,26 @@ def test_a_record_must_name_a_schema_of_its_subject(cluster, field, strategy, su
     assert len(read_to_end(cluster.settings("admin"), topic)[0]) == 4
 
 
+@pytest.mark.parametrize("strategy, subject", [
+    ("TopicName", "{topic}-value"), ("RecordName", "shop.{topic}"), ("TopicRecordName", "{topic}-shop.{topic}")])
+def test_a_guid_of_another_context_counts_only_for_a_writer_of_the_topic(cluster, strategy, subject):
+    topic = new_topic(cluster, VALIDATED | {"confluent.value.subject.name.strategy": f"{STRATEGIES}{strategy}Strategy"})
+    alice, context = Registry(cluster, "alice"), f":{fresh('.')}:"
+    subject = context + subject.format(topic=topic)
+
+    def allow_writing(prefix):
+        Registry(cluster)("POST", "acls", {"acls": [{"principal": "User:alice", "operation": "WRITE", "resource_type": "TOPIC",
+                                                     "resource_name": prefix, "pattern_type": "PREFIXED"}]})
+
+    allow_writing(context)
+    wait_until(lambda: alice.attempt(subject, avro(f"shop.{topic}")) == 200, 5, "the ACL allows registering")
+    guid = uuid.UUID(alice.get(f"/subjects/{subject}/versions/1")["guid"])
+    producer, records = Producer(cluster.settings("admin")), [{"value": b"bare", "headers": {"__value_schema_id": b"\1" + guid.bytes}}]
+    assert deliver(producer, topic, records) == [INVALID]
+    allow_writing(topic)
+    wait_until(lambda: deliver(producer, topic, records) == [None], 5, "the writer's subject counts")
+
+
 @pytest.mark.parametrize("codec", ["none", "gzip", "snappy", "lz4", "zstd"])
 def test_one_invalid_record_refuses_its_batch(cluster, codec):
     topic = new_topic(cluster, VALIDATED)

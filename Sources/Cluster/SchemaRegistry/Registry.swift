@@ -72,7 +72,24 @@ package struct Registry: Sendable {
         -> Bool
     {
         guard self.states[subject] == nil else { return false }
-        for context in self.holders[Membership(subject: subject, id: id)].prefix(triesMax) {
+        let contexts = self.holders[Membership(subject: subject, id: id)]
+        return self.isTrusted(subject, inAnyOf: contexts.prefix(triesMax), trusts)
+    }
+
+    /// The same for a GUID. A GUID has one meaning in all contexts, so the subject of the default context may have versions.
+    package func hasElsewhere(guid: KafkaUUID, under subject: Subject, triesMax: Int = .max, trusts: (Account) -> Bool)
+        -> Bool
+    {
+        let keys = self.keys(withGUID: guid).filter {
+            $0.context != subject.context && self.has(id: $0.id, under: subject.in($0.context))
+        }
+        return self.isTrusted(subject, inAnyOf: keys.prefix(triesMax).map(\.context), trusts)
+    }
+
+    private func isTrusted(_ subject: Subject, inAnyOf contexts: some Sequence<ExactText>, _ trusts: (Account) -> Bool)
+        -> Bool
+    {
+        for context in contexts {
             guard let creator = self.creator(of: subject.in(context)) else { return true }
             if trusts(creator) { return true }
         }

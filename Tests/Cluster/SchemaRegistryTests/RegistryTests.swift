@@ -39,6 +39,27 @@ struct RegistryTests {
         #expect(harness.registry.resolve(Subject("refunds"), isReadable: { _ in true }) == Subject("refunds"))
     }
 
+    @Test("A GUID of another context counts only under the subject of an operator or a trusted account")
+    func guidsAcrossContexts() throws {
+        var harness = RegistryHarness()
+        try harness.register(6, under: "paid")
+        try harness.register(7, under: ":.eu:paid")
+        try harness.register(RegistryHarness.schema(8), under: ":.a:paid") { $0.owner = "bob" }
+        try harness.register(RegistryHarness.schema(9), under: ":.a:paid") { $0.owner = "bob" }
+        try harness.register(RegistryHarness.schema(9), under: ":.b:paid") { $0.owner = "acme" }
+        let registry = harness.registry
+        func valid(under name: String, triesMax: Int = .max) -> [UInt64] {
+            (UInt64(6)...10).filter { number in
+                registry.hasElsewhere(
+                    guid: RegistryHarness.schema(number).guid, under: Subject(name), triesMax: triesMax,
+                    trusts: { $0 == Account(of: "acme") })
+            }
+        }
+        #expect(valid(under: "paid") == [7, 9])
+        #expect(valid(under: "paid", triesMax: 1) == [7])
+        #expect(valid(under: "refunds").isEmpty)
+    }
+
     @Test("Subjects that are named after records choose the context of an id, or make it ambiguous")
     func recordSubjects() throws {
         var harness = RegistryHarness()

@@ -44,9 +44,14 @@ struct SchemaCheck {
         let isProtobuf: Bool
     }
 
+    private struct Membership: Hashable {
+        let name: SchemaFrame.Name
+        let subject: Subject
+    }
+
     /// Each new message of a Protobuf schema, and each refused record, costs a parse if the catalog has dropped the schema.
     private static let repeatedParsesMax = 16
-    /// Each context with a subject named after the topic costs a search of the ACLs.
+    /// Each other context with the subject costs a search of the ACLs.
     private static let contextsOnLoopMax = 4
 
     /// Returns false if only a later stage can decide. Throws `invalidRecord` with the reason for each refused record.
@@ -71,7 +76,7 @@ struct SchemaCheck {
         var lastValid: SchemaFrame.Name?
         // Records may alternate between more schemas than the catalog keeps, so a valid type is judged once too.
         var validTypes: Set<RecordType> = []
-        var validElsewhere: Set<Int32> = []
+        var validElsewhere: Set<Membership> = []
         var seen: Set<SchemaKey> = []
         var repeatedParses = 0
         RawRecord.forEach(in: records) { index, record in
@@ -106,14 +111,12 @@ struct SchemaCheck {
 
     private func judge(
         _ name: SchemaFrame.Name?, _ type: RecordType?, of field: Field, _ strategy: SchemaRules.Strategy,
-        validElsewhere: inout Set<Int32>
+        validElsewhere: inout Set<Membership>
     ) -> Verdict {
         guard let name else { return .refused("names no schema") }
         if strategy == .topicName {
             let subject = "\(self.topic)-\(field.rawValue)"
-            if self.isRegistered(name, under: subject) { return .valid }
-            if case .id(let id) = name, validElsewhere.contains(id) || self.isElsewhere(id, under: subject) {
-                validElsewhere.insert(id)
+            if self.isRegistered(name, under: Subject(name: subject), strategy, validElsewhere: &validElsewhere) {
                 return .valid
             }
             return self.missing(name, "which is not registered under the subject '\(subject.excerpt)'")
@@ -123,7 +126,9 @@ struct SchemaCheck {
         guard self.stage != .onLoop || self.catalog.hasParsed(key, in: self.registry) else { return .undecided }
         if let type, case .success(let schema) = Result(catching: { try self.catalog.schema(key, in: self.registry) }),
             let record = schema.parsed.recordName(of: type.message),
-            self.isRegistered(name, under: strategy == .recordName ? record : "\(self.topic)-\(record)")
+            self.isRegistered(
+                name, under: Subject(name: strategy == .recordName ? record : "\(self.topic)-\(record)"), strategy,
+                validElsewhere: &validElsewhere)
         {
             return .valid
         }
@@ -150,19 +155,34 @@ struct SchemaCheck {
         }
     }
 
-    private func isRegistered(_ name: SchemaFrame.Name, under subject: String) -> Bool {
+    /// - Parameter validElsewhere: what the batch has found in other contexts, so that the ACLs are searched once for each.
+    private func isRegistered(
+        _ name: SchemaFrame.Name, under subject: Subject, _ strategy: SchemaRules.Strategy,
+        validElsewhere: inout Set<Membership>
+    ) -> Bool {
         func isOfSubject(_ key: SchemaKey) -> Bool {
-            self.registry.has(id: key.id, under: Subject(context: key.context, name: subject))
+            key.context == subject.context && self.registry.has(id: key.id, under: subject)
         }
-        return self.registry.key(of: name, preferring: isOfSubject).map(isOfSubject) ?? false
+        let membership = Membership(name: name, subject: subject)
+        if validElsewhere.contains(membership) { return true }
+        if let key = self.registry.key(of: name, preferring: isOfSubject), isOfSubject(key) { return true }
+        guard self.isElsewhere(name, under: subject, strategy) else { return false }
+        validElsewhere.insert(membership)
+        return true
     }
 
-    /// Only the subjects of the topic's writers count. Otherwise a tenant could make ids valid for another tenant's topic,
-    /// and a producer could learn the ids of another tenant's subject.
-    private func isElsewhere(_ id: Int32, under subject: String) -> Bool {
+    /// Only the subjects of the topic's writers count. Otherwise a tenant could make schemas valid for another tenant's
+    /// topic, and a producer could learn the ids of another tenant's subject.
+    private func isElsewhere(_ name: SchemaFrame.Name, under subject: Subject, _ strategy: SchemaRules.Strategy) -> Bool {
+        func isWriter(_ account: Account) -> Bool { self.access.isWriter(account, of: self.topic) }
         let triesMax = self.stage == .onLoop ? Self.contextsOnLoopMax : Int.max
-        return self.registry.hasElsewhere(id: id, under: Subject(name: subject), triesMax: triesMax) {
-            self.access.isWriter($0, of: self.topic)
+        switch name {
+        case .id(let id):
+            // The other strategies have taken the record's name from the default context's schema with this id.
+            guard strategy == .topicName else { return false }
+            return self.registry.hasElsewhere(id: id, under: subject, triesMax: triesMax, trusts: isWriter)
+        case .guid(let guid):
+            return self.registry.hasElsewhere(guid: guid, under: subject, triesMax: triesMax, trusts: isWriter)
         }
     }
 
