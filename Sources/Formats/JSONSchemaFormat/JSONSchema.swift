@@ -68,9 +68,9 @@ package struct JSONSchema: ParsedSchema {
     package func holds(_ condition: FieldCondition, in payload: ByteSlice) throws(SchemaError) -> Bool {
         let json = try Payload.compact(payload)
         guard self.document.hasConnectTypes else { return condition.holds(inJSON: json) }
-        var results: [Bool] = []
-        for test in condition.tests { results.append(try ConnectReader.holds(test, in: json, of: self.document.root)) }
-        return condition.holds { results[$0] }
+        return try condition.holdsAfterAllTests { test throws(SchemaError) in
+            try ConnectReader.holds(test, in: json, of: self.document.root)
+        }
     }
 
     /// Validates the value and returns it as JSON without space.

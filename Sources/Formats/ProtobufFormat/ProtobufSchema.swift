@@ -128,12 +128,11 @@ package struct ProtobufSchema: ParsedSchema {
     {
         let pool = self.makeRecordPool()
         let type = try self.type(at: message)
-        var results: [Bool] = []
-        for test in condition.tests {
+        let isMatch = try condition.holdsAfterAllTests { test throws(SchemaError) in
             var search = RecordSearch(for: test, pool: pool)
-            results.append(try search.holds(in: payload, as: type))
+            return try search.holds(in: payload, as: type)
         }
-        guard condition.holds({ results[$0] }) else { return false }
+        guard isMatch else { return false }
         // The searches have read only the fields on their paths.
         var writer = JSONWriter()
         try self.decode(payload, as: message, style: .standard, into: &writer)

@@ -1,6 +1,8 @@
 /// Tests of fields that are joined by `and`, `or`, `not` and parentheses, such as `total < 100 and not paid == true`.
 package struct FieldCondition: Sendable {
     package let tests: [FieldTest]
+    /// Is asked between the tests of a record. If it returns true, tests are left out and the result means nothing.
+    package var isOverdue: @Sendable () -> Bool = { false }
     private let root: Node
 
     indirect enum Node: Sendable {
@@ -38,7 +40,20 @@ package struct FieldCondition: Sendable {
     package var paths: [FieldPath] { self.tests.map { FieldPath(names: $0.path) } }
 
     /// - Parameter isFulfilled: tells whether the test at an index holds. It is called until the result is certain.
-    package func holds(_ isFulfilled: (_ index: Int) -> Bool) -> Bool { self.root.holds(isFulfilled) }
+    package func holds(_ isFulfilled: (_ index: Int) -> Bool) -> Bool {
+        self.root.holds { self.mayRunTest(at: $0) && isFulfilled($0) }
+    }
+
+    /// Like `holds`, but runs all tests, so that an error does not depend on their order.
+    package func holdsAfterAllTests(_ isFulfilled: (FieldTest) throws(SchemaError) -> Bool) throws(SchemaError) -> Bool
+    {
+        var results: [Bool] = []
+        for (index, test) in self.tests.enumerated() {
+            guard self.mayRunTest(at: index) else { return false }
+            results.append(try isFulfilled(test))
+        }
+        return self.root.holds { results[$0] }
+    }
 
     /// Whether a null key or a tombstone fulfils the condition. The condition must ask for null, as `. == null` does, so
     /// that a negation about a field finds no tombstones.
@@ -51,4 +66,6 @@ package struct FieldCondition: Sendable {
     package func holds(inJSON bytes: [UInt8]) -> Bool {
         self.holds { self.tests[$0].holds(inJSON: bytes) } && bytes.isJSON
     }
+
+    private func mayRunTest(at index: Int) -> Bool { index == 0 || !self.isOverdue() }
 }

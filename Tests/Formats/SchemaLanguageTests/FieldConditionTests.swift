@@ -78,4 +78,20 @@ import Testing
         #expect(cells == ["x or y)", "c, 1.0", nil])
         #expect(try FieldPath(#""a.b"."c""#).description == #""a.b".c"#)
     }
+
+    @Test("an overdue condition runs only its first test", arguments: [false, true])
+    func overdue(isOverdue: Bool) throws {
+        var condition = try FieldCondition("a == 1 or b == 1 or c == 1")
+        condition.isOverdue = { isOverdue }
+        var names: [String] = []
+        _ = condition.holds { index in
+            names += condition.tests[index].path
+            return false
+        }
+        _ = try condition.holdsAfterAllTests { test throws(SchemaError) in
+            names += test.path
+            return false
+        }
+        #expect(names.joined() == (isOverdue ? "aa" : "abcabc"))
+    }
 }

@@ -35,6 +35,28 @@ struct AccountTurnsTests {
         #expect(await status(of: "acme") == 200)
     }
 
+    @Test("a request that goes first passes the waiting requests of its account")
+    func order() async throws {
+        let turns = AccountTurns()
+        let account = Account(of: "acme")
+        let order = Mutex<[Int]>([])
+        @Sendable func request(_ index: Int) async throws {
+            try await turns.run(for: account, goesFirst: index == 2) { order.withLock { $0.append(index) } }
+        }
+        try await turns.run(for: account) {
+            var requests: [Task<Void, any Error>] = []
+            try await turns.run(for: account) {
+                for index in 0..<3 {
+                    requests.append(Task { @Sendable in try await request(index) })
+                    while turns.waitingCount(of: account) <= index { await Task.yield() }
+                }
+            }
+            for task in requests { try await task.value }
+        }
+        let served = order.withLock { $0 }
+        #expect(served == [2, 0, 1])
+    }
+
     @Test("a request that is cancelled waits no longer")
     func cancellation() async throws {
         let turns = AccountTurns()

@@ -1,5 +1,5 @@
 package import ApusCore
-import Networking
+package import Networking
 import Serving
 import Synchronization
 
@@ -21,11 +21,17 @@ package final class AccountTurns: Sendable {
 
     package init() {}
 
+    /// How many requests of the account wait for a turn.
+    package func waitingCount(of account: Account) -> Int { self.lines.withLock { $0[account]?.waiting.count ?? 0 } }
+
+    /// - Parameter goesFirst: whether the request passes the waiting requests of its account.
     /// - Throws: 429 if too many wait. A task that is cancelled leaves the line.
-    package func run<Value>(for account: Account, _ work: () async throws -> Value) async throws -> Value {
+    package func run<Value>(for account: Account, goesFirst: Bool = false, _ work: () async throws -> Value)
+        async throws -> Value
+    {
         let id = self.lastID.add(1, ordering: .relaxed).newValue
         let isAdmitted = await withTaskCancellationHandler {
-            await withCheckedContinuation { self.enter($0, id: id, for: account) }
+            await withCheckedContinuation { self.enter($0, id: id, for: account, goesFirst: goesFirst) }
         } onCancel: {
             self.withdraw(id, of: account)
         }
@@ -38,7 +44,7 @@ package final class AccountTurns: Sendable {
         return try await work()
     }
 
-    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for account: Account) {
+    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for account: Account, goesFirst: Bool) {
         let isAdmitted = self.lines.withLock { lines -> Bool? in
             var line = lines.removeValue(forKey: account) ?? Line()
             defer { lines[account] = line }
@@ -47,7 +53,7 @@ package final class AccountTurns: Sendable {
                 return true
             }
             guard line.waiting.count < Self.waitingMax, !Task.isCancelled else { return false }
-            line.waiting.append((id, request))
+            line.waiting.insert((id, request), at: goesFirst ? 0 : line.waiting.count)
             return nil
         }
         if let isAdmitted { request.resume(returning: isAdmitted) }
@@ -74,7 +80,7 @@ package final class AccountTurns: Sendable {
 
 extension RemoteCallThreads {
     /// Waits for `work` without blocking the thread of the task.
-    func result<Value: Sendable>(of work: @escaping @Sendable () throws -> Value) async throws -> Value {
+    package func result<Value: Sendable>(of work: @escaping @Sendable () throws -> Value) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             guard !self.submit({ continuation.resume(with: Result(catching: work)) }) else { return }
             continuation.resume(throwing: APIError.unavailable("the node has too much to compute; try again later"))

@@ -192,13 +192,8 @@ struct InstancePoll: Sendable {
         let work: @Sendable () -> Converted = { [records = read.records, before = polled] in
             self.convert(records, of: topic.name, after: before, lag: RegistryLag(isBehind: !isCurrent))
         }
-        let converted: Converted
-        do {
-            converted = form.decodes && !read.records.isEmpty ? try await read.compute(work) : work()
-        } catch let error as APIError where error.status == 429 {
-            // The threads are busy. The positions have not moved, so a later round reads the records again.
-            return (nil, [])
-        }
+        let isCheap = read.recordBytes <= (form.decodes ? 0 : SearchThreads.inlineBytesMax)
+        let converted = isCheap ? work() : try await read.compute(work)
         polled = converted.polled
         for cursor in read.readers.map(\.cursor) {
             positions[name(cursor.partition)] = .init(offset: cursor.offset, epoch: cursor.epoch, topic: topic.id)
@@ -218,10 +213,12 @@ struct InstancePoll: Sendable {
     {
         let format = self.instance.settings.format
         let decoder = self.schemas.decoder(for: topic, lag: lag, self.call)
+        let deadline = self.now + TopicRead.scanTimeMax
         var result = Converted(polled: polled)
         for record in records where result.firstOmitted[record.partition] == nil {
             do throws(SchemaError) {
-                if !result.polled.isFull {
+                let isLate = result.polled.records.count > polled.records.count && self.now >= deadline
+                if !result.polled.isFull, !isLate {
                     let entry = PolledRecords.Record(
                         topic: topic, partition: record.partition, offset: record.offset,
                         key: try format.json(of: record.key, decoder), value: try format.json(of: record.value, decoder)

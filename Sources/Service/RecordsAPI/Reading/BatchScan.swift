@@ -16,6 +16,8 @@ package struct BatchScan: Sendable {
     /// Decompressed bytes and records that were looked at.
     private(set) var bytes = 0
     private(set) var records = 0
+    private(set) var skipped = SkippedRecords()
+    private var bytesBeforeRound = 0
     /// Whether a position has moved. Until then, the limits do not end the read.
     var hasProgressed = false
     /// Whether the read has used up its time.
@@ -42,6 +44,34 @@ package struct BatchScan: Sendable {
 
     var isSpent: Bool { self.hasProgressed && (self.bytes >= Self.bytesMax || self.isLate()) }
 
+    /// Whether the round may scan another partition. A late round ends after one partition, even without progress.
+    var mayScanPartition: Bool { !self.isSpent && (self.bytes == self.bytesBeforeRound || !self.isLate()) }
+
+    /// A round scans the responses to one fetch from each leader.
+    mutating func beginRound() { self.bytesBeforeRound = self.bytes }
+
+    /// Whether it is certain that a scan of these parts of logs takes little time.
+    func isCheap(_ logs: [ByteSlice]) -> Bool {
+        let size = logs.reduce(0) { $0 + $1.count }
+        return size <= (self.filter.mayBeSlow ? 0 : SearchThreads.inlineBytesMax)
+            && logs.allSatisfy(Self.isUncompressed)
+    }
+
+    private static func isUncompressed(_ log: ByteSlice) -> Bool {
+        var scanner = LogEntryScanner(log)
+        do {
+            while let entry = try scanner.next() {
+                guard case .batch(let view) = entry, view.header.compression == CompressionCodec.none else {
+                    return false
+                }
+            }
+            return true
+        } catch {
+            // The scan reports the damage.
+            return false
+        }
+    }
+
     /// The complete batches of a response.
     func batches(in answer: FetchResponse.PartitionData, _ scratch: CompressionScratch) throws(RecordError) -> [Batch] {
         guard case .bytes(let bytes) = answer.records else { return [] }
@@ -66,7 +96,7 @@ package struct BatchScan: Sendable {
     ///
     /// - Returns: the offset after what was scanned. A slow filter ends within the batch when the time is up.
     mutating func scan(
-        _ batch: Batch, _ range: Range<Offset>, _ scratch: CompressionScratch,
+        _ batch: Batch, of partition: PartitionIndex, _ range: Range<Offset>, _ scratch: CompressionScratch,
         take: (Record) -> Bool
     ) throws(APIError) -> Offset {
         let header = batch.view.header
@@ -89,7 +119,11 @@ package struct BatchScan: Sendable {
             while let record = try records.next(), record.offset < end {
                 guard record.offset >= range.lowerBound else { continue }
                 self.records += 1
-                if self.filter.matches(record), !take(record) { return record.offset + 1 }
+                switch self.filter.verdict(on: record) {
+                case .match: if !take(record) { return record.offset + 1 }
+                case .mismatch: break
+                case .undecided: self.skipped.add(record.offset, of: partition)
+                }
                 if self.filter.mayBeSlow, self.isLate() { return record.offset + 1 }
             }
             return end

@@ -90,7 +90,7 @@ package struct PartitionReader: Sendable {
             self.epoch = .unknown
         } else if self.isBackward, from >= end {
             self.position = end
-        } else if !scan.isSpent {
+        } else if scan.mayScanPartition {
             self.read(answer, from: from, &scan, scratch)
         }
         if self.position != before { scan.hasProgressed = true }
@@ -121,8 +121,8 @@ package struct PartitionReader: Sendable {
         for batch in batches where batch.view.header.nextOffset > self.position {
             guard self.position < self.ceiling, !matches.isFull, !scan.isSpent else { return }
             let header = batch.view.header
-            self.position = try scan.scan(batch, self.position..<self.ceiling, scratch) {
-                matches.append($0, epoch: header.leaderEpoch)
+            self.position = try scan.scan(batch, of: self.partition, self.position..<self.ceiling, scratch) {
+                matches.append($0, of: header)
                 return !matches.isFull
             }
             self.epoch = header.leaderEpoch
@@ -149,8 +149,8 @@ package struct PartitionReader: Sendable {
             if header.baseOffset > from, scan.bytes - bytesBefore > Self.windowBytesMax || scan.isLate() {
                 return self.narrow(from: from, covered: header.baseOffset, top: top)
             }
-            let reached = try scan.scan(batch, window, scratch) {
-                matches.append($0, epoch: header.leaderEpoch)
+            let reached = try scan.scan(batch, of: self.partition, window, scratch) {
+                matches.append($0, of: header)
                 matches.dropOldestIfFull()
                 return true
             }
@@ -189,8 +189,11 @@ private struct Matches {
 
     var isFull: Bool { self.records.count >= self.limit || self.size >= FoundRecord.responseBytesMax }
 
-    mutating func append(_ record: Record, epoch: LeaderEpoch) {
-        let found = FoundRecord(record, partition: self.partition, epoch: epoch, form: self.form, copies: self.copies)
+    mutating func append(_ record: Record, of batch: RecordBatchHeader) {
+        // A slice would keep the whole decompressed batch alive after the turn of the read.
+        let copies = self.copies || batch.compression != CompressionCodec.none
+        let found = FoundRecord(
+            record, partition: self.partition, epoch: batch.leaderEpoch, form: self.form, copies: copies)
         self.size += found.size
         self.records.append(found)
     }

@@ -1,24 +1,41 @@
-import ApusCore
-import EventLoop
+package import ApusCore
+package import EventLoop
 import ManagementAPI
 import Networking
-import Synchronization
 
-/// Runs the scans that may take seconds. An account has few of them in the queue, so those of others wait only for these.
-final class SearchThreads: Sendable {
-    private let threads: RemoteCallThreads
-    /// One account alone can use all four threads.
-    private let places = Mutex(SharedBudget(limit: 8))
+/// Decompresses, searches and decodes records away from the few threads that the tasks of all requests share.
+///
+/// An account has at most two jobs on the four threads of a pool, and its other jobs wait outside the pool's queue.
+/// Searches have their own pool, so that a plain read never waits for a search.
+package final class SearchThreads: Sendable {
+    private struct Pool {
+        let threads: RemoteCallThreads
+        let turns = AccountTurns()
+    }
 
-    init(virtual: BlockingPool?) { self.threads = RemoteCallThreads(name: "search", virtual: virtual) }
+    private let searches: Pool
+    private let reads: Pool
 
-    /// Returns nil, and does not run `work`, while the account has its share.
-    func run<Value: Sendable>(for account: Account, _ work: @escaping @Sendable () -> Value) async throws -> Value? {
-        guard self.places.withLock({ $0.take(1, for: account) }) else { return nil }
-        defer { self.places.withLock { $0.add(-1, for: account) } }
-        return try await withCheckedThrowingContinuation { continuation in
-            guard !self.threads.submit({ continuation.resume(returning: work()) }) else { return }
-            continuation.resume(throwing: APIError.unavailable("the node cannot create the threads for searches"))
+    /// Uncompressed records up to this size are not worth a change of threads.
+    static let inlineBytesMax = 256 << 10
+
+    /// - Parameter virtual: runs the work in virtual time; nil in a real process.
+    package init(virtual: BlockingPool?) {
+        self.searches = Pool(threads: RemoteCallThreads(name: "search", virtual: virtual))
+        self.reads = Pool(threads: RemoteCallThreads(name: "records", virtual: virtual))
+    }
+
+    /// Runs `work` in a turn of the account.
+    ///
+    /// - Parameter holdsRecords: such a read goes first. Otherwise all reads of a burst would decompress their records
+    ///   before the first read could release any.
+    /// - Throws: the errors of `AccountTurns.run`, and 503 without threads.
+    package func run<Value: Sendable>(
+        for account: Account, isSearch: Bool, holdsRecords: Bool, _ work: @escaping @Sendable () -> Value
+    ) async throws -> Value {
+        let pool = isSearch ? self.searches : self.reads
+        return try await pool.turns.run(for: account, goesFirst: holdsRecords) {
+            try await pool.threads.result(of: work)
         }
     }
 }

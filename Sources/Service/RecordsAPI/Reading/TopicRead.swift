@@ -22,7 +22,7 @@ struct TopicRead {
     /// Runs after a fetch that has brought records, and before they are scanned.
     var beforeScan: (@Sendable () async -> Void)?
     private(set) var records: [FoundRecord] = []
-    private var recordBytes = 0
+    private(set) var recordBytes = 0
     private var isThrottled = false
 
     static let scanTimeMax = Interval.seconds(2)
@@ -186,26 +186,24 @@ struct TopicRead {
     }
 
     private mutating func take(_ answers: [(index: Int, answer: FetchResponse.PartitionData)]) async throws {
-        let hasRecords = answers.contains { entry in
-            guard case .bytes(let bytes) = entry.answer.records else { return false }
-            return !bytes.isEmpty
+        let logs = answers.compactMap { entry -> ByteSlice? in
+            guard case .bytes(let bytes) = entry.answer.records, !bytes.isEmpty else { return nil }
+            return bytes
         }
-        if hasRecords { await self.beforeScan?() }
+        if !logs.isEmpty { await self.beforeScan?() }
+        self.scan.beginRound()
         let work: @Sendable () -> (BatchScan, [PartitionReader]) = { [scan, readers] in
             var (scan, readers, scratch) = (scan, readers, CompressionScratch())
             for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
             return (scan, readers)
         }
-        (self.scan, self.readers) = self.scan.filter.mayBeSlow ? try await self.compute(work) : work()
+        (self.scan, self.readers) = self.scan.isCheap(logs) ? work() : try await self.compute(work)
     }
 
-    /// Runs work that may take seconds on the threads for searches.
+    /// Runs work that may take seconds in a turn of the caller's account.
     func compute<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws -> Value {
-        let deadline = self.leaders.now + Self.timeout
-        while self.leaders.now < deadline {
-            if let result = try await self.threads.run(for: self.leaders.account, work) { return result }
-            try await self.leaders.pause(Self.retryPause)
-        }
-        throw APIError(status: 429, "too many searches are running; try again later")
+        let holdsRecords = !self.records.isEmpty || self.readers.contains { !$0.queue.isEmpty }
+        return try await self.threads.run(
+            for: self.leaders.account, isSearch: self.scan.filter.isSelective, holdsRecords: holdsRecords, work)
     }
 }

@@ -1,0 +1,47 @@
+import ApusCore
+import Simulation
+import Testing
+
+@Suite("Reads that cost much")
+struct ReadCostTests {
+    @Test("a search names a record that is too large for its expression, and goes on")
+    func largeRecord() throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            try api.produce(["c", String(repeating: "c", count: 140_000), "c"], at: [0, 1, 2], to: "t")
+            let search = "GET records?topic=t&regex=c%7Ca%7B950%7Db%7B950%7D"
+            try api.play(
+                """
+                \(search) -> 200 records.offset=[0,2]; incomplete=true; warning~much: offset 1 of partition 0.
+                \(search)&order=newest -> 200 records.offset=[2,0]; warning~much: offset 1 of partition 0.
+                GET records?topic=t&regex=c&truncate=1 -> 200 records.offset=[0,1,2]; warning=absent
+                """)
+        }
+    }
+
+    @Test("compressed records are read on other threads, and a few uncompressed records are not")
+    func compressedRecords() throws {
+        try APICluster.run(["apus.failover.silence.ms": "0"]) { api in
+            try api.createTopic("plain")
+            try api.play(
+                """
+                POST v3/topics {"topic_name":"packed","replicas_assignments":{"0":[1]},
+                    "configs":[{"name":"compression.type","value":"zstd"}]} -> 201
+                GET records?topic=packed -> 200
+                """)
+            // A simulated node runs flushes, scans and logins on one pool. These reads leave two clients logged in.
+            let first = (0..<2).map { _ in api.open("GET records?topic=plain&wait_ms=500") }
+            for request in first { try api.expect(request, "200") }
+            for topic in ["plain", "packed"] { try api.produce(["a"], at: [0], to: topic) }
+            api.pass(.milliseconds(100))
+            let release = api.cluster.node(1).machine.hangDisk(withWrites: false)
+
+            let packed = api.open("GET records?topic=packed")
+            try api.play("GET records?topic=plain -> 200 records.offset=[0]")
+            api.pass(.seconds(1))
+            #expect(packed.status == 0)
+            release()
+            try api.expect(packed, "200 records.offset=[0]")
+        }
+    }
+}
