@@ -150,7 +150,7 @@ struct ReadRoute: Sendable {
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
         let isWholeSearch = stop == .end && failures.isEmpty && call[self.waitMs] == 0 && call[self.start] != .latest
-        outcome.warning = try Self.warning(about: read.scan.filter, isWholeSearch: isWholeSearch)
+        outcome.warning = try Self.warning(about: read.scan, isWholeSearch: isWholeSearch)
         let page = PageDecoder(
             filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
@@ -173,8 +173,10 @@ struct ReadRoute: Sendable {
         filter.firstOffset = call[self.offset] ?? 0
         filter.key = call[self.key].map { Array($0.utf8) }
         filter.style = call[self.searchStyle] ?? call[self.style]
-        let onKeys = try Self.condition(call[self.keyTests], field: "key_where")
-        let onValues = try Self.condition(call[self.valueTests], field: "where")
+        let timer = ConditionTimer { call.admin.cluster.now }
+        let onKeys = try Self.condition(call[self.keyTests], field: "key_where", timer)
+        let onValues = try Self.condition(call[self.valueTests], field: "where", timer)
+        if onKeys != nil || onValues != nil { filter.timer = timer }
         let needsFields = filter.key != nil || onKeys != nil || onValues != nil || !call[self.columns].isEmpty
         let decoder = call[self.decoding] != .none || needsFields ? available : nil
         filter.keys = PartSearch(isKey: true, type: call[self.keyType], condition: onKeys, decoder: decoder)
@@ -182,10 +184,14 @@ struct ReadRoute: Sendable {
         return filter
     }
 
-    private static func condition(_ expressions: [String], field: String) throws(APIError) -> FieldCondition? {
+    private static func condition(_ expressions: [String], field: String, _ timer: ConditionTimer) throws(APIError)
+        -> FieldCondition?
+    {
         guard !expressions.isEmpty else { return nil }
         do throws(SchemaError) {
-            return try FieldCondition(allOf: expressions)
+            var condition = try FieldCondition(allOf: expressions)
+            condition.isOverdue = { timer.check() }
+            return condition
         } catch {
             throw .invalid(error.message, field: field)
         }
@@ -222,10 +228,12 @@ struct ReadRoute: Sendable {
         return doubts
     }
 
-    /// The warning about an ambiguous record, or else about the first path that the scanned records lack too.
+    /// The warning about skipped or ambiguous records, or else about the first path that the scanned records lack.
     ///
     /// - Throws: 400 instead if the search has no further records that could have the path.
-    private static func warning(about filter: RecordFilter, isWholeSearch: Bool) throws(APIError) -> String? {
+    private static func warning(about scan: BatchScan, isWholeSearch: Bool) throws(APIError) -> String? {
+        if let skipped = scan.skipped.warning { return skipped }
+        let filter = scan.filter
         if let ambiguity = filter.values.warning ?? filter.keys.warning {
             return "The search may have misread records: \(ambiguity)"
         }
@@ -301,6 +309,11 @@ struct ReadRoute: Sendable {
         o.field("stopped", .cases()) { $0.stop }
         o.field("scanned", scanned) { $0.scan }
         o.field("partitions", progress.list) { $0.readers }
-        o.optional("warning", .string, "Of an ambiguous schema, or of a path that only later records can have.") { $0.warning }
+        o.optional("incomplete", .bool, "Whether records were skipped because they cost too much to search.") {
+            $0.scan.skipped.warning == nil ? nil : true
+        }
+        o.optional("warning", .string, "Of skipped records, an ambiguous schema, or a path that no record had yet.") {
+            $0.warning
+        }
     }
 }

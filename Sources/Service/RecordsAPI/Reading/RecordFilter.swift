@@ -14,6 +14,12 @@ package struct RecordFilter: Sendable {
         case key, value, headers
     }
 
+    enum Verdict {
+        case match, mismatch
+        /// The record costs too much to decide.
+        case undecided
+    }
+
     private enum Pattern {
         case literal([UInt8])
         case expression(RegularExpression)
@@ -29,11 +35,15 @@ package struct RecordFilter: Sendable {
     var values = PartSearch(isKey: false)
     var style = RecordStyle.standard
     var doubts: [PathDoubt] = []
+    /// The timer that the conditions of `keys` and `values` check.
+    var timer: ConditionTimer?
     private var pattern: Pattern?
     private var (inKey, inValue, inHeaders) = (true, true, true)
 
     /// In the worst case, each byte of a record takes a step for each instruction.
     private static let instructionsMax = 2000
+    /// For one record. RE2 cannot be interrupted, and a step takes about 10 ns in the worst case.
+    private static let stepsMax = 250_000_000
 
     /// Accepts all records.
     package init() {}
@@ -99,31 +109,45 @@ package struct RecordFilter: Sendable {
         return mayMatch
     }
 
-    func matches(_ record: Record) -> Bool {
-        if record.offset < self.firstOffset { return false }
-        if let since = self.since, record.timestamp < since { return false }
-        if let until = self.until, record.timestamp >= until { return false }
+    func verdict(on record: Record) -> Verdict {
+        if record.offset < self.firstOffset { return .mismatch }
+        if let since = self.since, record.timestamp < since { return .mismatch }
+        if let until = self.until, record.timestamp >= until { return .mismatch }
         for doubt in self.doubts { doubt.consider(record, keys: self.keys, values: self.values) }
-        if let key = self.key, !self.keys.equals(key, in: record, style: self.style) { return false }
-        guard self.keys.accepts(record), self.values.accepts(record) else { return false }
-        guard self.pattern != nil else { return true }
-        return (self.inKey && self.occurs(in: record, self.keys))
-            || (self.inValue && self.occurs(in: record, self.values))
-            || (self.inHeaders
-                && record.headers.contains {
-                    $0.key.withUnsafeBytes({ self.occurs(in: $0) })
-                        || $0.value?.withUnsafeBytes(self.occursInText) == true
-                })
+        if let key = self.key, !self.keys.equals(key, in: record, style: self.style) { return .mismatch }
+        let isAccepted = self.keys.accepts(record) && self.values.accepts(record)
+        if self.timer?.reset() == true { return .undecided }
+        guard isAccepted else { return .mismatch }
+        return self.pattern == nil ? .match : self.verdictOfPattern(on: record)
     }
 
-    private func occurs(in record: Record, _ search: PartSearch) -> Bool {
-        if search.bytes(of: record)?.withUnsafeBytes(self.occursInText) == true { return true }
-        guard case .success(let json) = search.json(of: record, style: self.style) else { return false }
-        return json.withUnsafeBytes(self.occursInText)
-    }
-
-    private func occursInText(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        self.occurs(in: bytes) || JSONEscapes.resolved(bytes)?.withUnsafeBytes({ self.occurs(in: $0) }) == true
+    private func verdictOfPattern(on record: Record) -> Verdict {
+        var bytesLeft = Int.max
+        if case .expression(let expression) = self.pattern { bytesLeft = Self.stepsMax / max(1, expression.size) }
+        var isComplete = true
+        func isInBytes(_ bytes: UnsafeRawBufferPointer) -> Bool {
+            guard bytes.count <= bytesLeft else {
+                isComplete = false
+                return false
+            }
+            bytesLeft -= bytes.count
+            return self.occurs(in: bytes)
+        }
+        func isInText(_ bytes: UnsafeRawBufferPointer) -> Bool {
+            isInBytes(bytes) || JSONEscapes.resolved(bytes)?.withUnsafeBytes(isInBytes) == true
+        }
+        func isInPart(_ search: PartSearch) -> Bool {
+            if search.bytes(of: record)?.withUnsafeBytes(isInText) == true { return true }
+            guard case .success(let json) = search.json(of: record, style: self.style) else { return false }
+            return json.withUnsafeBytes(isInText)
+        }
+        func isInHeaders() -> Bool {
+            record.headers.contains { $0.key.withUnsafeBytes(isInBytes) || $0.value?.withUnsafeBytes(isInText) == true }
+        }
+        if self.inKey, isInPart(self.keys) { return .match }
+        if self.inValue, isInPart(self.values) { return .match }
+        if self.inHeaders, isInHeaders() { return .match }
+        return isComplete ? .mismatch : .undecided
     }
 
     private func occurs(in bytes: UnsafeRawBufferPointer) -> Bool {

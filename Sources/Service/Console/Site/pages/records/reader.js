@@ -88,6 +88,8 @@ export class RecordReader {
   error = null;
   /** About an unknown path. It holds until a later page has records. @type {string | undefined} */
   warning;
+  /** Whether the search has skipped records. The warning about the records then stays. */
+  isIncomplete = false;
   scanned = { records: 0, bytes: 0 };
   isDone = false;
   hasSkipped = false;
@@ -200,7 +202,8 @@ export class RecordReader {
     this.#cursor = page.cursor;
     this.scanned.records += Number(page.scanned.records);
     this.scanned.bytes += Number(page.scanned.bytes);
-    if (page.warning || page.records.length > 0) this.warning = page.warning;
+    if (!this.isIncomplete && (page.warning || page.records.length > 0)) this.warning = page.warning;
+    if (page.incomplete) this.isIncomplete = true;
     this.failedPartitions = page.partitions.filter(({ error }) => error);
     return page;
   }
