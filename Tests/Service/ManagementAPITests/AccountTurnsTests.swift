@@ -35,13 +35,14 @@ struct AccountTurnsTests {
         #expect(await status(of: "acme") == 200)
     }
 
-    @Test("a request that goes first passes the waiting requests of its account")
+    @Test("a request passes only the waiting requests that began later")
     func order() async throws {
         let turns = AccountTurns()
         let account = Account(of: "acme")
         let order = Mutex<[Int]>([])
         @Sendable func request(_ index: Int) async throws {
-            try await turns.run(for: account, goesFirst: index == 2) { order.withLock { $0.append(index) } }
+            let began = Instant(nanoseconds: index == 0 ? 2 : 1)
+            try await turns.run(for: account, began: began) { order.withLock { $0.append(index) } }
         }
         try await turns.run(for: account) {
             var requests: [Task<Void, any Error>] = []
@@ -54,7 +55,7 @@ struct AccountTurnsTests {
             for task in requests { try await task.value }
         }
         let served = order.withLock { $0 }
-        #expect(served == [2, 0, 1])
+        #expect(served == [1, 2, 0])
     }
 
     @Test("a request that is cancelled waits no longer")

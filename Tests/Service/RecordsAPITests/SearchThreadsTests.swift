@@ -29,7 +29,8 @@ struct SearchThreadsTests {
         -> Int
     {
         do {
-            try await Self.threads.run(for: Account(of: user), isSearch: isSearch, holdsRecords: false, work)
+            let began = Instant(nanoseconds: 0)
+            try await Self.threads.run(for: Account(of: user), isSearch: isSearch, began: began, work)
             return 200
         } catch {
             return APIError(error).status

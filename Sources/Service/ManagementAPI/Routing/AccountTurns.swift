@@ -9,7 +9,7 @@ import Synchronization
 package final class AccountTurns: Sendable {
     private struct Line {
         var runningCount = 0
-        var waiting: [(id: Int, request: CheckedContinuation<Bool, Never>)] = []
+        var waiting: [(id: Int, began: Instant?, request: CheckedContinuation<Bool, Never>)] = []
     }
 
     private let lines = Mutex<[Account: Line]>([:])
@@ -24,14 +24,14 @@ package final class AccountTurns: Sendable {
     /// How many requests of the account wait for a turn.
     package func waitingCount(of account: Account) -> Int { self.lines.withLock { $0[account]?.waiting.count ?? 0 } }
 
-    /// - Parameter goesFirst: whether the request passes the waiting requests of its account.
+    /// - Parameter began: for a request that needs several turns. It passes the waiting requests that began later.
     /// - Throws: 429 if too many wait. A task that is cancelled leaves the line.
-    package func run<Value>(for account: Account, goesFirst: Bool = false, _ work: () async throws -> Value)
+    package func run<Value>(for account: Account, began: Instant? = nil, _ work: () async throws -> Value)
         async throws -> Value
     {
         let id = self.lastID.add(1, ordering: .relaxed).newValue
         let isAdmitted = await withTaskCancellationHandler {
-            await withCheckedContinuation { self.enter($0, id: id, for: account, goesFirst: goesFirst) }
+            await withCheckedContinuation { self.enter($0, id: id, for: account, began: began) }
         } onCancel: {
             self.withdraw(id, of: account)
         }
@@ -44,7 +44,7 @@ package final class AccountTurns: Sendable {
         return try await work()
     }
 
-    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for account: Account, goesFirst: Bool) {
+    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for account: Account, began: Instant?) {
         let isAdmitted = self.lines.withLock { lines -> Bool? in
             var line = lines.removeValue(forKey: account) ?? Line()
             defer { lines[account] = line }
@@ -53,7 +53,8 @@ package final class AccountTurns: Sendable {
                 return true
             }
             guard line.waiting.count < Self.waitingMax, !Task.isCancelled else { return false }
-            line.waiting.insert((id, request), at: goesFirst ? 0 : line.waiting.count)
+            let place = began.flatMap { time in line.waiting.firstIndex { ($0.began ?? time) > time } }
+            line.waiting.insert((id, began, request), at: place ?? line.waiting.count)
             return nil
         }
         if let isAdmitted { request.resume(returning: isAdmitted) }

@@ -27,14 +27,14 @@ package final class SearchThreads: Sendable {
 
     /// Runs `work` in a turn of the account.
     ///
-    /// - Parameter holdsRecords: such a read goes first. Otherwise all reads of a burst would decompress their records
-    ///   before the first read could release any.
+    /// - Parameter began: when the read began. The oldest read goes first. Otherwise all reads of a burst would
+    ///   decompress their records before the first read could release any.
     /// - Throws: the errors of `AccountTurns.run`, and 503 without threads.
     package func run<Value: Sendable>(
-        for account: Account, isSearch: Bool, holdsRecords: Bool, _ work: @escaping @Sendable () -> Value
+        for account: Account, isSearch: Bool, began: Instant, _ work: @escaping @Sendable () -> Value
     ) async throws -> Value {
         let pool = isSearch ? self.searches : self.reads
-        return try await pool.turns.run(for: account, goesFirst: holdsRecords) {
+        return try await pool.turns.run(for: account, began: began) {
             try await pool.threads.result(of: work)
         }
     }

@@ -24,6 +24,7 @@ struct TopicRead {
     private(set) var records: [FoundRecord] = []
     private(set) var recordBytes = 0
     private var isThrottled = false
+    private let began: Instant
 
     static let scanTimeMax = Interval.seconds(2)
     /// A leader that takes longer counts as failed. It also ends a read that makes no progress.
@@ -39,6 +40,7 @@ struct TopicRead {
         self.threads = threads
         self.scan = scan
         self.readers = readers
+        self.began = leaders.now
     }
 
     /// Reads until a limit is reached. If there is no record, it waits for one.
@@ -202,8 +204,7 @@ struct TopicRead {
 
     /// Runs work that may take seconds in a turn of the caller's account.
     func compute<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws -> Value {
-        let holdsRecords = !self.records.isEmpty || self.readers.contains { !$0.queue.isEmpty }
-        return try await self.threads.run(
-            for: self.leaders.account, isSearch: self.scan.filter.isSelective, holdsRecords: holdsRecords, work)
+        try await self.threads.run(
+            for: self.leaders.account, isSearch: self.scan.filter.isSelective, began: self.began, work)
     }
 }
