@@ -32,16 +32,17 @@ struct ReadCostTests {
             // A simulated node runs flushes, scans and logins on one pool. These reads leave two clients logged in.
             let first = (0..<2).map { _ in api.open("GET records?topic=plain&wait_ms=500") }
             for request in first { try api.expect(request, "200") }
-            for topic in ["plain", "packed"] { try api.produce(["a"], at: [0], to: topic) }
+            for topic in ["plain", "packed", "packed"] { try api.produce(["a"], at: [0], to: topic) }
             api.pass(.milliseconds(100))
             let release = api.cluster.node(1).machine.hangDisk(withWrites: false)
 
-            let packed = api.open("GET records?topic=packed")
+            let packed = api.open("GET records?topic=packed&order=newest&limit=1")
             try api.play("GET records?topic=plain -> 200 records.offset=[0]")
-            api.pass(.seconds(1))
+            // The read makes progress although it has waited for longer than its timeout.
+            api.pass(.seconds(6))
             #expect(packed.status == 0)
             release()
-            try api.expect(packed, "200 records.offset=[0]")
+            try api.expect(packed, "200 records.offset=[1]")
         }
     }
 }

@@ -25,6 +25,8 @@ struct TopicRead {
     private(set) var recordBytes = 0
     private var isThrottled = false
     private let began: Instant
+    /// How long the scans have waited for their turns. The wait counts towards `scanTimeMax`, but not towards `timeout`.
+    private var timeInLine = Interval.zero
 
     static let scanTimeMax = Interval.seconds(2)
     /// A leader that takes longer counts as failed. It also ends a read that makes no progress.
@@ -78,11 +80,12 @@ struct TopicRead {
         self.scan.isLate = { [leaders] in leaders.now >= scanEnd }
         defer { self.scan.isLate = { false } }
         if wait > .zero { try await self.fetch(self.awaited, wait: wait, mayRetry: true) }
-        let began = self.leaders.now
+        let start = self.leaders.now
+        self.timeInLine = .zero
         while true {
             try Task.checkCancellation()
             if let stop = self.merge(isFinal: false) { return stop }
-            let (hungry, elapsed) = (self.hungry, self.leaders.now - began)
+            let (hungry, elapsed) = (self.hungry, (self.leaders.now - start) - self.timeInLine)
             guard !hungry.isEmpty else { return .end }
             guard !self.scan.isSpent, !self.isThrottled, elapsed < Self.timeout else {
                 return self.merge(isFinal: true) ?? (self.scan.bytes >= BatchScan.bytesMax ? .bytes : .time)
@@ -194,12 +197,14 @@ struct TopicRead {
         }
         if !logs.isEmpty { await self.beforeScan?() }
         self.scan.beginRound()
-        let work: @Sendable () -> (BatchScan, [PartitionReader]) = { [scan, readers] in
+        let queued = self.leaders.now
+        let work: @Sendable () -> (BatchScan, [PartitionReader], Interval) = { [scan, readers, leaders, timeInLine] in
+            let waited: Interval = leaders.now - queued
             var (scan, readers, scratch) = (scan, readers, CompressionScratch())
             for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
-            return (scan, readers)
+            return (scan, readers, timeInLine + waited)
         }
-        (self.scan, self.readers) = self.scan.isCheap(logs) ? work() : try await self.compute(work)
+        (self.scan, self.readers, self.timeInLine) = self.scan.isCheap(logs) ? work() : try await self.compute(work)
     }
 
     /// Runs work that may take seconds in a turn of the caller's account.
