@@ -80,13 +80,14 @@ package struct AvroSearch: Sendable {
     /// depth and values before such a value; what follows the value is not read.
     ///
     /// The walk allocates only to compare more than 512 bytes of a `bytes` or `fixed` that are not ASCII.
-    package func holds(in payload: UnsafeRawBufferPointer) -> Bool {
+    package func holds(in payload: UnsafeRawBufferPointer, onDamage: () -> Void = {}) -> Bool {
         var reader = PayloadReader(payload)
         do {
             if self.nodes[self.root].kind == .bytes { return try self.accepts(bareBytes: payload) }
             return try self.find(self.root, level: 0, depth: 0, isLast: true, &reader)
         } catch {
-            // A search passes over damaged records; showing one gives the reason.
+            // Decoding the record gives the reason.
+            onDamage()
             return false
         }
     }

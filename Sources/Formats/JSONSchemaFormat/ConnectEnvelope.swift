@@ -45,11 +45,11 @@ package struct ConnectEnvelope: Sendable {
         record.count >= self.head.count && record[0..<self.head.count] == self.head
     }
 
-    /// Whether a record with this schema fulfils a condition. Beyond `SchemaLimits`, the stored values are compared.
-    package func holds(_ condition: FieldCondition, in record: ByteSlice) -> Bool {
-        do { return try self.schema.holds(condition, in: record) } catch {
-            return condition.holds(inJSON: record.array)
-        }
+    /// Whether a record with this schema fulfils a condition.
+    ///
+    /// - Throws: if the record is not JSON, or exceeds `SchemaLimits`.
+    package func holds(_ condition: FieldCondition, in record: ByteSlice) throws(SchemaError) -> Bool {
+        try self.schema.holds(condition, in: record)
     }
 
     /// The record as `{"payload":...}` with readable values, which the schema would no longer describe. Nil if the record

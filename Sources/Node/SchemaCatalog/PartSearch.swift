@@ -1,3 +1,4 @@
+import ApusCore
 import AvroFormat
 import JSONSchemaFormat
 package import KafkaPrimitives
@@ -9,6 +10,13 @@ import Synchronization
 
 /// Reads and selects the keys, or the values, of one topic as a search asks for. Thread-safe.
 package final class PartSearch: Sendable {
+    /// The condition could not be applied to the decoded form of a part.
+    package struct Failure: Sendable {
+        package let cause: SchemaError
+        /// The part, what the search did instead, and the cause.
+        package let message: String
+    }
+
     package let isKey: Bool
     package let type: PartType
     package let condition: FieldCondition?
@@ -17,6 +25,7 @@ package final class PartSearch: Sendable {
     /// The tests of the condition for each Avro schema, whose records are searched without making JSON.
     private let searches = Mutex<[SchemaFrame.Name: [AvroSearch]]>([:])
     private let firstWarning = Mutex<String?>(nil)
+    private let firstFailure = Mutex<Failure?>(nil)
     /// Consecutive records mostly repeat their schema, which is then parsed once.
     private let lastEnvelope = Mutex<ConnectEnvelope?>(nil)
 
@@ -29,6 +38,9 @@ package final class PartSearch: Sendable {
 
     /// The first reason why a part that was read so far may have another schema or message. The part need not have matched.
     package var warning: String? { self.firstWarning.withLock { $0 } }
+
+    /// The first failure so far.
+    package var failure: Failure? { self.firstFailure.withLock { $0 } }
 
     package func bytes(of record: Record) -> ByteSlice? { self.isKey ? record.key : record.value }
 
@@ -57,13 +69,21 @@ package final class PartSearch: Sendable {
     package func accepts(_ record: Record) -> Bool {
         guard let condition = self.condition else { return true }
         guard let bytes = self.bytes(of: record) else { return condition.holdsForNull }
-        do {
+        do throws(SchemaError) {
             guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
-                if let envelope = self.envelope(of: bytes) { return envelope.holds(condition, in: bytes) }
-                return condition.holds(inJSON: try self.type.decode(bytes)?.get() ?? bytes.array)
+                if let envelope = self.envelope(of: bytes) {
+                    do throws(SchemaError) {
+                        return try envelope.holds(condition, in: bytes)
+                    } catch {
+                        self.note(error, in: record, outcome: "was compared as it is stored")
+                    }
+                }
+                let json = try self.type.decode(bytes)?.get()
+                return condition.holds(inJSON: json ?? bytes.array)
             }
             return try self.holds(condition, in: frame, decoder)
         } catch {
+            self.note(error, in: record, outcome: "cannot be decoded and does not match")
             return false
         }
     }
@@ -119,14 +139,23 @@ package final class PartSearch: Sendable {
         self.firstWarning.withLock { if $0 == nil { $0 = warning } }
     }
 
+    private func note(_ cause: SchemaError, in record: Record, outcome: String) {
+        guard self.failure == nil else { return }
+        let message = "the \(self.isKey ? "key" : "value") at offset \(record.offset) \(outcome): \(cause)"
+        self.firstFailure.withLock { $0 = Failure(cause: cause, message: message) }
+    }
+
     private func holds(_ condition: FieldCondition, in frame: SchemaFrame, _ decoder: RecordDecoder) throws(SchemaError)
         -> Bool
     {
         func holdsInAvro(_ searches: [AvroSearch]) throws(SchemaError) -> Bool {
             let payload = try frame.content(.avro).payload
-            let isMatch = payload.withUnsafeBytes { bytes in condition.holds { searches[$0].holds(in: bytes) } }
-            // A search reads only up to its field, so a match is decoded too.
-            if isMatch { _ = try decoder.decode(frame).json.get() }
+            var isDamaged = false
+            let isMatch = payload.withUnsafeBytes { bytes in
+                condition.holds { searches[$0].holds(in: bytes, onDamage: { isDamaged = true }) }
+            }
+            // A search reads only up to its field, so a match is decoded too. Decoding also names the first damage.
+            if isMatch || (isDamaged && self.failure == nil) { _ = try decoder.decode(frame).json.get() }
             return isMatch
         }
         if let searches = self.searches.withLock({ $0[frame.name] }) { return try holdsInAvro(searches) }

@@ -39,7 +39,7 @@ struct ConnectEnvelopeTests {
     func conditions(text: String, holds: Bool) throws {
         let record = self.record("{'total':'MTI=','day':20822}")
         let condition = try FieldCondition(json(text))
-        #expect(ConnectEnvelope(of: record)?.holds(condition, in: record) == holds)
+        #expect(try ConnectEnvelope(of: record)?.holds(condition, in: record) == holds)
     }
 
     @Test("A record with a foreign, malformed or huge schema has no envelope")

@@ -19,6 +19,22 @@ struct ReadCostTests {
         }
     }
 
+    @Test("a search warns of a record that it cannot decode for its condition")
+    func undecodedRecord() throws {
+        let deep = String(repeating: "[", count: 101) + String(repeating: "]", count: 101)
+        let envelope = #"{\"schema\":{\"type\":\"struct\"},\"payload\":\#(deep)}"#
+        try APICluster.run { api in
+            try api.createTopic("t")
+            try api.produce(["1", envelope], at: [0, 1], to: "t")
+            let search = "GET records?topic=t&where=.%3E0"
+            try api.play(
+                """
+                \(search) -> 200 records.offset=[0]; incomplete=true; warning~offset 1 was compared as it is stored
+                \(search)&value_as=integer -> 200 records.offset=[0]; warning~offset 1 cannot be decoded
+                """)
+        }
+    }
+
     @Test("compressed records are read on other threads, and a few uncompressed records are not")
     func compressedRecords() throws {
         try APICluster.run(["apus.failover.silence.ms": "0"]) { api in

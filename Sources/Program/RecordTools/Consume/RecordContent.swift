@@ -85,6 +85,9 @@ package struct RecordContent {
             report(
                 "warning: records of \(topic) may be misread, first at offset \(record.offset): \(warning.printable)")
         }
+        for case let failure? in [keys.failure, values.failure] where self.isNew(failure.cause.message) {
+            report("warning: matches in \(topic) may be missing; \(failure.message.printable)")
+        }
         if let outage = self.schemas?.outage() { throw ClientError(.system, outage) }
         return isWanted ? shown : nil
     }

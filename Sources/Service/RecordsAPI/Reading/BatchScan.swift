@@ -4,6 +4,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import ManagementAPI
+import SchemaCatalog
 
 /// Looks for records in the batches of one read, and keeps account of the work.
 package struct BatchScan: Sendable {
@@ -46,6 +47,12 @@ package struct BatchScan: Sendable {
 
     /// Whether the round may scan another partition. A late round ends after one partition, even without progress.
     var mayScanPartition: Bool { !self.isSpent && (self.bytes == self.bytesBeforeRound || !self.isLate()) }
+
+    /// Why the read may have passed records that match.
+    var omission: String? {
+        let failure = self.filter.values.failure ?? self.filter.keys.failure
+        return self.skipped.warning ?? failure.map { "Matches may be missing; \($0.message)." }
+    }
 
     /// A round scans the responses to one fetch from each leader.
     mutating func beginRound() { self.bytesBeforeRound = self.bytes }

@@ -151,7 +151,9 @@ struct ReadRoute: Sendable {
         cursor.positions = read.readers.map(\.cursor)
         var outcome = Outcome(records: read.records, cursor: cursor, stop: stop, scan: read.scan, readers: read.readers)
         let isWholeSearch = stop == .end && failures.isEmpty && call[self.waitMs] == 0 && call[self.start] != .latest
-        outcome.warning = try Self.warning(about: read.scan, isWholeSearch: isWholeSearch)
+        let doubt = try Self.warning(about: read.scan.filter, isWholeSearch: isWholeSearch)
+        let warnings = [read.scan.omission, doubt].compactMap { $0 }
+        outcome.warning = warnings.isEmpty ? nil : warnings.joined(separator: " ")
         let page = PageDecoder(
             filter: filter, form: call[self.decoding], style: call[self.style],
             columns: call[self.columns], partBytesMax: form.bytesMax)
@@ -229,12 +231,10 @@ struct ReadRoute: Sendable {
         return doubts
     }
 
-    /// The warning about skipped or ambiguous records, or else about the first path that the scanned records lack.
+    /// The warning about an ambiguous record, or else about the first path that the scanned records lack.
     ///
     /// - Throws: 400 instead if the search has no further records that could have the path.
-    private static func warning(about scan: BatchScan, isWholeSearch: Bool) throws(APIError) -> String? {
-        if let skipped = scan.skipped.warning { return skipped }
-        let filter = scan.filter
+    private static func warning(about filter: RecordFilter, isWholeSearch: Bool) throws(APIError) -> String? {
         if let ambiguity = filter.values.warning ?? filter.keys.warning {
             return "The search may have misread records: \(ambiguity)"
         }
@@ -310,8 +310,8 @@ struct ReadRoute: Sendable {
         o.field("stopped", .cases()) { $0.stop }
         o.field("scanned", scanned) { $0.scan }
         o.field("partitions", progress.list) { $0.readers }
-        o.optional("incomplete", .bool, "Whether records were skipped because they cost too much to search.") {
-            $0.scan.skipped.warning == nil ? nil : true
+        o.optional("incomplete", .bool, "Whether the search met records that cost too much or do not decode.") {
+            $0.scan.omission == nil ? nil : true
         }
         o.optional("warning", .string, "Of skipped records, an ambiguous schema, or a path that no record had yet.") {
             $0.warning
