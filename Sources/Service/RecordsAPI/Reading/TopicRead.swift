@@ -22,8 +22,11 @@ struct TopicRead {
     /// Runs after a fetch that has brought records, and before they are scanned.
     var beforeScan: (@Sendable () async -> Void)?
     private(set) var records: [FoundRecord] = []
-    private var recordBytes = 0
+    private(set) var recordBytes = 0
     private var isThrottled = false
+    private let began: Instant
+    /// How long the scans have waited for their turns. The wait counts towards `scanTimeMax`, but not towards `timeout`.
+    private var timeInLine = Interval.zero
 
     static let scanTimeMax = Interval.seconds(2)
     /// A leader that takes longer counts as failed. It also ends a read that makes no progress.
@@ -39,6 +42,7 @@ struct TopicRead {
         self.threads = threads
         self.scan = scan
         self.readers = readers
+        self.began = leaders.now
     }
 
     /// Reads until a limit is reached. If there is no record, it waits for one.
@@ -76,11 +80,12 @@ struct TopicRead {
         self.scan.isLate = { [leaders] in leaders.now >= scanEnd }
         defer { self.scan.isLate = { false } }
         if wait > .zero { try await self.fetch(self.awaited, wait: wait, mayRetry: true) }
-        let began = self.leaders.now
+        let start = self.leaders.now
+        self.timeInLine = .zero
         while true {
             try Task.checkCancellation()
             if let stop = self.merge(isFinal: false) { return stop }
-            let (hungry, elapsed) = (self.hungry, self.leaders.now - began)
+            let (hungry, elapsed) = (self.hungry, (self.leaders.now - start) - self.timeInLine)
             guard !hungry.isEmpty else { return .end }
             guard !self.scan.isSpent, !self.isThrottled, elapsed < Self.timeout else {
                 return self.merge(isFinal: true) ?? (self.scan.bytes >= BatchScan.bytesMax ? .bytes : .time)
@@ -186,26 +191,25 @@ struct TopicRead {
     }
 
     private mutating func take(_ answers: [(index: Int, answer: FetchResponse.PartitionData)]) async throws {
-        let hasRecords = answers.contains { entry in
-            guard case .bytes(let bytes) = entry.answer.records else { return false }
-            return !bytes.isEmpty
+        let logs = answers.compactMap { entry -> ByteSlice? in
+            guard case .bytes(let bytes) = entry.answer.records, !bytes.isEmpty else { return nil }
+            return bytes
         }
-        if hasRecords { await self.beforeScan?() }
-        let work: @Sendable () -> (BatchScan, [PartitionReader]) = { [scan, readers] in
+        if !logs.isEmpty { await self.beforeScan?() }
+        self.scan.beginRound()
+        let queued = self.leaders.now
+        let work: @Sendable () -> (BatchScan, [PartitionReader], Interval) = { [scan, readers, leaders, timeInLine] in
+            let waited: Interval = leaders.now - queued
             var (scan, readers, scratch) = (scan, readers, CompressionScratch())
             for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
-            return (scan, readers)
+            return (scan, readers, timeInLine + waited)
         }
-        (self.scan, self.readers) = self.scan.filter.mayBeSlow ? try await self.compute(work) : work()
+        (self.scan, self.readers, self.timeInLine) = self.scan.isCheap(logs) ? work() : try await self.compute(work)
     }
 
-    /// Runs work that may take seconds on the threads for searches.
+    /// Runs work that may take seconds in a turn of the caller's account.
     func compute<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws -> Value {
-        let deadline = self.leaders.now + Self.timeout
-        while self.leaders.now < deadline {
-            if let result = try await self.threads.run(for: self.leaders.account, work) { return result }
-            try await self.leaders.pause(Self.retryPause)
-        }
-        throw APIError(status: 429, "too many searches are running; try again later")
+        try await self.threads.run(
+            for: self.leaders.account, isSearch: self.scan.filter.isSelective, began: self.began, work)
     }
 }
