@@ -173,7 +173,8 @@ struct SchemaCheck {
 
     /// Only the subjects of the topic's writers count. Otherwise a tenant could make schemas valid for another tenant's
     /// topic, and a producer could learn the ids of another tenant's subject.
-    private func isElsewhere(_ name: SchemaFrame.Name, under subject: Subject, _ strategy: SchemaRules.Strategy) -> Bool {
+    private func isElsewhere(_ name: SchemaFrame.Name, under subject: Subject, _ strategy: SchemaRules.Strategy) -> Bool
+    {
         func isWriter(_ account: Account) -> Bool { self.access.isWriter(account, of: self.topic) }
         let triesMax = self.stage == .onLoop ? Self.contextsOnLoopMax : Int.max
         switch name {
