@@ -40,6 +40,18 @@ package struct ConnectEnvelope: Sendable {
     /// Whether a record begins as an envelope does.
     package static func mayEnclose(_ record: UnsafeRawBufferPointer) -> Bool { record.starts(with: Self.opening) }
 
+    /// Throws if the record has the layout of an envelope, but a schema that is too large to be parsed.
+    package static func checkSchemaSize(of record: ByteSlice) throws(SchemaError) {
+        guard record.count > Self.schemaBytesMax, record.withUnsafeBytes({ Self.mayEnclose($0) }) else { return }
+        let rest = record[(Self.opening.count - 1)..<record.count].array
+        var reader = JSONReader<SyntaxError>(rest, dialect: .deep)
+        let size: Int
+        // A record that is not JSON is no envelope.
+        do { size = try reader.raw().count } catch { return }
+        guard size > Self.schemaBytesMax, rest.dropFirst(size).starts(with: Self.separator) else { return }
+        throw SchemaError(.tooLarge, "its Connect schema exceeds \(Self.schemaBytesMax >> 10) KiB")
+    }
+
     /// Whether a record has this schema.
     package func encloses(_ record: ByteSlice) -> Bool {
         record.count >= self.head.count && record[0..<self.head.count] == self.head

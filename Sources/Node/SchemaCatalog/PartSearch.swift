@@ -71,12 +71,11 @@ package final class PartSearch: Sendable {
         guard let bytes = self.bytes(of: record) else { return condition.holdsForNull }
         do throws(SchemaError) {
             guard let decoder = self.decoder, let frame = record.frame(isKey: self.isKey) else {
-                if let envelope = self.envelope(of: bytes) {
-                    do throws(SchemaError) {
-                        return try envelope.holds(condition, in: bytes)
-                    } catch {
-                        self.note(error, in: record, outcome: "was compared as it is stored")
-                    }
+                do throws(SchemaError) {
+                    if let envelope = self.envelope(of: bytes) { return try envelope.holds(condition, in: bytes) }
+                    if self.type == .auto { try ConnectEnvelope.checkSchemaSize(of: bytes) }
+                } catch {
+                    self.note(error, in: record, outcome: "was compared as it is stored")
                 }
                 let json = try self.type.decode(bytes)?.get()
                 return condition.holds(inJSON: json ?? bytes.array)

@@ -35,6 +35,19 @@ struct ReadCostTests {
         }
     }
 
+    @Test("a search warns of a huge Connect schema, but not of a huge payload")
+    func hugeSchema() throws {
+        let text = String(repeating: "a", count: 256 << 10)
+        let plain = #"{\"schema\":{},\"payload\":\"\#(text)\"}"#
+        let envelope = #"{\"schema\":{\"type\":\"int32\",\"doc\":\"\#(text)\"},\"payload\":1}"#
+        try APICluster.run { api in
+            try api.createTopic("t")
+            try api.produce([plain, envelope], at: [0, 1], to: "t")
+            let search = "GET records?topic=t&where=payload%3D%3D1&truncate=1"
+            try api.play("\(search) -> 200 records.offset=[1]; warning~offset 1 was compared as it is stored")
+        }
+    }
+
     @Test("compressed records are read on other threads, and a few uncompressed records are not")
     func compressedRecords() throws {
         try APICluster.run(["apus.failover.silence.ms": "0"]) { api in
