@@ -21,7 +21,7 @@ from secured import AUTHORIZER, PLAIN, SECRETS, jaas
 from single_node import Node, serving
 
 # The threads that exist for long work. All other threads count as shared.
-SET_APART = ("bodies-", "schemas-", "search-", "compute-", "large")
+SET_APART = ("bodies-", "schemas-", "search-", "records-", "compute-", "large")
 # These routes leave so much behind that each gets its own node.
 ALONE = ["growTopic", "updatePartitionCountKafkaTopic", "produceRecord", "produceRecords"]
 
@@ -232,6 +232,29 @@ def test_the_dearest_requests_of_every_route_have_bounded_costs(node, source, na
             prepare(node, route)
             found += faults(node, route)
     assert not found, "\n".join(found)
+
+
+def test_searches_that_wait_for_their_turn_hold_a_bounded_number_of_fetches(node):
+    producer = Producer({"bootstrap.servers": f"127.0.0.1:{node.port}"})
+    for offset in range(4000):
+        producer.produce("alice.t", f'{{"list":[{"0," * 500}0],"n":{offset % 1000}}}')
+    assert producer.flush(30 * PATIENCE) == 0
+
+    def search(_):
+        offsets, start = [], {}
+        while True:
+            page = node.alice("GET", "records", topic="alice.t", where="n == 7", **start)
+            offsets += [record["offset"] for record in page["records"]]
+            if page["stopped"] == "end":
+                return offsets
+            start = {"cursor": page["cursor"]}
+
+    with measured(node) as cost, concurrent.futures.ThreadPoolExecutor(200) as pool:
+        found = list(pool.map(search, range(200)))
+    print(cost)
+    assert found == [[7, 1007, 2007, 3007]] * 200
+    # The searches fetch 800 MiB, and the share of the account is 128 MiB.
+    assert cost.mebibytes <= 384
 
 
 def register_large_schemas(registry):

@@ -11,6 +11,7 @@ package final class SearchThreads: Sendable {
     private struct Pool {
         let threads: RemoteCallThreads
         let turns = AccountTurns()
+        let memory = FetchMemory(capacity: SearchThreads.fetchedBytesMax)
     }
 
     private let searches: Pool
@@ -18,12 +19,16 @@ package final class SearchThreads: Sendable {
 
     /// Uncompressed records up to this size are not worth a change of threads.
     static let inlineBytesMax = 256 << 10
+    /// For each pool. The share of a single account has room for eight full rounds.
+    private static let fetchedBytesMax = 256 << 20
 
     /// - Parameter virtual: runs the work in virtual time; nil in a real process.
     package init(virtual: BlockingPool?) {
         self.searches = Pool(threads: RemoteCallThreads(name: "search", virtual: virtual))
         self.reads = Pool(threads: RemoteCallThreads(name: "records", virtual: virtual))
     }
+
+    func memory(isSearch: Bool) -> FetchMemory { (isSearch ? self.searches : self.reads).memory }
 
     /// Runs `work` in a turn of the account.
     ///

@@ -13,6 +13,8 @@ struct TopicRead {
         case limit, bytes, time
     }
 
+    private typealias Answers = [(index: Int, answer: FetchResponse.PartitionData)]
+
     let leaders: TopicLeaders
     let threads: SearchThreads
     var scan: BatchScan
@@ -23,9 +25,10 @@ struct TopicRead {
     var beforeScan: (@Sendable () async -> Void)?
     private(set) var records: [FoundRecord] = []
     private(set) var recordBytes = 0
-    private var isThrottled = false
+    /// The longest throttle time in the responses of the last round.
+    private var throttleMs: Int32 = 0
     private let began: Instant
-    /// How long the scans have waited for their turns. The wait counts towards `scanTimeMax`, but not towards `timeout`.
+    /// How long the read has waited for turns. The wait counts towards `scanTimeMax`, but not towards `timeout`.
     private var timeInLine = Interval.zero
 
     static let scanTimeMax = Interval.seconds(2)
@@ -87,7 +90,7 @@ struct TopicRead {
             if let stop = self.merge(isFinal: false) { return stop }
             let (hungry, elapsed) = (self.hungry, (self.leaders.now - start) - self.timeInLine)
             guard !hungry.isEmpty else { return .end }
-            guard !self.scan.isSpent, !self.isThrottled, elapsed < Self.timeout else {
+            guard !self.scan.isSpent, self.throttleMs == 0, elapsed < Self.timeout else {
                 return self.merge(isFinal: true) ?? (self.scan.bytes >= BatchScan.bytesMax ? .bytes : .time)
             }
             let before = hungry.map { self.readers[$0].fetch.fetchOffset }
@@ -132,13 +135,54 @@ struct TopicRead {
 
     // MARK: - Fetching
 
+    private var memory: FetchMemory { self.threads.memory(isSearch: self.scan.filter.isSelective) }
+
+    /// Fetches and scans one round.
     private mutating func fetch(_ indexes: [Int], wait: Interval, mayRetry: Bool) async throws {
+        self.throttleMs = 0
+        let isScanned = try await self.fetchWithinShare(indexes, wait: wait, mayRetry: mayRetry)
+        try await self.leaders.obey(throttleMs: self.throttleMs)
+        guard !isScanned else { return }
+        let left = indexes.filter { self.readers[$0].failure == nil }
+        let memory = self.memory
+        let queued = self.leaders.now
+        try await memory.inTurn(of: self.leaders.account, began: self.began) {
+            let waited: Interval = self.leaders.now - queued
+            self.timeInLine = self.timeInLine + waited
+            let answers = try await self.ask(left, wait: .zero, mayRetry: mayRetry)
+            try await self.take(answers)
+        }
+        try await self.leaders.obey(throttleMs: self.throttleMs)
+    }
+
+    /// - Returns: false if the account has no room. Any responses are then dropped, and no position has moved.
+    private mutating func fetchWithinShare(_ indexes: [Int], wait: Interval, mayRetry: Bool) async throws -> Bool {
+        let memory = self.memory
+        let account = self.leaders.account
+        let wanted: Int = indexes.reduce(0) { $0 + self.readers[$1].fetchBytes }
+        // An idle long poll must not take room from other reads.
+        let expected = wait > .zero ? 0 : min(wanted, Self.roundBytesMax)
+        guard memory.reserve(expected, for: account) else { return false }
+        var reserved = expected
+        defer { memory.release(reserved, of: account) }
+        let answers = try await self.ask(indexes, wait: wait, mayRetry: mayRetry)
+        let size: Int = Self.logs(in: answers).reduce(0) { $0 + $1.count }
+        guard memory.reserve(max(0, size - expected), for: account) else { return false }
+        memory.release(max(0, expected - size), of: account)
+        reserved = size
+        try await self.take(answers)
+        return true
+    }
+
+    /// Sends each leader a fetch, and notes the failures and the throttle time.
+    private mutating func ask(_ indexes: [Int], wait: Interval, mayRetry: Bool) async throws -> Answers {
         let topic = try self.leaders.topic()
         // A leader fills its response in this order, and returns a batch of any size only for the first partition.
         let ordered = indexes.filter { self.readers[$0].isStarved } + indexes.filter { !self.readers[$0].isStarved }
         let byLeader = Dictionary(grouping: ordered) { topic[self.readers[$0].partition]?.leader ?? .none }
         let requests = byLeader.mapValues { self.request($0, wait: wait, bytes: Self.roundBytesMax / byLeader.count) }
-        var (answers, throttleMs) = ([(index: Int, answer: FetchResponse.PartitionData)](), Int32(0))
+        var answers: Answers = []
+        self.throttleMs = 0
         for (leader, result) in await self.leaders.send(requests, timeout: wait + Self.timeout) {
             let asked = byLeader[leader] ?? []
             switch result {
@@ -148,7 +192,7 @@ struct TopicRead {
                     self.readers[index].forgetEnd()
                 }
             case .success(let response):
-                throttleMs = max(throttleMs, response.throttleTimeMs)
+                self.throttleMs = max(self.throttleMs, response.throttleTimeMs)
                 let found = Dictionary(response.responses.flatMap(\.partitions).map { ($0.partitionIndex, $0) }) { $1 }
                 for index in asked {
                     guard let answer = found[self.readers[index].partition] else { continue }
@@ -161,9 +205,7 @@ struct TopicRead {
                 }
             }
         }
-        try await self.take(answers)
-        self.isThrottled = throttleMs > 0
-        try await self.leaders.obey(throttleMs: throttleMs)
+        return answers
     }
 
     /// Notes the error of a partition, unless the request is worth repeating.
@@ -190,11 +232,15 @@ struct TopicRead {
         return request
     }
 
-    private mutating func take(_ answers: [(index: Int, answer: FetchResponse.PartitionData)]) async throws {
-        let logs = answers.compactMap { entry -> ByteSlice? in
+    private static func logs(in answers: Answers) -> [ByteSlice] {
+        answers.compactMap { entry -> ByteSlice? in
             guard case .bytes(let bytes) = entry.answer.records, !bytes.isEmpty else { return nil }
             return bytes
         }
+    }
+
+    private mutating func take(_ answers: Answers) async throws {
+        let logs = Self.logs(in: answers)
         if !logs.isEmpty { await self.beforeScan?() }
         self.scan.beginRound()
         let queued = self.leaders.now
