@@ -122,6 +122,11 @@ package struct ClientMetadata: Equatable, Sendable {
         if topic.topicId != .zero { self.names[topic.topicId] = name }
     }
 
+    mutating func forgetTopics(except kept: Set<String>) {
+        self.failures = self.failures.filter { kept.contains($0.key) }
+        for name in self.topics.keys.filter({ !kept.contains($0) }) { self.forget(name) }
+    }
+
     private mutating func forget(_ name: String) {
         guard let topic = self.topics.removeValue(forKey: name) else { return }
         self.names[topic.id] = nil

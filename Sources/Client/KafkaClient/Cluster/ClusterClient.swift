@@ -20,7 +20,7 @@ package final class ClusterClient: @unchecked Sendable {
     private let network: Network
     let notices: TroubleNotices
     package internal(set) var metadata = ClientMetadata()
-    private var tracked: [String] = []
+    private var tracked: Set<String> = []
     private weak var observer: (any ClusterObserver)?
     private var channels: [NodeID: BrokerChannel] = [:]
     private var anyBrokerChannel: AnyBrokerChannel?
@@ -64,9 +64,14 @@ package final class ClusterClient: @unchecked Sendable {
     /// Keeps the metadata of `topic` up to date from now on.
     package func track(_ topic: String) {
         self.loop.assertInEventLoop()
-        guard !self.tracked.contains(topic) else { return }
-        self.tracked.append(topic)
-        self.requestRefresh()
+        if self.tracked.insert(topic).inserted { self.requestRefresh() }
+    }
+
+    /// Stops tracking all other topics, and drops their metadata.
+    func forgetTopics(except kept: Set<String>) {
+        self.loop.assertInEventLoop()
+        self.tracked.formIntersection(kept)
+        self.metadata.forgetTopics(except: kept)
     }
 
     /// Closes all connections. Requests in flight fail. May be called on any thread.
@@ -191,7 +196,7 @@ package final class ClusterClient: @unchecked Sendable {
         guard !self.isClosed else { return }
         self.refresh.isUnderWay = true
         self.refresh.isWantedAgain = false
-        let request = MetadataRequest(describing: self.tracked)
+        let request = MetadataRequest(describing: self.tracked.sorted())
         self.anyBroker.ask(request, deadline: .distantFuture, attemptTimeout: Self.metadataTimeout) {
             [weak self] result in
             self?.refreshed(result)

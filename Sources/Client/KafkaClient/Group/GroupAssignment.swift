@@ -35,8 +35,11 @@ package struct GroupAssignment: Hashable, Sendable {
                 < ($1.instanceID == nil ? 1 : 0, $1.instanceID ?? $1.memberID)
         }
         var assignments = ordered.map { GroupAssignment(memberID: $0.memberID, partitions: []) }
-        for topic in Set(ordered.flatMap(\.topics)).sorted() {
-            let readers = ordered.indices.filter { ordered[$0].topics.contains(topic) }
+        var readersByTopic: [String: [Int]] = [:]
+        for (reader, subscriber) in ordered.enumerated() {
+            for topic in Set(subscriber.topics) { readersByTopic[topic, default: []].append(reader) }
+        }
+        for (topic, readers) in readersByTopic.sorted(by: { $0.key < $1.key }) {
             let (size, extra) = (partitionCounts[topic] ?? 0).quotientAndRemainder(dividingBy: readers.count)
             var next = 0
             for (place, reader) in readers.enumerated() {

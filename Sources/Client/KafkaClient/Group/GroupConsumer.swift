@@ -210,8 +210,8 @@ extension GroupConsumer {
                 self.handler?.noticed(.ended(error))
             case .findCoordinator: self.findCoordinator()
             case .countPartitions(let topics):
+                for topic in topics { self.cluster.track(topic) }
                 guard let counts = self.partitionCounts(topics) else {
-                    for topic in topics { self.cluster.track(topic) }
                     self.cluster.requestRefresh()
                     return self.wait(until: self.loop.now + .milliseconds(100))
                 }
@@ -315,16 +315,20 @@ extension GroupConsumer {
         request.memberId = self.membership.memberID
         request.protocolType = "consumer"
         request.protocols = [range]
-        self.ask(request, timeout: self.configuration.rebalanceTimeout + Self.answerMax) { member, response in
-            let isLeader = response.leader == response.memberId && !response.skipAssignment
-            let members = response.members.map {
-                GroupSubscriber(
-                    memberID: $0.memberId, instanceID: $0.groupInstanceId,
-                    topics: ConsumerProtocolSubscription.topics(in: $0.metadata) ?? [])
-            }
-            member.membership.joined(
-                response.errorCode, memberID: response.memberId, generation: response.generationId,
-                members: isLeader ? members : nil, now: member.loop.now)
+        self.ask(request, timeout: self.configuration.rebalanceTimeout + Self.answerMax) { $0.joined($1) }
+    }
+
+    private func joined(_ response: JoinGroupResponse) {
+        do throws(ClientError) {
+            let members = try response.subscribers(within: self.configuration)
+            // A leader would otherwise keep the topics of all members that the group has ever had.
+            let subscribed: [String] = (members ?? []).flatMap(\.topics)
+            self.cluster.forgetTopics(except: Set(subscribed).union(self.configuration.topics))
+            self.membership.joined(
+                response.errorCode, memberID: response.memberId, generation: response.generationId, members: members,
+                now: self.loop.now)
+        } catch {
+            self.membership.fail(error)
         }
     }
 

@@ -19,6 +19,10 @@ package struct GroupConsumerConfiguration: Sendable {
     package var retryBackoff = Interval.milliseconds(50)
     /// The timeout for the last commit and leaving the group.
     package var leaveMax = Interval.seconds(5)
+    /// As the group leader, the member fails if the encoded subscriptions of all members are larger.
+    package var groupSubscriptionBytesMax = Int.max
+    /// As the group leader, the member fails if the members subscribe to more different topics.
+    package var groupTopicsMax = Int.max
 
     package init(group: String, topics: [String]) {
         self.group = group

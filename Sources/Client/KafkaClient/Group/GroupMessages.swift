@@ -29,6 +29,34 @@ extension ConsumerProtocolSubscription {
     }
 }
 
+extension JoinGroupResponse {
+    /// The members that need an assignment; nil unless the receiver is the group leader.
+    ///
+    /// - Throws: `invalidArgument` if the subscriptions exceed the limits of `configuration`.
+    func subscribers(within configuration: GroupConsumerConfiguration) throws(ClientError) -> [GroupSubscriber]? {
+        guard self.leader == self.memberId, !self.skipAssignment else { return nil }
+        func excess(over limit: String) -> ClientError {
+            ClientError(.invalidArgument, "the subscriptions of the group have more than \(limit); split the group")
+        }
+        let size: Int = self.members.reduce(0) { $0 + $1.metadata.count }
+        guard size <= configuration.groupSubscriptionBytesMax else {
+            throw excess(over: "\(configuration.groupSubscriptionBytesMax) bytes")
+        }
+        var topics: Set<String> = []
+        var subscribers: [GroupSubscriber] = []
+        for member in self.members {
+            let names = ConsumerProtocolSubscription.topics(in: member.metadata) ?? []
+            topics.formUnion(names)
+            guard topics.count <= configuration.groupTopicsMax else {
+                throw excess(over: "\(configuration.groupTopicsMax) topics")
+            }
+            subscribers.append(
+                GroupSubscriber(memberID: member.memberId, instanceID: member.groupInstanceId, topics: names))
+        }
+        return subscribers
+    }
+}
+
 extension ConsumerProtocolAssignment {
     init(_ partitions: [ApusCore.TopicPartition]) {
         self.init()

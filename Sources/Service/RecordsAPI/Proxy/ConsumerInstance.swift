@@ -27,10 +27,20 @@ final class ConsumerInstance: Sendable {
         case topics([String])
         case pattern(RegularExpression)
         case partitions([TopicPartition])
+
+        func mayBecome(_ next: Source) -> Bool {
+            switch (self, next) {
+            case (.nothing, _), (_, .nothing), (.topics, .topics), (.pattern, .pattern), (.partitions, .partitions):
+                true
+            default: false
+            }
+        }
     }
 
     private struct State {
         var source = Source.nothing
+        /// What the instance holds of the `SubscriptionBudget`.
+        var subscriptionSize = 0
         var member: InstanceMember?
         /// Of the member's assignment that `positions` has.
         var assignment = 0
@@ -46,15 +56,19 @@ final class ConsumerInstance: Sendable {
 
     let group: String
     let settings: Settings
+    let account: Account
     private let clients: ServiceClients
+    private let budget: SubscriptionBudget
     private let state = Mutex(State())
 
     static let topicsMax = 1000
 
-    init(group: String, _ settings: Settings, clients: ServiceClients) {
+    init(group: String, _ settings: Settings, account: Account, clients: ServiceClients, budget: SubscriptionBudget) {
         self.group = group
         self.settings = settings
+        self.account = account
         self.clients = clients
+        self.budget = budget
     }
 
     /// The subscribed topics.
@@ -69,27 +83,32 @@ final class ConsumerInstance: Sendable {
 
     // MARK: - What it reads
 
-    /// - Throws: 409 if the instance reads from another kind of source.
+    /// - Throws: 409 if the instance reads from another kind of source, and 422 or 429 for too many topics. The
+    ///   instance then keeps its source.
     func read(from source: Source, _ call: Call) async throws(APIError) {
         await self.commitIfAlone(call)
-        try self.state.withLock { state throws(APIError) in
-            switch (state.source, source) {
-            case (.nothing, _), (_, .nothing), (.topics, .topics), (.pattern, .pattern), (.partitions, .partitions):
-                break
-            default:
-                throw APIError(
-                    status: 409, code: 40903,
-                    "An instance has either topics, a pattern or assignments. Delete its subscription first.")
-            }
-            state.source = source
-        }
-        try await self.rejoinIfNeeded(call)
+        try await self.follow(source, call)
     }
 
     /// Follows the topics that match the pattern. After a failure of the member, it throws once, and the next call joins again.
     func rejoinIfNeeded(_ call: Call) async throws(APIError) {
+        try await self.follow(nil, call)
+    }
+
+    /// - Parameter newSource: nil to keep the source.
+    private func follow(_ newSource: Source?, _ call: Call) async throws(APIError) {
         let (former, failure) = try self.state.withLock { state throws(APIError) -> (InstanceMember?, ClientError?) in
-            let topics = state.isClosed ? [] : try Self.topics(of: state.source, call)
+            let source = newSource ?? state.source
+            guard state.source.mayBecome(source) else {
+                throw APIError(
+                    status: 409, code: 40903,
+                    "An instance has either topics, a pattern or assignments. Delete its subscription first.")
+            }
+            let topics = state.isClosed ? [] : try Self.topics(of: source, call)
+            let size = SubscriptionBudget.size(of: topics)
+            try self.budget.resize(from: state.subscriptionSize, to: size, for: self.account)
+            state.subscriptionSize = size
+            state.source = source
             let failure = state.member?.standing.failure
             let hasChanged = topics != state.member?.topics ?? [] || failure != nil
             let former = hasChanged ? state.member.take() : nil
@@ -131,6 +150,7 @@ final class ConsumerInstance: Sendable {
         let member = self.state.withLock { state in
             state.isClosed = true
             state.source = .nothing
+            self.budget.release(exchange(&state.subscriptionSize, with: 0), for: self.account)
             state.positions.assign([], keepsPositions: false)
             return state.member.take()
         }

@@ -26,7 +26,6 @@ package final class ConsumerInstances: NodeComponent {
 
     private struct Entry {
         let instance: ConsumerInstance
-        let account: Account
         var usedAt: Instant
         var requestCount = 0
     }
@@ -41,6 +40,7 @@ package final class ConsumerInstances: NodeComponent {
     private let clients: ServiceClients
     private let control: EventLoop
     private let idleMax: Interval
+    private let subscriptions = SubscriptionBudget()
     private let state: Mutex<State>
 
     /// - Parameters:
@@ -60,9 +60,9 @@ package final class ConsumerInstances: NodeComponent {
 
     func create(_ name: Name, _ settings: ConsumerInstance.Settings, _ call: Call) throws(APIError) {
         let account = call.caller.account
-        let entry = Entry(
-            instance: ConsumerInstance(group: name.group.text, settings, clients: self.clients), account: account,
-            usedAt: call.admin.cluster.now)
+        let instance = ConsumerInstance(
+            group: name.group.text, settings, account: account, clients: self.clients, budget: self.subscriptions)
+        let entry = Entry(instance: instance, usedAt: call.admin.cluster.now)
         let startsSweeps = try self.state.withLock { state throws(APIError) in
             guard !state.isShuttingDown else { throw .unavailable("This broker is shutting down. Use another one.") }
             guard state.entries[name] == nil else {
@@ -116,7 +116,7 @@ package final class ConsumerInstances: NodeComponent {
 
     private static func remove(_ name: Name, from state: inout State) -> ConsumerInstance? {
         guard let entry = state.entries.removeValue(forKey: name) else { return nil }
-        state.places.add(-1, for: entry.account)
+        state.places.add(-1, for: entry.instance.account)
         return entry.instance
     }
 

@@ -29,6 +29,11 @@ final class InstanceMember: GroupConsumerHandler {
     private let topicID: @Sendable (String) -> TopicID?
     private let state = Mutex(State())
 
+    /// A group leader assigns on the loop that all accounts share, also for members that are not on this broker.
+    private static let groupSubscriptionBytesMax = 4 << 20
+    /// A group leader asks for all topics in one Metadata request, which it repeats until a response arrives in time.
+    private static let groupTopicsMax = 10_000
+
     /// Joins the group. `leave` must follow.
     ///
     /// - Parameters:
@@ -40,9 +45,10 @@ final class InstanceMember: GroupConsumerHandler {
         self.topicID = topicID
         self.topics = topics
         self.cluster = cluster
-        let consumer = GroupConsumer(
-            GroupConsumerConfiguration(group: group, topics: topics), coordination: cluster, fetching: nil,
-            handler: self)
+        var configuration = GroupConsumerConfiguration(group: group, topics: topics)
+        configuration.groupSubscriptionBytesMax = Self.groupSubscriptionBytesMax
+        configuration.groupTopicsMax = Self.groupTopicsMax
+        let consumer = GroupConsumer(configuration, coordination: cluster, fetching: nil, handler: self)
         self.state.withLock { $0.consumer = consumer }
         cluster.loop.execute { consumer.start() }
     }
