@@ -13,6 +13,7 @@ from confluent_kafka import Consumer
 from records import produce, read_to_end
 from registries import avro, compact, json_schema, new_topic, referring, registry_node
 from single_node import serving
+from stores import Gate
 
 pytestmark = pytest.mark.http
 
@@ -68,6 +69,7 @@ def test_the_commands_register_check_show_list_and_delete(node, tmp_path):
         "The schema is version 1 of a/b-value, with id 1.\n"
     assert shell.json("schemas check a/b-value --file -", input=TWO["schema"])["is_compatible"]
     breaking = avro("Order", amount="int")["schema"]
+    assert "'a/b-valeu' does not exist" in shell.run("schemas check a/b-valeu --file -", input=breaking).stdout
     assert "amount" in shell.run("schemas check a/b-value --file -", input=breaking, code=1).stdout
     assert "Invalid schema" in shell.error("schemas check a/b-value --file -", input="{", code=1)
     assert "amount" in shell.error("schemas register a/b-value --file -", input=breaking)
@@ -193,6 +195,15 @@ def test_another_registry_is_imported_through_its_api(node, other):
     assert [imported(node, "--from-url", f"http://127.0.0.1:{other.registry.port}/") for _ in range(2)] == [(7, 2), (0, 0)]
     assert content(node) == content(other)
     assert node.registry.register("new", avro("New")) == 8
+
+
+def test_an_import_from_a_wrong_server_names_the_remedy(node):
+    with Gate() as mock:
+        for status, body, remedy in [(200, b"<html>", "--from-url"), (200, b"{}", "--from-url"), (404, b"", "--from-url"),
+                                     (405, b"", "--from-url"), (401, b"", "--login-file"), (503, b"", "try again")]:
+            mock.rule = lambda request, response=(status, body, {}): response
+            told = node.shell.error(f"schemas import --from-url {mock.url}")
+            assert mock.url in told and remedy in told
 
 
 def test_another_registry_is_reached_through_the_proxy_of_the_environment(node, monkeypatch):

@@ -100,9 +100,11 @@ enum SchemaTransfer {
     }
 
     private static func read(url: String, _ parsed: ParsedCommand) throws -> ForeignLog {
-        guard let address = WebAddress(url) else {
-            throw parsed.invalid("--from-url", "a URL such as http://localhost:8081")
+        guard let address = WebAddress(url), !url.contains("?"), !url.contains("#") else {
+            throw parsed.invalid("--from-url", "a URL without a query, such as http://localhost:8081")
         }
+        // Errors name only the origin, because the rest of the URL may have a password.
+        let urlRemedy = "give --from-url the schema.registry.url of your clients"
         let login = try parsed.value("--login-file").map { try AdminInput.text(of: $0).trimmed }
         /// Nil for 404.
         func get(_ path: String) throws -> ExactJSON? {
@@ -122,12 +124,22 @@ enum SchemaTransfer {
                 throw CommandFailure("cannot read the registry of --from-url: \(error.reason)\(remedy)")
             }
             guard response.status == 200 || response.status == 404 else {
-                throw CommandFailure("the other registry answers \(path) with status \(response.status)")
+                let remedy =
+                    switch response.status {
+                    case 401, 403: "give --login-file a user who may read all subjects"
+                    case 429, 500...: "try again later"
+                    default: urlRemedy
+                    }
+                throw CommandFailure("\(address.origin) answers \(path) with status \(response.status); \(remedy)")
             }
-            return response.status == 404 ? nil : try ExactJSON(response.body.array, else: .invalidData)
+            do {
+                return response.status == 404 ? nil : try ExactJSON(response.body.array, else: .invalidData)
+            } catch {
+                throw CommandFailure("\(address.origin) does not answer \(path) as a registry: \(error); \(urlRemedy)")
+            }
         }
         guard let subjects = try get("/subjects?deleted=true")?.elements?.compactMap(\.string) else {
-            throw CommandFailure("\(url) is not a schema registry: it has no list at /subjects")
+            throw CommandFailure("\(address.origin) has no list of a registry at /subjects; \(urlRemedy)")
         }
         var log = ForeignLog()
         log.configure(Subject(name: ""), try get("/config"))

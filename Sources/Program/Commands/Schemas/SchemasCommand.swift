@@ -146,10 +146,23 @@ enum SchemasCommand {
         let body = try self.body(parsed)
         let path =
             "/compatibility\(self.path(parsed))/versions?verbose=true&warnings=true&normalize=\(parsed.has("--normalize"))"
-        let json = try RegistryCall.run(parsed) { try await $0.json("POST", path, body) }
+        let versions = "\(self.path(parsed))/versions"
+        let (json, exists) = try RegistryCall.run(parsed) { call -> (ExactJSON, Bool) in
+            let json = try await call.json("POST", path, body)
+            do {
+                _ = try await call.json("GET", versions)
+                return (json, true)
+            } catch let refusal as RegistryCall.Refusal where refusal.status == 404 {
+                return (json, false)
+            }
+        }
+        let verdict =
+            exists
+            ? "The schema is compatible."
+            : "The subject '\(parsed.operands[0])' does not exist, so the schema was compared with no version."
         let reasons = (json["messages"]?.elements ?? []).compactMap(\.string)
         let warnings = (json["warnings"]?.elements ?? []).compactMap(\.string).map { "Warning: \($0)" }
-        self.finish(json, (reasons.isEmpty ? ["The schema is compatible."] : reasons) + warnings, parsed, terminal)
+        self.finish(json, (reasons.isEmpty ? [verdict] : reasons) + warnings, parsed, terminal)
         return reasons.isEmpty ? 0 : 1
     }
 
