@@ -1,5 +1,5 @@
-"""A secret is planted in files, configs and the resources of another account. The files are damaged as editors and templates
-damage them. No response, output or log may show the secret."""
+"""A secret is planted in files, arguments, configs and the resources of another account. The files are damaged as editors and
+templates damage them. No response, output or log may show the secret."""
 
 import base64
 import re
@@ -51,9 +51,9 @@ def damaged_bytes(data):
             data.decode("latin-1").encode(), base64.b64encode(data), SECRET.encode(), SECRET.encode() + data, data + SECRET.encode()]
 
 
-def output(*words, **variables):
-    done = subprocess.run(words, capture_output=True, env=sealed(**variables), timeout=60 * PATIENCE, check=False)
-    assert done.returncode in (0, 1), done
+def output(*words, codes=(0, 1), **variables):
+    done = subprocess.run(words, input=b"", capture_output=True, env=sealed(**variables), timeout=60 * PATIENCE, check=False)
+    assert done.returncode in codes, done
     return (done.stdout + done.stderr).decode(errors="replace")
 
 
@@ -119,6 +119,44 @@ def test_a_damaged_client_file_shows_no_secret(apus, source, target, kind):
         assert f"{mirror.file.name}:1: " in told, "the joined lines were not noticed"
         assert f"{mirror.file.name}:{len(lines) + 1}: security.protocol is invalid" in told
     assert_hidden(target.node.log + (source.node.folder / "server.log").read_text())
+
+
+def test_a_mistyped_config_argument_shows_no_secret(apus, source):
+    server, key = f"-b 127.0.0.1:{source.port}", "ssl.key.password"
+    login = "--command-property security.protocol=SASL_PLAINTEXT"
+    source.shell.run("topics create -t arguments")
+    commands = {
+        f"topics list {server} {login} --command-property": "sasl.mechanism=PLAIN",
+        f"produce -t arguments {server} --producer-property": "acks=1",
+        f"produce -t arguments {server} --property": "parse.key=true",
+        f"consume -t arguments -e {server} --consumer-property": "isolation.level=read_committed",
+        f"consume -t arguments -e {server} --property": "print.key=true",
+        f"topics create -t other {server} --config": "retention.ms=1",
+        f"configs set --topic arguments {server}": "cleanup.policy=delete",
+        f"configs set --broker-defaults {server} --add-config": "log.retention.ms=1",
+        f"server --check {source.node.folder}/server.properties --override": "num.partitions=1",
+    }
+    for command, config in commands.items():
+        texts = [f"{key} {SECRET}", f"{key}:{SECRET}", f"{key} {SECRET}==", f"{key}:{SECRET}==", f"={SECRET}", f"{config} {key}={SECRET}"]
+        for words in [*([text] for text in texts), [key, SECRET], [f"{key}={HEAD}", TAIL], [f"--option {key} {SECRET}"]]:
+            told = output(apus, *command.split(), *words, codes=(0, 1, 2))
+            assert_hidden(told, (command, words))
+            assert "--override" in command or "--override" not in told
+
+
+def test_a_mistyped_login_argument_shows_no_secret(apus, source):
+    server = f"-b 127.0.0.1:{source.port}"
+    with Gate() as mock:
+        mock.rule = lambda request: (404, b"", {})
+        login = f"alice:{SECRET}@127.0.0.1:{mock.server_port}"
+        for url in login, f"htp://{login}", f"http://{login}", f"{mock.url}/?key={SECRET}", f"{mock.url}/{SECRET}":
+            for command in (f"schemas import {server} --from-url", f"schemas import {server}", "topics list -b",
+                            f"alerts receivers add ops {server} --url"):
+                assert_hidden(output(apus, *command.split(), url, codes=(1, 2)), (command, url))
+    storage = ["storage", "format", "-t", "A" * 21 + "Q", "-c", source.node.folder / "server.properties", "--add-scram"]
+    for text in f"SCRAM-SHA-256=[name=a,iterations=4096 password={SECRET}]", f"SCRAM-SHA-256=[name=a,password={HEAD} {TAIL}":
+        for words in [text], text.split():
+            assert_hidden(output(apus, *storage, *words, codes=(1, 2)), words)
 
 
 def test_a_running_mirror_names_only_the_damaged_line(source, target):

@@ -114,12 +114,13 @@ package struct ClientProperties {
     /// Quotes the value only if the user has typed it as an argument, because files have secrets.
     private func invalid(_ key: String, _ expected: String) -> CommandFailure {
         let isArgument = self.properties[key].map { $0.origin == .commandLine && $0.unresolved.isEmpty } ?? false
-        let shown = isArgument ? self[key] : nil
+        let shown = isArgument ? self[key]?.quotable : nil
         return CommandFailure("\(self.label(of: key)) is \(shown ?? "invalid"); expected \(expected)")
     }
 
-    /// How an error names a config: with its file and, if known, its line.
+    /// How an error names a config: with its file and, if known, its line. An argument has no file.
     package func label(of key: String) -> String {
+        if self.properties[key]?.origin == .commandLine { return key }
         guard let origin = self.properties[key]?.origin, case .file = origin else { return "\(self.file): \(key)" }
         return "\(origin): \(key)"
     }

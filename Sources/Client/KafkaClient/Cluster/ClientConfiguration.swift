@@ -62,8 +62,8 @@ package struct BootstrapServer: Hashable, Sendable, CustomStringConvertible {
             while trimmed.last?.isWhitespace == true { trimmed.removeLast() }
             if trimmed.isEmpty { continue }
             if let scheme = trimmed.firstRange(of: "://") { trimmed = trimmed[scheme.upperBound...] }
-            // Such an entry is not an address. It is not quoted, because it may contain a login or another config.
-            if trimmed.contains(where: { $0.isWhitespace || $0 == "@" || $0 == "=" }) {
+            // Such an entry is not an address. It is not quoted, because it may contain a login, a token or another config.
+            if trimmed.contains(where: { $0.isWhitespace || "@=/".contains($0) }) {
                 let error = ClientError(.invalidArgument, "a bootstrap server is not in the format host:port")
                 guard UInt16(trimmed.split(separator: ":").last ?? "") != nil else { throw error }
                 // Like any host that cannot be resolved, it leaves the other servers usable.

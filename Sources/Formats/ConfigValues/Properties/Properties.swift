@@ -21,13 +21,12 @@ package struct Properties: Hashable, Sendable {
 
     /// Sets `key=value` from the command line.
     ///
-    /// - Throws: `ConfigurationError` if there is no `=` or no key.
+    /// - Throws: `ConfigurationError` if there is no `=` or no key. The error does not quote the text, which may be secret.
     package mutating func override(_ assignment: String) throws(ConfigurationError) {
         guard let equals = assignment.firstIndex(of: "="), equals != assignment.startIndex else {
-            throw ConfigurationError(
-                .malformedOverride, "--override requires key=value, not '\(assignment)'")
+            throw ConfigurationError(.malformedOverride, "each config on the command line must have the form NAME=VALUE")
         }
-        let key = assignment[..<equals].filter { $0 != " " && $0 != "\t" }
+        let key = assignment[..<equals].split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let value = String(assignment[assignment.index(after: equals)...])
         self.set(Property(key: key, value: value, origin: .commandLine))
     }
@@ -75,7 +74,7 @@ package struct Property: Hashable, Sendable {
 package enum PropertyOrigin: Hashable, Sendable, CustomStringConvertible {
     /// Line `line`, counted from 1, of `file`.
     case file(String, line: Int)
-    /// `--override` on the command line.
+    /// An argument, such as the value of `--override` or `--command-property`.
     case commandLine
     /// A variable of the environment.
     case variable(String)
@@ -85,7 +84,7 @@ package enum PropertyOrigin: Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .file(let file, let line): "\(file):\(line)"
-        case .commandLine: "--override"
+        case .commandLine: "command line"
         case .variable(let name): name
         case .imageDefault: "default of --from-environment"
         }

@@ -1,14 +1,18 @@
 extension Properties {
-    /// Refuses a value that contains the assignment of a secret, as after the loss of a line break.
+    /// Refuses a key or value that contains the assignment of a secret, as after the loss of a line break.
     ///
     /// Hosts, paths and ids appear in errors, logs and requests. This check keeps secrets out of all such values.
     ///
     /// - Throws: `invalidValue`, with the origin of the property and none of its text.
     package func requireSeparateSecrets() throws(ConfigurationError) {
+        if let misspelt = self.effective.first(where: { Property.assignsSecret($0.key) }) {
+            throw ConfigurationError(.invalidValue, "\(misspelt.origin): a secret config must have the form NAME=VALUE")
+        }
         guard let joined = self.effective.first(where: \.enclosesSecret) else { return }
+        let place = joined.origin == .commandLine ? "in its own argument" : "on its own line"
         throw ConfigurationError(
             .invalidValue,
-            "\(joined.origin): the value contains another config, which is secret; put each config on its own line")
+            "\(joined.origin): the value contains another config, which is secret; put each config \(place)")
     }
 }
 
@@ -30,7 +34,7 @@ extension Property {
 
     /// The values of secret configs and of other programs' configs appear nowhere, so they may contain anything.
     private var mayBeShown: Bool {
-        if Self.shownClientKeys.contains(self.key) { return true }
+        if Self.shownClientKeys.contains(self.key) || ConfigTable.topic[self.key] != nil { return true }
         return BrokerConfigurationCheck.isKnown(self.key) && !Self.endsWithSecretName(self.key[...])
     }
 
@@ -39,7 +43,11 @@ extension Property {
         // The secrets of other programs count only before '=', because hosts and users can have such names too.
         let compact: String = self.value.filter { !$0.isWhitespace }
         if compact.contains(".password=") || compact.contains(".client.secret=") { return true }
-        let words = self.value.split { $0 == "=" || $0 == ":" || $0.isWhitespace }
+        return Self.assignsSecret(self.value)
+    }
+
+    fileprivate static func assignsSecret(_ text: String) -> Bool {
+        let words = text.split { $0 == "=" || $0 == ":" || $0.isWhitespace }
         // The last word has no value.
         return words.dropLast().contains(where: Self.endsWithSecretName)
     }

@@ -1,5 +1,6 @@
 import ApusCore
 package import CommandLineArguments
+import Configuration
 
 /// Configs as users write them on a command line: `retention.ms=7d`, or Kafka's `a=1,b=[x,y]`.
 package enum ConfigText {
@@ -41,7 +42,14 @@ package enum ConfigText {
     package static func pair(_ text: String) throws(CommandFailure) -> (name: String, value: String)? {
         guard let equals = text.firstIndex(of: "=") else { return nil }
         let name = text[..<equals].trimmed
-        return name.isEmpty ? nil : (name, try self.value(String(text[text.index(after: equals)...]), of: name))
+        guard !name.isEmpty else { return nil }
+        let value = String(text[text.index(after: equals)...])
+        do throws(ConfigurationError) {
+            try Properties([Property(key: name, value: value, origin: .commandLine)]).requireSeparateSecrets()
+        } catch {
+            throw CommandFailure("\(error)")
+        }
+        return (name, try self.value(value, of: name))
     }
 
     /// The `NAME=VALUE` entries of Kafka's `a=1,b=[x,y]`. Brackets protect commas, and are removed.

@@ -12,7 +12,7 @@ enum ScramCredentialOption {
         let sides = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         guard sides.count == 2 else { throw CommandFailure("Failed to find equals sign in SCRAM argument") }
         guard let function = Mechanism(rawValue: String(sides[0]))?.scram else {
-            throw CommandFailure("The add-scram mechanism \(sides[0]) is not supported.")
+            throw CommandFailure("The add-scram mechanism \(String(sides[0]).quotable) is not supported.")
         }
         guard sides[1].hasPrefix("[") else { throw CommandFailure("Expected configuration string to start with [") }
         guard sides[1].hasSuffix("]"), sides[1].count >= 2 else {
@@ -59,7 +59,7 @@ enum ScramCredentialOption {
             return salt
         }
         let count = values.removeValue(forKey: "iterations") ?? "\(ScramCredential.iterationsMin)"
-        guard let iterations = Int32(count) else { throw CommandFailure("Failed to parse iterations count: \(count)") }
+        guard let iterations = Int32(count) else { throw CommandFailure("Failed to parse iterations count: \(count.quotable)") }
         guard iterations >= ScramCredential.iterationsMin else {
             throw CommandFailure("The 'iterations' value must be >= \(ScramCredential.iterationsMin) for add-scram")
         }

@@ -24,7 +24,7 @@ package struct RecordFormat: Hashable, Sendable {
         for property in properties {
             let parts = property.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             guard parts.count == 2 else {
-                throw CommandFailure("--property \(property) is not in the format NAME=VALUE")
+                throw CommandFailure("--property \(property.quotable) is not in the format NAME=VALUE")
             }
             let isTrue = parts[1].trimmed.lowercased() == "true"
             switch parts[0] {
@@ -39,7 +39,7 @@ package struct RecordFormat: Hashable, Sendable {
             case "headers.separator": self.headerSeparator = parts[1]
             case "null.literal": self.nullLiteral = parts[1]
             default:
-                throw CommandFailure("--property \(parts[0]) is unknown; 'apus consume --help' lists the properties")
+                throw CommandFailure("--property \(parts[0].quotable) is unknown; 'apus consume --help' lists the properties")
             }
         }
     }

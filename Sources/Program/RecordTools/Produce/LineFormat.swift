@@ -34,7 +34,7 @@ package struct LineFormat: Equatable, Sendable {
         for property in properties {
             let parts = property.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             guard parts.count == 2 else {
-                throw CommandFailure("--property \(property) is not in the format NAME=VALUE")
+                throw CommandFailure("--property \(property.quotable) is not in the format NAME=VALUE")
             }
             let bytes = Array(parts[1].utf8)
             let isTrue = parts[1].lowercased() == "true"
@@ -47,7 +47,7 @@ package struct LineFormat: Equatable, Sendable {
             case "headers.delimiter": self.headersDelimiter = try Self.separator(bytes, parts[0])
             case "headers.separator": self.headersSeparator = try Self.separator(bytes, parts[0])
             case "headers.key.separator": self.headerKeySeparator = try Self.separator(bytes, parts[0])
-            default: throw CommandFailure("--property \(parts[0]) is unknown")
+            default: throw CommandFailure("--property \(parts[0].quotable) is unknown")
             }
         }
     }

@@ -57,6 +57,12 @@ package struct OptionDeclaration: Hashable, Sendable {
     /// The unit of a value that is named `MS`, `SECONDS`, `BYTES` or `BYTES_PER_SECOND`.
     var unit: QuantityUnit? { self.value.flatMap { QuantityUnit(valueName: $0) } }
 
+    /// Whether the value may be a password, or a config or URL that contains a password.
+    var mayHaveSecret: Bool {
+        ["--password", "--secret", "--add-config"].contains(self.name)
+            || ["NAME=VALUE", "KEY=VALUE", "CREDENTIAL", "URL", "STORE"].contains(self.value ?? "")
+    }
+
     /// `-c, --config FILE`
     var title: String {
         let names = self.short.map { "\($0), \(self.name)" } ?? "    \(self.name)"

@@ -130,7 +130,7 @@ package struct CommandParser: Sendable {
             }
             value = choice
         }
-        parsed.add(value, to: option.name, unit: option.unit)
+        parsed.add(value, to: option)
     }
 
     private func add(
@@ -139,7 +139,10 @@ package struct CommandParser: Sendable {
         let count = parsed.operands.count
         let takesMore = count < command.operands.count || command.operands.last?.isRepeated == true
         guard takesMore else {
-            throw CommandLineError(.unexpectedOperand, self.names(parsed.path), "unexpected argument '\(operand)'")
+            // The shell may have split a secret from its option.
+            let place = parsed.secretOptions.last.map { "after \($0); put a value with spaces in quotes" }
+            let shown = place ?? "'\(operand.quotable)'"
+            throw CommandLineError(.unexpectedOperand, self.names(parsed.path), "unexpected argument \(shown)")
         }
         parsed.add(operand: operand)
     }
@@ -167,7 +170,7 @@ package struct CommandParser: Sendable {
         let hint = NearestName.of(name, among: known).map { "did you mean '\($0)'?" }
         return CommandLineError(
             .unknownCommand, self.names(path),
-            "'\(name)' is not a command; \(hint ?? "expected one of \(known.joined(separator: ", "))")")
+            "'\(name.quotable)' is not a command; \(hint ?? "expected one of \(known.joined(separator: ", "))")")
     }
 
     private func unknownOption(
@@ -177,7 +180,7 @@ package struct CommandParser: Sendable {
         let suspects = command.commands.isEmpty ? [name] : [name] + arguments.filter { $0.hasPrefix("--") }
         if let refusal = suspects.lazy.compactMap({ self.refusal(of: $0, path: path) }).first { return refusal }
         let hint = NearestName.of(name, among: command.allOptions.map(\.name)).map { "; did you mean \($0)?" } ?? ""
-        return CommandLineError(.unknownOption, self.names(path), "\(name) is not a known option\(hint)")
+        return CommandLineError(.unknownOption, self.names(path), "\(name.quotable) is not a known option\(hint)")
     }
 
     private func names(_ path: [String]) -> [String] { [self.program.name] + path }

@@ -8,6 +8,8 @@ package struct ParsedCommand: Hashable, Sendable {
     private var values: [String: [String]] = [:]
     private var units: [String: QuantityUnit] = [:]
     private var flags: Set<String> = []
+    /// The given options whose values no error may quote.
+    private(set) var secretOptions: [String] = []
     /// The positional arguments.
     package private(set) var operands: [String] = []
 
@@ -77,14 +79,14 @@ package struct ParsedCommand: Hashable, Sendable {
 
     /// Creates the error for an invalid value. The message ends with `expected`.
     package func invalid(_ option: String, _ expected: String) -> CommandLineError {
-        CommandLineError(
-            .invalidValue, [self.program] + self.path,
-            "\(option) \(self.value(option) ?? ""): expected \(expected)")
+        let shown = self.secretOptions.contains(option) ? option : "\(option) \(self.value(option) ?? "")"
+        return self.misuse("\(shown): expected \(expected)")
     }
 
-    mutating func add(_ value: String, to option: String, unit: QuantityUnit? = nil) {
-        self.values[option, default: []].append(value)
-        self.units[option] = unit
+    mutating func add(_ value: String, to option: OptionDeclaration) {
+        self.values[option.name, default: []].append(value)
+        self.units[option.name] = option.unit
+        if option.mayHaveSecret { self.secretOptions.append(option.name) }
     }
 
     mutating func add(flag: String) {
