@@ -24,7 +24,8 @@ package struct Properties: Hashable, Sendable {
     /// - Throws: `ConfigurationError` if there is no `=` or no key. The error does not quote the text, which may be secret.
     package mutating func override(_ assignment: String) throws(ConfigurationError) {
         guard let equals = assignment.firstIndex(of: "="), equals != assignment.startIndex else {
-            throw ConfigurationError(.malformedOverride, "each config on the command line must have the form NAME=VALUE")
+            throw ConfigurationError(
+                .malformedOverride, "each config on the command line must have the form NAME=VALUE")
         }
         let key = assignment[..<equals].split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let value = String(assignment[assignment.index(after: equals)...])

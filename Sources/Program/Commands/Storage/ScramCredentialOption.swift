@@ -59,7 +59,9 @@ enum ScramCredentialOption {
             return salt
         }
         let count = values.removeValue(forKey: "iterations") ?? "\(ScramCredential.iterationsMin)"
-        guard let iterations = Int32(count) else { throw CommandFailure("Failed to parse iterations count: \(count.quotable)") }
+        guard let iterations = Int32(count) else {
+            throw CommandFailure("Failed to parse iterations count: \(count.quotable)")
+        }
         guard iterations >= ScramCredential.iterationsMin else {
             throw CommandFailure("The 'iterations' value must be >= \(ScramCredential.iterationsMin) for add-scram")
         }

@@ -39,7 +39,8 @@ package struct RecordFormat: Hashable, Sendable {
             case "headers.separator": self.headerSeparator = parts[1]
             case "null.literal": self.nullLiteral = parts[1]
             default:
-                throw CommandFailure("--property \(parts[0].quotable) is unknown; 'apus consume --help' lists the properties")
+                throw CommandFailure(
+                    "--property \(parts[0].quotable) is unknown; 'apus consume --help' lists the properties")
             }
         }
     }

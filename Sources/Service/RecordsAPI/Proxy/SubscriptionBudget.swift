@@ -24,7 +24,8 @@ final class SubscriptionBudget: Sendable {
         guard self.bytes.withLock({ $0.take(size - former, for: account) }) else {
             throw APIError(
                 status: 429,
-                "Your account has its share of this broker's subscriptions. Subscribe to fewer topics, or delete instances.")
+                "Your account has its share of this broker's subscriptions. Subscribe to fewer topics, or delete instances."
+            )
         }
     }
 
