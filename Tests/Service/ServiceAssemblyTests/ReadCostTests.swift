@@ -48,6 +48,21 @@ struct ReadCostTests {
         }
     }
 
+    @Test("a search that has used up its time in line scans more than one record")
+    func lateSearch() throws {
+        try APICluster.run(["apus.failover.silence.ms": "0"]) { api in
+            try api.createTopic("t")
+            try api.produce(["a", "b", "a"], at: [0, 1, 2], to: "t")
+            api.pass(.milliseconds(100))
+            let release = api.cluster.node(1).machine.hangDisk(withWrites: false)
+            let search = api.open("GET records?topic=t&regex=a")
+            api.pass(.seconds(3))
+            #expect(search.status == 0)
+            release()
+            try api.expect(search, "200 records.offset=[0,2]")
+        }
+    }
+
     @Test("compressed records are read on other threads, and a few uncompressed records are not")
     func compressedRecords() throws {
         try APICluster.run(["apus.failover.silence.ms": "0"]) { api in

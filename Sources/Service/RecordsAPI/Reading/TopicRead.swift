@@ -32,6 +32,8 @@ struct TopicRead {
     private var timeInLine = Interval.zero
 
     static let scanTimeMax = Interval.seconds(2)
+    /// A search that has made no progress yet may scan for this long, even if it has used up its time in line.
+    private static let scanTimeMin = Interval.milliseconds(100)
     /// A leader that takes longer counts as failed. It also ends a read that makes no progress.
     static let timeout = Interval.seconds(5)
     /// How long errors are retried that a change of the leader causes.
@@ -247,7 +249,13 @@ struct TopicRead {
         let work: @Sendable () -> (BatchScan, [PartitionReader], Interval) = { [scan, readers, leaders, timeInLine] in
             let waited: Interval = leaders.now - queued
             var (scan, readers, scratch) = (scan, readers, CompressionScratch())
+            let isLate = scan.isLate
+            if scan.filter.isSelective, !scan.hasProgressed {
+                let earliestEnd: Instant = leaders.now + Self.scanTimeMin
+                scan.isLate = { isLate() && leaders.now >= earliestEnd }
+            }
             for (index, answer) in answers { readers[index].take(answer, &scan, scratch) }
+            scan.isLate = isLate
             return (scan, readers, timeInLine + waited)
         }
         (self.scan, self.readers, self.timeInLine) = self.scan.isCheap(logs) ? work() : try await self.compute(work)
