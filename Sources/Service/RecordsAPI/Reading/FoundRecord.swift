@@ -55,9 +55,11 @@ package struct FoundRecord: Sendable {
     /// An empty header takes two bytes in a batch and a hundred here.
     private static let headersMax = 10_000
 
-    /// - Parameter copies: whether the bytes are copied, so that a rare match does not keep its whole response alive.
-    init(_ record: Record, partition: PartitionIndex, epoch: LeaderEpoch, form: Form, copies: Bool) {
-        func kept(_ slice: ByteSlice) -> ByteSlice { copies ? slice.withUnsafeBytes { ByteSlice(copying: $0) } : slice }
+    /// Copies the bytes. A slice would keep a whole response or decompressed batch alive after its scan.
+    init(_ record: Record, partition: PartitionIndex, epoch: LeaderEpoch, form: Form) {
+        func kept(_ slice: ByteSlice) -> ByteSlice {
+            slice.isEmpty ? ByteSlice.empty : slice.withUnsafeBytes { ByteSlice(copying: $0) }
+        }
         func bytes(_ slice: ByteSlice) -> Bytes {
             Bytes(shown: kept(slice[0..<min(slice.count, form.bytesMax)]), size: slice.count, isBase64: form.isBase64)
         }
@@ -70,8 +72,8 @@ package struct FoundRecord: Sendable {
         if form.keepsKeys || isKeptEnvelope(record.key) { self.key?.whole = record.key.map(kept) }
         if form.keepsValues || isKeptEnvelope(record.value) { self.value?.whole = record.value.map(kept) }
         if form.decodes {
-            self.key?.frame = record.frame(isKey: true).map { copies ? $0.copied : $0 }
-            self.value?.frame = record.frame(isKey: false).map { copies ? $0.copied : $0 }
+            self.key?.frame = record.frame(isKey: true)?.copied
+            self.value?.frame = record.frame(isKey: false)?.copied
         }
         self.headers = record.headers.prefix(Self.headersMax).map { (bytes($0.key), $0.value.map(bytes)) }
         self.omittedHeaders = record.headers.count - self.headers.count

@@ -179,21 +179,16 @@ private struct Matches {
     private(set) var records: ArraySlice<FoundRecord> = []
     private(set) var hasDropped = false
     private var size = 0
-    private let (partition, form, limit, copies): (PartitionIndex, FoundRecord.Form, Int, Bool)
+    private let (partition, form, limit): (PartitionIndex, FoundRecord.Form, Int)
 
     init(_ scan: BatchScan, _ partition: PartitionIndex) {
-        (self.partition, self.form, self.limit, self.copies) = (
-            partition, scan.form, scan.limit, scan.filter.isSelective
-        )
+        (self.partition, self.form, self.limit) = (partition, scan.form, scan.limit)
     }
 
     var isFull: Bool { self.records.count >= self.limit || self.size >= FoundRecord.responseBytesMax }
 
     mutating func append(_ record: Record, of batch: RecordBatchHeader) {
-        // A slice would keep the whole decompressed batch alive after the turn of the read.
-        let copies = self.copies || batch.compression != CompressionCodec.none
-        let found = FoundRecord(
-            record, partition: self.partition, epoch: batch.leaderEpoch, form: self.form, copies: copies)
+        let found = FoundRecord(record, partition: self.partition, epoch: batch.leaderEpoch, form: self.form)
         self.size += found.size
         self.records.append(found)
     }
