@@ -835,7 +835,7 @@ let targets: [Target] =
                 name: "ServiceAssemblyTests",
                 dependencies: [
                     "ApusCore", "EventLoop", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
-                    "Networking", "SASL",
+                    "Networking", "RecordsAPI", "SASL",
                     "KafkaRecords", "Simulation",
                 ], swiftSettings: settings),
             tests(

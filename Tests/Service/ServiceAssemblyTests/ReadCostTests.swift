@@ -1,4 +1,5 @@
 import ApusCore
+import RecordsAPI
 import Simulation
 import Testing
 
@@ -60,6 +61,57 @@ struct ReadCostTests {
             #expect(search.status == 0)
             release()
             try api.expect(search, "200 records.offset=[0,2]")
+        }
+    }
+
+    private func withoutFetchMemory(_ test: (APICluster) throws -> Void) throws {
+        try SearchThreads.fetchedBytesMax.withValue(0) { try APICluster.run(["apus.failover.silence.ms": "0"], test) }
+    }
+
+    @Test("a long poll that has no room for its response fetches again, and returns each record once")
+    func droppedResponse() throws {
+        let instance = "/consumers/g/instances/i"
+        try self.withoutFetchMemory { api in
+            try api.createTopic("t")
+            try api.play(
+                """
+                POST /consumers/g {"name":"i","auto.commit.enable":false,"auto.offset.reset":"earliest"} -> 200
+                POST \(instance)/assignments {"partitions":[{"topic":"t","partition":0}]} -> 204
+                until GET \(instance)/offsets -> 200 offsets=[]
+                GET records?topic=t -> 200 cursor>next
+                """)
+            for offset in 0..<3 {
+                let cursor = try #require(api.captures["next"])
+                let page = api.open("GET records?topic=t&wait_ms=30000&cursor=\(cursor)")
+                let fetch = api.open("GET \(instance)/records?timeout=30000")
+                api.pass(.milliseconds(200))
+                try api.produce(["a"], at: [offset], to: "t")
+                try api.expect(page, "200 records.offset=[\(offset)]; cursor>next")
+                try api.expect(fetch, "200 offset=[\(offset)]")
+            }
+        }
+    }
+
+    @Test("a search that has no room waits for a turn to fetch")
+    func fetchInTurn() throws {
+        try self.withoutFetchMemory { api in
+            for topic in ["t", "empty"] { try api.createTopic(topic) }
+            // These reads leave three clients logged in, so that the hanging disk holds up no login.
+            let first = (0..<3).map { _ in api.open("GET records?topic=t&wait_ms=500") }
+            for request in first { try api.expect(request, "200") }
+            try api.produce(["a"], at: [0], to: "t")
+            api.pass(.milliseconds(100))
+            let release = api.cluster.node(1).machine.hangDisk(withWrites: false)
+            let running = (0..<2).map { _ in api.open("GET records?topic=t&regex=a") }
+            api.pass(.milliseconds(100))
+
+            // A search of an empty topic needs no thread.
+            let waiting = api.open("GET records?topic=empty&regex=a")
+            api.pass(.seconds(6))
+            #expect(waiting.status == 0)
+            release()
+            try api.expect(waiting, "200 stopped=end")
+            for request in running { try api.expect(request, "200 records.offset=[0]") }
         }
     }
 

@@ -11,7 +11,7 @@ package final class SearchThreads: Sendable {
     private struct Pool {
         let threads: RemoteCallThreads
         let turns = AccountTurns()
-        let memory = FetchMemory(capacity: SearchThreads.fetchedBytesMax)
+        let memory = FetchMemory(capacity: SearchThreads.fetchedBytesMax.get())
     }
 
     private let searches: Pool
@@ -19,8 +19,8 @@ package final class SearchThreads: Sendable {
 
     /// Uncompressed records up to this size are not worth a change of threads.
     static let inlineBytesMax = 256 << 10
-    /// For each pool. The share of a single account has room for eight full rounds.
-    private static let fetchedBytesMax = 256 << 20
+    /// For each pool. The share of a single account has room for eight full rounds. Only tests bind another value.
+    package static let fetchedBytesMax = TaskLocal<Int>(wrappedValue: 256 << 20)
 
     /// - Parameter virtual: runs the work in virtual time; nil in a real process.
     package init(virtual: BlockingPool?) {
