@@ -154,7 +154,8 @@ def test_a_mistyped_login_argument_shows_no_secret(apus, source):
                             f"alerts receivers add ops {server} --url"):
                 assert_hidden(output(apus, *command.split(), url, codes=(1, 2)), (command, url))
     storage = ["storage", "format", "-t", "A" * 21 + "Q", "-c", source.node.folder / "server.properties", "--add-scram"]
-    for text in f"SCRAM-SHA-256=[name=a,iterations=4096 password={SECRET}]", f"SCRAM-SHA-256=[name=a,password={HEAD} {TAIL}":
+    for text in (f"SCRAM-SHA-256=[name=a,iterations=4096 password={SECRET}]", f"SCRAM-SHA-256=[name=a,password={HEAD} {TAIL}",
+                 f"SCRAM-SHA-256=[name=a,password={HEAD},{TAIL}=c]"):
         for words in [text], text.split():
             assert_hidden(output(apus, *storage, *words, codes=(1, 2)), words)
 

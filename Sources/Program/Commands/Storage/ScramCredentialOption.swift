@@ -24,7 +24,10 @@ enum ScramCredentialOption {
         }
         let keys = try self.keys(function, &values)
         guard values.isEmpty else {
-            throw CommandFailure("Unknown SCRAM configurations: \(values.keys.sorted().joined(separator: ", "))")
+            // An unknown key may be the part of a password after a comma.
+            throw CommandFailure(
+                "Unknown SCRAM configurations: expected only name, password, iterations, salt and saltedpassword; "
+                    + "values cannot contain commas")
         }
         var record = UserScramCredentialRecord()
         record.name = name
@@ -59,7 +62,7 @@ enum ScramCredentialOption {
             return salt
         }
         let count = values.removeValue(forKey: "iterations") ?? "\(ScramCredential.iterationsMin)"
-        guard let iterations = Int32(count) else { throw CommandFailure("Failed to parse iterations count: \(count.quotable)") }
+        guard let iterations = Int32(count) else { throw CommandFailure("Failed to parse iterations count") }
         guard iterations >= ScramCredential.iterationsMin else {
             throw CommandFailure("The 'iterations' value must be >= \(ScramCredential.iterationsMin) for add-scram")
         }
