@@ -46,7 +46,7 @@ package struct ConnectEnvelope: Sendable {
         let rest = record[(Self.opening.count - 1)..<record.count].array
         var reader = JSONReader<SyntaxError>(rest, dialect: .deep)
         let size: Int
-        // A record that is not JSON is no envelope.
+        // A record that is not JSON is not an envelope.
         do { size = try reader.raw().count } catch { return }
         guard size > Self.schemaBytesMax, rest.dropFirst(size).starts(with: Self.separator) else { return }
         throw SchemaError(.tooLarge, "its Connect schema exceeds \(Self.schemaBytesMax >> 10) KiB")
