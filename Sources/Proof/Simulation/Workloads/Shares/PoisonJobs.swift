@@ -103,12 +103,18 @@ final class PoisonJobs {
 struct HeldJobs {
     typealias Job = (partition: TopicPartition, lock: ShareLedger.Lock)
 
+    private struct Response {
+        let jobs: [Job]
+        /// The brokers that the sender knew as fenced. The sender's claims do not go to them.
+        let fenced: [NodeID]
+    }
+
     private let member: String
     private let group: SharingGroup
     private let joinedAt: Instant
     /// The leader epochs that all nodes knew when the member joined. A leader that began later may have missed a claim.
     private var epochs: [TopicPartition: LeaderEpoch] = [:]
-    private var responses: [NodeID: [Job]] = [:]
+    private var responses: [NodeID: Response] = [:]
 
     /// So long after its fetch, the claim for a last attempt lasts even if its broker is cut off.
     private static let claimMin = Interval.milliseconds(1500)
@@ -127,10 +133,16 @@ struct HeldJobs {
     mutating func finished(_ node: NodeID) { self.responses[node] = nil }
 
     mutating func received(_ jobs: [Job], from node: NodeID) {
-        self.responses[node] = jobs
-        self.check(jobs)
+        let brokers = self.group.context.cluster.node(node).node?.metadata.image.brokers ?? [:]
+        self.responses[node] = Response(jobs: jobs, fenced: brokers.compactMap { $0.value.isFenced ? $0.key : nil })
+        self.check(jobs, beside: [])
         guard self.group.poison.unconfirmedAt.map({ $0 < self.joinedAt }) ?? true else { return }
-        self.check(self.responses.sorted { $0.key < $1.key }.flatMap { self.stillLocked($0.value, at: $0.key) })
+        let responses = self.responses.sorted { $0.key < $1.key }
+        for (sender, response) in responses {
+            let asked = responses.filter { $0.key != sender && !response.fenced.contains($0.key) }
+            let others = asked.flatMap { self.stillLocked($0.value.jobs, at: $0.key) }
+            self.check(self.stillLocked(response.jobs, at: sender), beside: others)
+        }
     }
 
     /// No broker can know of records whose locks have ended.
@@ -145,13 +157,14 @@ struct HeldJobs {
         }
     }
 
-    private func check(_ jobs: [Job]) {
-        guard jobs.count > 1, let last = jobs.first(where: { $0.lock.deliveryCount == self.group.deliveryCountMax })
+    private func check(_ jobs: [Job], beside others: [Job]) {
+        let count = jobs.count + others.count
+        guard count > 1, let last = jobs.first(where: { $0.lock.deliveryCount == self.group.deliveryCountMax })
         else { return }
         self.group.context.watch.report(
             Violation(
                 .onlyPoison,
-                "the last attempt of \(last.lock.offset) of \(last.partition) is one of \(jobs.count) records of its member"
+                "the last attempt of \(last.lock.offset) of \(last.partition) is one of \(count) records of its member"
             ))
     }
 }
