@@ -96,10 +96,11 @@ struct TransferRoutes: Sendable {
                 let hint = Subject(call[subject])
                 let (key, registry) = try await self.access.findFromLoop(call[name], near: hint, call)
                 // The next searches may visit all contexts, so they leave the loop.
-                await Task.yield()
-                let use = Self.version(of: key, near: hint, in: registry, call)
-                let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
-                return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
+                return try await call.compute {
+                    let use = Self.version(of: key, near: hint, in: registry, call)
+                    let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
+                    return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
+                }
             }
         }
     }

@@ -375,6 +375,8 @@ declare namespace API {
     truncated?: boolean;
     /** Why it has no data. */
     error?: string;
+    /** Why the writer may have meant another schema or message. */
+    warning?: string;
   }
 
   interface Decommission {
@@ -1220,6 +1222,10 @@ declare namespace API {
     stopped: "end" | "limit" | "bytes" | "time";
     scanned: Scanned;
     partitions: ReadProgress[];
+    /** Whether the search met records that cost too much or do not decode. */
+    incomplete?: boolean;
+    /** Of skipped records, an ambiguous schema, or a path that no record had yet. */
+    warning?: string;
   }
 
   interface Recovery {
@@ -1310,6 +1316,8 @@ declare namespace API {
 
   interface SchemaBundle {
     data: SchemaVersion[];
+    /** If the id may mean a schema of another context. */
+    warning?: string;
   }
 
   interface SchemaField {
