@@ -39,9 +39,7 @@ struct LogFork {
     /// - Parameter storedEnd: the end of the records in the object store, with which a tiered partition continues.
     mutating func settle(by leader: PartitionFigures, committed: BatchList, storedEnd: Offset) {
         let ownEnd = leader.epochs.first { $0.epoch >= self.epoch }?.startOffset ?? leader.logEndOffset
-        let shared = committed.batches.last { batch in
-            batch.endOffset <= ownEnd && leader.epoch(at: batch.endOffset - 1) ?? batch.epoch == batch.epoch
-        }
+        let shared = committed.batches.last { $0.endOffset <= ownEnd && leader.mayDescend(from: $0) }
         let sharedEnd = shared?.endOffset ?? 0
         // Batches that were never observed leave a gap.
         let next = committed.batches[committed.index(after: sharedEnd)...].first?.baseOffset ?? ownEnd
@@ -64,4 +62,11 @@ struct LogFork {
 extension PartitionFigures {
     /// Nil before the first epoch that the log knows.
     fileprivate func epoch(at offset: Offset) -> LeaderEpoch? { self.epochs.last { $0.startOffset <= offset }?.epoch }
+
+    /// Whether the log can have `batch`, or can have deleted it. Epochs never fall within a log, so no deleted batch has a
+    /// later epoch than the first that the log knows.
+    fileprivate func mayDescend(from batch: BatchDigest) -> Bool {
+        if let epoch = self.epoch(at: batch.endOffset - 1) { return epoch == batch.epoch }
+        return batch.epoch <= self.epochs.first?.epoch ?? batch.epoch
+    }
 }

@@ -89,4 +89,21 @@ struct ClusterMemoryTests {
         let expected: [Range<Offset>] = [5..<9, 3..<5]
         #expect(self.memory.losses(of: self.partition) == expected)
     }
+
+    @Test("Below its first epoch, an unclean leader has kept no batch of a later epoch")
+    func forkBelowFirstEpoch() {
+        var committed = BatchList()
+        committed.append(BatchDigest(baseOffset: 0, endOffset: 1, epoch: 2, bytes: 1))
+        committed.append(BatchDigest(baseOffset: 1, endOffset: 2, epoch: 3, bytes: 2))
+        committed.append(BatchDigest(baseOffset: 2, endOffset: 5, epoch: 5, bytes: 3))
+        committed.append(BatchDigest(baseOffset: 5, endOffset: 7, epoch: 5, bytes: 4))
+        self.memory.committed[self.partition] = committed
+        self.memory.forks[self.partition] = [LogFork(epoch: 7, isAllowed: true, committedEnd: 7)]
+        var leader = self.figures(.leader, epoch: 7, highWatermark: 9)
+        leader.epochs = [.init(epoch: 3, startOffset: 5), .init(epoch: 7, startOffset: 9)]
+        self.memory.claim(leader, of: 2, after: nil)
+        let expected: [Range<Offset>] = [2..<7]
+        #expect(self.memory.losses(of: self.partition) == expected)
+        #expect(self.memory.committedEnd(self.partition) == 2)
+    }
 }
