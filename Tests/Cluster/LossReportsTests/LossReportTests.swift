@@ -167,13 +167,21 @@ struct LossReportTests {
 
     @Test("A replica that was in sync and returns with nothing may have lost its disk")
     func emptied() {
-        var lagging = report([self.long, nil, self.long])
-        _ = lagging.complete(by: 1, tail: nil, at: 2000)
-        #expect(lagging.verdict == .noneFound)
         var inSync = report([self.long, nil])
         _ = inSync.complete(by: 1, tail: nil, at: 2000)
         #expect(inSync.verdict == .possible)
         #expect(report([self.long, log([:], end: 0)]).verdict == .possible)
+    }
+
+    @Test("A replica that did not answer and returns with nothing may have a new log, even if it was not in sync")
+    func replacedLog() {
+        for trigger in LossReport.Trigger.allCases {
+            var open = report([self.short, nil, self.short], trigger: trigger)
+            _ = open.complete(by: 1, tail: nil, at: 2000)
+            #expect(open.possible == LossReport.Span(firstOffset: 5, endOffset: nil))
+            #expect(open.isAlarming == (trigger != .lastLeader))
+            #expect(!open.awaits(broker: 1))
+        }
     }
 
     @Test("In a tiered topic, answers show no certain loss, because the store may have the records")

@@ -223,8 +223,11 @@ package struct LossReport: Hashable, Sendable {
     /// Whether a replica may have had records that no statement shows.
     private func mayHaveHadMore(_ replica: Replica) -> Bool {
         if replica.hasLostLog || replica.answer?.divergence == nil && !replica.hasReturned { return true }
-        guard replica.wasInSync, replica.tail == nil else { return false }
-        // A replica that returns with nothing more, or with less than the leader, may have lost its disk.
-        return replica.answer.map { $0.endOffset < self.endOffset ?? 0 } ?? true
+        guard replica.tail == nil else { return false }
+        // A move or a new disk may have replaced the log since the election. Even a replica that was not in sync may have
+        // had the last copy of a record, because a crash removes a replica from the ELR.
+        guard let answer = replica.answer else { return true }
+        // A replica that was in sync and has less than the leader may have lost its disk.
+        return replica.wasInSync && answer.endOffset < self.endOffset ?? 0
     }
 }
