@@ -259,6 +259,25 @@ def test_searches_that_wait_for_their_turn_hold_a_bounded_number_of_fetches(node
     assert cost.mebibytes <= 384
 
 
+def test_reads_of_many_compressed_partitions_hold_a_bounded_number_of_matches(node):
+    partitions = 32
+    node.alice("POST", "topics", {"name": "alice.zipped", "partitions": partitions})
+    producer = Producer({"bootstrap.servers": f"127.0.0.1:{node.port}", "compression.type": "zstd", "linger.ms": 100})
+    for index in range(80 * partitions):
+        producer.produce("alice.zipped", b"a" * 100_000, partition=index % partitions)
+    assert producer.flush(30 * PATIENCE) == 0
+
+    def read(_):
+        return node.alice.request("GET", "records", topic="alice.zipped", limit=1000)[0]
+
+    with measured(node) as cost, concurrent.futures.ThreadPoolExecutor(100) as pool:
+        statuses = set(pool.map(read, range(100)))
+    print(cost)
+    assert statuses - {429} == {200}
+    # Each read decompresses up to 64 MiB.
+    assert cost.mebibytes <= 512
+
+
 def register_large_schemas(registry):
     """The ids of more schemas than a node's cache holds. Each subject has the name of its record."""
     fields = {f"f{number}": ("int", 0) for number in range(18_000)}
