@@ -9,12 +9,18 @@ EXISTING = {"topic": "fuzzed", "topic_name": "fuzzed", "consumer_group_id": "fuz
             "broker": 1, "broker_id": 1}
 
 
+def shortened(value):
+    if isinstance(value, list):
+        return [shortened(each) for each in value]
+    return value[:2000] if isinstance(value, str) else value
+
+
 @schemathesis.hook
 def before_call(context, case, kwargs):
     path, query, body = case.path_parameters or {}, case.query or {}, case.body if isinstance(case.body, dict) else {}
     # The server refuses a longer request line before the router sees it.
     for values in (path, query):
-        values.update({name: value[:2000] for name, value in values.items() if isinstance(value, str)})
+        values.update({name: shortened(value) for name, value in values.items()})
     if "cluster_id" in path:
         path["cluster_id"] = os.environ["CLUSTER_ID"]
     # Three of four requests name things that exist, but none deletes the topic.

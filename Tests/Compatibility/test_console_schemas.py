@@ -199,7 +199,7 @@ def test_decoded_records_are_filtered_and_all_matches_are_exported(cluster, cons
         console.click("Search")
         expect(rows.locator(".clipped")).to_have_text([f"order-{key}" for key in keys])
     console.open("topic", name=name, search="id ==", match="field")
-    console.sees("where")
+    console.sees("The search is not valid")
     console.forgive("400")
 
     console.open("topic", name=name, search="id > 2", match="field")

@@ -246,7 +246,7 @@ def test_searches_that_wait_for_their_turn_hold_a_bounded_number_of_fetches(node
         offsets, start = [], {}
         while True:
             page = node.alice("GET", "records", topic="alice.t", where="n == 7", **start)
-            offsets += [record["offset"] for record in page["records"]]
+            offsets += [int(record["offset"]) for record in page["records"]]
             if page["stopped"] == "end":
                 return offsets
             start = {"cursor": page["cursor"]}

@@ -169,3 +169,9 @@ type CheckedRule = API.AlertRule & { idle: string | null; mute: string | null };
 
 /** A mirror, or one of its topics. */
 type Copy = API.MirrorSummary | API.MirrorTopic;
+
+/** The values of configs by their names. */
+type Settings = Record<string, string | null | undefined>;
+
+/** The id, the label and the content of a tab. */
+type Tab = [string, string, () => Child];

@@ -11,7 +11,6 @@ import { usersTab } from "./users.js";
 
 /** @param {View} view */
 export function accessPage(view) {
-  /** @typedef {[string, string, () => Child]} Tab */
   const needing = (/** @type {Right} */ right, /** @type {Tab[]} */ ...all) => may.onCluster(right) ? all : [];
   return [
     heading("Access"),

@@ -126,7 +126,7 @@ export class RecordReader {
   error = null;
   /** About an unknown path. It holds until a later page has records. @type {string | undefined} */
   warning;
-  /** Whether the search has skipped records. The warning about the records then stays. */
+  /** Keeps the warning about skipped records. */
   isIncomplete = false;
   scanned = { records: 0, bytes: 0 };
   isDone = false;

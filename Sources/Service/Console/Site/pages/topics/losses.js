@@ -14,8 +14,6 @@ const RETENTION_USUAL_MS = 3_600_000;
 /** A change of the brokers' configs is checked against so many of the largest topics. */
 const TOPICS_CHECKED = 10;
 
-/** @typedef {Record<string, string | null | undefined>} Settings */
-
 /** @param {API.Config[]} configs @returns {Settings} */
 const settingsOf = (configs) => Object.fromEntries(configs.map(({ name, value }) => [name, value]));
 
