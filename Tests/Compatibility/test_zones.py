@@ -184,11 +184,14 @@ def test_a_topic_is_led_in_the_zones_it_names_and_follows_a_change(zoned, admin)
             ConfigEntry("apus.leader.zones", value, incremental_operation=operation)])
         admin.incremental_alter_configs([resource])[resource].result(20)
 
+    def described():
+        resource = ConfigResource(ResourceType.TOPIC, topic)
+        return admin.describe_configs([resource])[resource].result(20)["apus.leader.zones"].value
+
     alter(AlterConfigOpType.SET, "zone-1,zone-0")
     wait_until(lambda: set(leaders(admin, topic)) == {1}, 10, "the leaders are in zone-1")
-    described = admin.describe_configs([ConfigResource(ResourceType.TOPIC, topic)])
-    [config] = [future.result(20)["apus.leader.zones"] for future in described.values()]
-    assert config.value == "zone-1,zone-0"
+    # The broker that describes the topic may not have the change yet.
+    wait_until(lambda: described() == "zone-1,zone-0", 10, "the config is described")
     alter(AlterConfigOpType.DELETE)
     # The partitions were created while zone-2 was preferred, so their first replica is there.
     wait_until(lambda: set(leaders(admin, topic)) == {2}, 10, "the leaders are their first replicas")
