@@ -278,6 +278,13 @@ def test_reads_of_many_compressed_partitions_hold_a_bounded_number_of_matches(no
     assert cost.mebibytes <= 512
 
 
+def test_requests_for_bundles_do_not_wait_for_each_others_turns(node):
+    schema_id = node.alice.register("alice.t-value", avro("alice.R", id=("int", 0)))
+    with concurrent.futures.ThreadPoolExecutor(50) as pool:
+        statuses = set(pool.map(lambda _: node.alice.request("GET", f"schemas/bundles/{schema_id}")[0], range(2000)))
+    assert statuses == {200}
+
+
 def register_large_schemas(registry):
     """The ids of more schemas than a node's cache holds. Each subject has the name of its record."""
     fields = {f"f{number}": ("int", 0) for number in range(18_000)}

@@ -94,13 +94,10 @@ struct TransferRoutes: Sendable {
             let subject = r.query("subject", .string, default: "", "Chooses the context of an id.")
             return r.returns(SchemaBundle.output) { call in
                 let hint = Subject(call[subject])
-                let (key, registry) = try await self.access.findFromLoop(call[name], near: hint, call)
-                // The next searches may visit all contexts, so they leave the loop.
-                return try await call.compute {
-                    let use = Self.version(of: key, near: hint, in: registry, call)
-                    let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
-                    return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
-                }
+                let (key, registry) = try await self.access.find(call[name], near: hint, call)
+                let use = Self.version(of: key, near: hint, in: registry, call)
+                let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
+                return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
             }
         }
     }

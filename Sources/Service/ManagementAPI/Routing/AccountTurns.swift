@@ -104,6 +104,6 @@ extension Call {
 }
 
 extension Route {
-    /// The route with all of its handler in a turn.
+    /// The route with all of its handler in a turn. The handler must not call `compute`, which waits for a second turn.
     package var inTurns: Route { self.wrapped { call, handle in try await call.inTurn { try await handle(call) } } }
 }
