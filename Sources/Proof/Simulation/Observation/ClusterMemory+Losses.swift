@@ -57,6 +57,18 @@ extension ClusterMemory {
         }
     }
 
+    /// Appends a batch to the committed log, unless the log has its offset already.
+    ///
+    /// An election can bring back what an earlier election has given up. The lost batches before `batch` then return too,
+    /// because other replicas may still have what the new leader has compacted away.
+    func commit(_ batch: BatchDigest, of id: TopicIDPartition, isCompacted: Bool) {
+        let forks: [LogFork] = isCompacted ? self.forks[id] ?? [] : []
+        let returned: [BatchDigest] = forks.flatMap { $0.history(through: batch) ?? [] }
+        for next in returned + [batch] where next.baseOffset >= self.committedEnd(id) {
+            self.committed[id]?.append(next)
+        }
+    }
+
     /// Cuts the committed log back to what the first leader after an unclean election has kept.
     func settleElections(by leader: PartitionFigures) {
         let id = leader.id

@@ -14,8 +14,8 @@ struct LogFork {
     private(set) var end: Offset
     /// The epoch of the last record that the new leader has kept.
     private var keptEpoch = LeaderEpoch.unknown
-    /// The offsets of each batch that is given up and was observed.
-    private var lostBatches: [Range<Offset>] = []
+    /// The batches that are given up and were observed.
+    private var lostBatches: [BatchDigest] = []
 
     init(epoch: LeaderEpoch, isAllowed: Bool, committedEnd: Offset) {
         (self.epoch, self.isAllowed, self.end) = (epoch, isAllowed, committedEnd)
@@ -30,7 +30,17 @@ struct LogFork {
 
     /// Whether a batch with exactly these offsets can be among the lost ones.
     func mayHaveLost(batch offsets: Range<Offset>) -> Bool {
-        self.lost.overlaps(offsets) && self.lostBatches.allSatisfy { $0 == offsets || !$0.overlaps(offsets) }
+        guard self.lost.overlaps(offsets) else { return false }
+        return self.lostBatches.allSatisfy { batch in
+            let lost = batch.baseOffset..<batch.endOffset
+            return lost == offsets || !lost.overlaps(offsets)
+        }
+    }
+
+    /// The lost batches up to and including `batch`, as they were committed; nil if `batch` is not among them.
+    func history(through batch: BatchDigest) -> [BatchDigest]? {
+        guard let index = self.lostBatches.firstIndex(where: { $0.range == batch.range }) else { return nil }
+        return Array(self.lostBatches[...index])
     }
 
     /// Finds the start from the epochs of the new leader, because its records may be unreadable. Logs that have the same
@@ -45,7 +55,7 @@ struct LogFork {
         let next = committed.batches[committed.index(after: sharedEnd)...].first?.baseOffset ?? ownEnd
         let start = max(min(next, ownEnd), storedEnd)
         self.start = start
-        self.lostBatches = committed.batches[committed.index(after: start)...].map { $0.baseOffset..<$0.endOffset }
+        self.lostBatches = Array(committed.batches[committed.index(after: start)...])
         self.keptEpoch = committed.batch(at: start - 1)?.epoch ?? leader.epoch(at: start - 1) ?? self.epoch
     }
 

@@ -283,8 +283,7 @@ package final class ClusterWatch {
         if log.batches.startOffset > from { self.commitFromStore(now.id, upTo: min(end, log.batches.startOffset)) }
         let localFrom = self.memory.committedEnd(now.id)
         for batch in log.batches.batches[log.batches.index(after: from)...] where batch.endOffset <= end {
-            guard batch.baseOffset >= self.memory.committedEnd(now.id) else { continue }
-            self.memory.committed[now.id]?.append(batch)
+            self.memory.commit(batch, of: now.id, isCompacted: isCompacted)
         }
         let reached = self.memory.committedEnd(now.id)
         guard reached > from else { return }

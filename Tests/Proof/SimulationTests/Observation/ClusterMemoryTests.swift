@@ -106,4 +106,25 @@ struct ClusterMemoryTests {
         #expect(self.memory.losses(of: self.partition) == expected)
         #expect(self.memory.committedEnd(self.partition) == 2)
     }
+
+    @Test("Only a lost batch of a compacted log brings back the lost batches before it")
+    func lostBatchesReturn() {
+        var lost = BatchList()
+        lost.append(BatchDigest(baseOffset: 0, endOffset: 2, epoch: 0, bytes: 1))
+        lost.append(BatchDigest(baseOffset: 2, endOffset: 5, epoch: 1, bytes: 2))
+        lost.append(BatchDigest(baseOffset: 5, endOffset: 7, epoch: 1, bytes: 3))
+        func digests(epoch: LeaderEpoch, isCompacted: Bool) -> [UInt64] {
+            self.memory.committed[self.partition] = lost
+            self.memory.forks[self.partition] = [LogFork(epoch: 5, isAllowed: true, committedEnd: 7)]
+            var emptied = self.figures(.leader, epoch: 5, highWatermark: 0)
+            emptied.epochs = [.init(epoch: 5, startOffset: 0)]
+            self.memory.claim(emptied, of: 2, after: nil)
+            let batch = BatchDigest(baseOffset: 2, endOffset: 5, epoch: epoch, bytes: 9)
+            self.memory.commit(batch, of: self.partition, isCompacted: isCompacted)
+            return self.memory.committed[self.partition]?.batches.map(\.bytes) ?? []
+        }
+        #expect(digests(epoch: 1, isCompacted: true) == [1, 2])
+        #expect(digests(epoch: 5, isCompacted: true) == [9])
+        #expect(digests(epoch: 1, isCompacted: false) == [9])
+    }
 }
