@@ -77,6 +77,14 @@ def topic(cluster, partitions=1, name=None, config=None):
     return name
 
 
+def register(cluster, subject, *schemas):
+    """Returns the id of the last schema."""
+    for schema in schemas:
+        answer = call(cluster, "POST", f"/subjects/{urllib.parse.quote(subject, safe='')}/versions", {"schema": schema})
+        assert answer[0] == 200, answer
+    return answer[1]["id"]
+
+
 def records_path(cluster, name):
     return f"/v3/clusters/{cluster.id}/topics/{name}/records"
 

@@ -5,7 +5,6 @@ import datetime
 import decimal
 import json
 import pathlib
-import urllib.parse
 import uuid
 
 import pytest
@@ -16,7 +15,7 @@ from confluent_kafka.admin import AclOperation, AdminClient, ResourceType
 from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record
 from proxy import browser_configs, url_of
 from records import produce, read_to_end
-from records_api import MANAGEMENT, allow, call, started, topic
+from records_api import MANAGEMENT, allow, call, register, started, topic
 from secured import AUTHORIZER, SECRETS, SecuredCluster
 
 pytestmark = pytest.mark.http
@@ -54,12 +53,6 @@ def console(browser, cluster, request):
     # The cluster has no inspection.
     console.forgive("404.*/findings")
     console.check_log()
-
-
-def register(cluster, subject, *schemas):
-    for schema in schemas:
-        answer = call(cluster, "POST", f"/subjects/{urllib.parse.quote(subject, safe='')}/versions", {"schema": schema})
-        assert answer[0] == 200, answer
 
 
 def orders_topic(cluster, kind):

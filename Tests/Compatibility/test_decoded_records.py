@@ -15,7 +15,7 @@ from confluent_kafka.serialization import MessageField
 from order_schemas import FIELDS, LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
 from proxy import url_of
 from records import produce, read_to_end
-from records_api import MANAGEMENT, allow, call, get, pages, post, records_path, refusal, started, topic
+from records_api import MANAGEMENT, allow, call, get, pages, post, records_path, refusal, register, started, topic
 from secured import AUTHORIZER, SecuredCluster
 
 pytestmark = pytest.mark.http
@@ -359,10 +359,6 @@ def test_a_protobuf_message_is_chosen_by_its_name(cluster):
     assert read_to_end(cluster.client, name)[0][0].value()[5:] == b"\4\2\0" + b"\x0a\1A"
     assert [(each["message"], each["data"]) for each in decoded(cluster, name, where='itemSku == "A"')] == [
         ("shop.Cart.Line", {"itemSku": "A"})]
-
-
-def register(cluster, subject, schema):
-    return call(cluster, "POST", f"/subjects/{subject}/versions", {"schema": schema})[1]["id"]
 
 
 def test_a_condition_finds_tombstones_and_null_keys(cluster):
