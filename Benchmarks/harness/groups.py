@@ -102,6 +102,8 @@ def join(cluster, plan, say):
         swarm.run(lambda: all(member.assigned_at for member in members), 120, "all members have an assignment")
         times.append(max(m.assigned_at for m in members) - min(m.joined_at for m in members))
         swarm.close()
+    # The sessions must not expire during the next measurement.
+    time.sleep(members[0].session)
     say("100 members have their assignment after " + " ".join(f"{each * 1000:.0f}" for each in times) + " ms")
     return {"join": max(times)}
 
