@@ -3,18 +3,19 @@
 import base64
 import contextlib
 import json
+import struct
 import urllib.parse
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, log, wait_until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AclOperation, ResourceType
 from confluent_kafka.serialization import MessageField
 from kafka.partitioner.default import murmur2
-from order_schemas import LARGE, REGISTRY, SCHEMAS, Serializers, schema_id, standard_json
+from order_schemas import LARGE, REGISTRY, SCHEMAS, Serializers, avro_record, schema_id, standard_json
 from proxy import url_of
 from records import produce, read_to_end
-from records_api import MANAGEMENT, NAMES, allow, call, get, started, topic
+from records_api import MANAGEMENT, NAMES, allow, call, connect, get, headers, post, started, topic
 from secured import AUTHORIZER, SecuredCluster
 
 ORDERS = [{"id": LARGE, "name": "Zoë"}, {"id": -1, "name": "订单"}]
@@ -445,3 +446,45 @@ def test_an_instance_reads_on_after_a_broker_is_killed(apus, request, role):
         wait_until(lambda: not instance.fetch() and instance.call("POST", "offsets")[0] == 200 and instance.committed() == ends,
                    30, "all is committed")
         instance.delete()
+
+
+def fetch_with_warning(instance, name, offset):
+    """The record at an offset, and the warning of its response."""
+    instance.post("assignments", listed(name, 0)).post("positions", offsets(name, offset))
+    with connect(instance.cluster) as connection:
+        connection.request("GET", f"{instance.path}/records?timeout=20000&max_bytes=1", None, headers(instance.cluster))
+        response = connection.getresponse()
+        body = json.loads(response.read())
+        assert response.status == 200 and len(body) == 1, body
+        return body[0], response.getheader("Apus-Warning")
+
+
+@pytest.mark.parametrize("part", ["key", "value"])
+def test_message_indexes_that_a_map_may_have_shifted_are_reported_in_a_header_and_the_log(cluster, part):
+    name = topic(cluster)
+    schema = 'syntax = "proto3"; message A { map<string, string> m = 1; message Paid {} message Refund {} }'
+    post(cluster, name, *({part: {"type": "PROTOBUF", "schema": schema, "message": message, "data": {}}}
+                          for message in ("A.Paid", "A.Refund")))
+    instance = Instance(cluster, {"format": "protobuf"})
+    assert fetch_with_warning(instance, name, 0)[1] is None
+    start = f"1 of 1 records may be misread, first at offset 1 of {name}-0: in the {part}, "
+    for _ in range(3):
+        record, warning = fetch_with_warning(instance, name, 1)
+        assert record == {"topic": name, "key": None, "value": None, "partition": 0, "offset": 1} | {part: {}}
+        assert warning.startswith(start) and "Paid" in warning
+    wait_until(lambda: start in log(cluster), 20, "the broker logs the warning")
+    assert log(cluster).count(start) == 1
+    instance.delete()
+
+
+def test_an_id_of_two_contexts_is_reported_in_a_header(cluster):
+    name = topic(cluster)
+    (known,) = {call(cluster, "POST", f"/subjects/:.{context}{name}:{name}-shop.Order/versions",
+                     {"schema": avro_record({"name": field, "type": "long"})})[1]["id"]
+                for context, field in (("a", "quantity"), ("b", "price"))}
+    produce(cluster.client, name, [struct.pack(">bib", 0, known, 14)])
+    instance = Instance(cluster, {"format": "avro"})
+    wait_until(lambda: fetch_with_warning(instance, name, 0)[1], 20, "the broker knows the second context")
+    record, warning = fetch_with_warning(instance, name, 0)
+    assert record["value"] == {"quantity": 7} and f"'.b{name}'" in warning
+    instance.delete()

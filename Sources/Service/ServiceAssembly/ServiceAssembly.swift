@@ -103,7 +103,8 @@ package struct ServiceAssembly {
         let instances = ConsumerInstances(
             clients: try self.clients(), control: self.host.platform.control,
             countMax: settings.int("apus.rest.consumer.instances.max"),
-            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))), metrics: self.host.metrics)
+            idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))),
+            log: self.host.logs.logger("management"), metrics: self.host.metrics)
         routes += records.all(with: self.add(instances), virtual: virtual)
         try self.addManagementServer(Router(node: node, routes: routes))
     }

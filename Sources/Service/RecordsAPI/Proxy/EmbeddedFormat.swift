@@ -27,20 +27,24 @@ enum EmbeddedFormat: String, CaseIterable, Sendable {
         }
     }
 
-    /// A key or a value as the JSON of a response.
+    /// A key or a value as the JSON of a response, with a warning if its writer may have meant something else.
     ///
     /// - Parameter decoder: nil if the registry is off.
-    func json(of part: FoundRecord.Bytes?, _ decoder: RecordDecoder?) throws(SchemaError) -> [UInt8] {
-        guard let part else { return Array("null".utf8) }
+    func decode(_ part: FoundRecord.Bytes?, _ decoder: RecordDecoder?) throws(SchemaError)
+        -> (json: [UInt8], warning: String?)
+    {
+        guard let part else { return (Array("null".utf8), nil) }
         switch self {
-        case .binary: return [UInt8(ascii: "\"")] + Base64.encode(part.shown.array) + [UInt8(ascii: "\"")]
+        case .binary:
+            let json: [UInt8] = [UInt8(ascii: "\"")] + Base64.encode(part.shown.array) + [UInt8(ascii: "\"")]
+            return (json, nil)
         case .json:
             var reader = JSONReader<SyntaxError>(part.shown.array, dialect: .deep)
             do {
                 let json = try reader.raw()
                 try reader.finish()
                 // Outside of strings, a line break is space. Some clients read a response as one line.
-                return json.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
+                return (json.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }, nil)
             } catch {
                 throw error.schemaError(.invalidData)
             }
@@ -48,7 +52,8 @@ enum EmbeddedFormat: String, CaseIterable, Sendable {
             guard let frame = part.frame, let decoder else {
                 throw SchemaError(.invalidData, "it names no schema of the registry")
             }
-            return try decoder.decode(frame, style: .complete).json.get()
+            let decoded = decoder.decode(frame, style: .complete)
+            return (try decoded.json.get(), decoded.warning)
         }
     }
 }

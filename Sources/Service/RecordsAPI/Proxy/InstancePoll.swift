@@ -219,10 +219,11 @@ struct InstancePoll: Sendable {
             do throws(SchemaError) {
                 let isLate = result.polled.records.count > polled.records.count && self.now >= deadline
                 if !result.polled.isFull, !isLate {
+                    let key = try format.decode(record.key, decoder)
+                    let value = try format.decode(record.value, decoder)
                     let entry = PolledRecords.Record(
                         topic: topic, partition: record.partition, offset: record.offset,
-                        key: try format.json(of: record.key, decoder), value: try format.json(of: record.value, decoder)
-                    )
+                        key: key.json, value: value.json, keyWarning: key.warning, valueWarning: value.warning)
                     let storedSize = (record.key?.size ?? 0) + (record.value?.size ?? 0)
                     if result.polled.append(entry, storedSize: storedSize) { continue }
                 }
