@@ -95,9 +95,12 @@ struct TransferRoutes: Sendable {
             return r.returns(SchemaBundle.output) { call in
                 let hint = Subject(call[subject])
                 let (key, registry) = try await self.access.find(call[name], near: hint, call)
-                let use = Self.version(of: key, near: hint, in: registry, call)
-                let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
-                return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
+                // The next searches may visit all contexts, so they leave the threads that all requests share.
+                return try await call.compute {
+                    let use = Self.version(of: key, near: hint, in: registry, call)
+                    let warning = call.ambiguity(of: call[name], readAs: key, near: hint, in: registry)
+                    return SchemaBundle(versions: use.map(registry.bundle) ?? [], warning: warning)
+                }
             }
         }
     }

@@ -64,16 +64,24 @@ struct RouterTests {
         return r.returns(.int) { $0[body].count }
     }
 
+    private static let nested = Route(.get, "/apus/nested", id: "nested", tag: "", "") { r in
+        r.returns(.int) { call in
+            guard !call.isOperator else { throw APIError.denied("operators take no turns") }
+            return try await call.inTurn { try await call.inTurn { 3 } }
+        }
+    }
+
     /// Makes a body large.
     private static let padding = String(repeating: " ", count: 256 << 10)
 
-    private func serve(_ request: String) async throws -> RecordedExchange {
+    private func serve(_ request: String, config: String = "", routes: [Route] = []) async throws -> RecordedExchange {
         let text = """
             process.roles=broker,controller
             node.id=1
             controller.quorum.voters=1@localhost:9094
             controller.listener.names=CONTROLLER
             listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9094
+            \(config)
             """
         let metadata = PublishedMetadata()
         let access = AccessControl(
@@ -83,7 +91,7 @@ struct RouterTests {
         let identity = CallerIdentity(principal: .anonymous, address: address, listener: "PLAINTEXT", access: access)
         let router = Router(
             node: APINode(id: 1, clusterID: "c", authorizer: nil, metadata: metadata),
-            routes: [Self.named, Self.all, Self.search, Self.create, Self.stream, Self.guarded])
+            routes: [Self.named, Self.all, Self.search, Self.create, Self.stream, Self.guarded] + routes)
         // No handler sends a request.
         let runtime = try ClientRuntime()
         defer { runtime.stop() }
@@ -91,6 +99,13 @@ struct RouterTests {
         let exchange = RecordedExchange(request)
         await router.serve(exchange, as: Caller(identity: identity, clientID: nil), admin: admin)
         return exchange
+    }
+
+    @Test("a handler nests more turns than its account has")
+    func nestedTurns() async throws {
+        let config = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+        let exchange = try await self.serve("GET /apus/nested", config: config, routes: [Self.nested.inTurns])
+        #expect(exchange.text == "200 3")
     }
 
     private static let successes: [(String, String)] = [

@@ -90,6 +90,9 @@ extension RemoteCallThreads {
 }
 
 extension Call {
+    /// Local to a task, so that tasks which a handler starts outside of a turn each wait for their own turn.
+    private static let holdsTurn = TaskLocal<Bool>(wrappedValue: false)
+
     /// Runs work that may take seconds in a turn, and not on the few threads that the tasks of all requests share.
     ///
     /// The turns also limit the memory that `work` uses. They do not limit its result, so do not return a parsed schema.
@@ -98,12 +101,18 @@ extension Call {
     }
 
     /// Runs work that asks the inspector, reads the history or computes. Operators need no turn.
+    ///
+    /// Nested work reuses the turn, or two requests could hold both turns of an account and wait for a third.
+    /// Tasks that `work` starts share its turn.
     package func inTurn<Value>(_ work: () async throws -> Value) async throws -> Value {
-        self.isOperator ? try await work() : try await self.node.turns.run(for: self.caller.account, work)
+        if Self.holdsTurn.get() || self.isOperator { return try await work() }
+        return try await self.node.turns.run(for: self.caller.account) {
+            try await Self.holdsTurn.withValue(true) { try await work() }
+        }
     }
 }
 
 extension Route {
-    /// The route with all of its handler in a turn. The handler must not call `compute`, which waits for a second turn.
+    /// The route with all of its handler in a turn.
     package var inTurns: Route { self.wrapped { call, handle in try await call.inTurn { try await handle(call) } } }
 }
