@@ -15,6 +15,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -22,6 +23,7 @@ ROOT = Path(__file__).resolve().parent.parent
 FOLDER = ROOT / ".local" / "verify"
 PROGRAM = ".build/release/apus"
 SEEDS = 1000
+SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM)
 # The Swift tests with Apache Kafka would skip themselves.
 NEEDS_KAFKA = 'test -d "${KAFKA_HOME:?see scripts/kafka/README.md}"'
 # Variables with these prefixes would narrow a step, which would then count as passed.
@@ -150,6 +152,21 @@ def lock() -> None:
         fcntl.flock(descriptor, fcntl.LOCK_EX)
 
 
+def defer_signals() -> Callable[[], None]:
+    """Holds interruptions back until the result is called. It sets no signal mask, which a step would inherit."""
+    arrived: list[int] = []
+    handlers = {number: signal.signal(number, lambda received, _: arrived.append(received))
+                for number in SIGNALS if signal.getsignal(number) != signal.SIG_IGN}
+
+    def resume() -> None:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+        if arrived:
+            raise KeyboardInterrupt
+
+    return resume
+
+
 def run_step(name: str, command: str) -> bool:
     log = FOLDER / f"{name}.log"
     log.parent.mkdir(parents=True, exist_ok=True)
@@ -157,12 +174,15 @@ def run_step(name: str, command: str) -> bool:
     started = time.monotonic()
     # As in CI, a test whose tool is missing fails. A part would otherwise count as passed without it.
     variables = {name: value for name, value in os.environ.items() if not name.startswith(NARROWING)} | {"CI": "true"}
-    # With the trap, an interrupted shell waits until its command has cleaned up.
-    script = f"trap : INT; {command}"
+    # With the trap, an interrupted shell waits until its command has cleaned up, and starts no further command.
+    script = f"trap 'exit 130' INT; {command}"
+    # An interruption within Popen would leave the step running.
+    resume_signals = defer_signals()
     with log.open("wb") as output, subprocess.Popen(script, shell=True, cwd=ROOT, env=variables, start_new_session=True,
                                                     close_fds=False, stdin=subprocess.DEVNULL, stdout=output,
                                                     stderr=subprocess.STDOUT) as step:
         try:
+            resume_signals()
             status = step.wait()
         except KeyboardInterrupt:
             # The next run repeats this step, and needs its ports and files.
@@ -239,7 +259,7 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+    for number in SIGNALS:
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)
     try:

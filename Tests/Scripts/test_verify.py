@@ -66,6 +66,31 @@ def test_a_signal_ends_the_running_step(repository, name):
     assert (repository.path / ".build/ran").read_text() == "ab ended"
 
 
+# Runs the script with a Popen that returns only when the step has closed a pipe.
+SLOW_START = """
+import pathlib, runpy, subprocess
+
+class Popen(subprocess.Popen):
+    def __init__(self, command, **options):
+        super().__init__(command, **options)
+        if options.get("shell"):
+            pathlib.Path(".build/pipe").read_text()
+
+subprocess.Popen = Popen
+runpy.run_path("scripts/verify.py", run_name="__main__")
+"""
+
+
+@pytest.mark.parametrize("name", ["INT", "TERM"])
+def test_a_signal_ends_a_step_that_is_starting(repository, name):
+    repository.write(".build/a", f"""trap 'printf " ended" >>.build/ran; exit' INT; kill -{name} $(cat .build/pid) >.build/pipe
+                                     for _ in $(seq 1200); do sleep 0.05; done""")
+    # A background job of a shell inherits SIGINT as ignored.
+    start = 'trap "" INT; mkfifo .build/pipe; echo $$ >.build/pid; exec python3 -c "$SCRIPT" chaos'
+    assert repository.run("sh", "-c", start, SCRIPT=SLOW_START)[0] == 1
+    assert (repository.path / ".build/ran").read_text() == "a ended"
+
+
 def test_the_environment_cannot_narrow_a_step(repository):
     repository.write(".build/b", 'test -z "$FUZZ_RUNS$PYTEST_ADDOPTS"')
     assert repository.run("scripts/verify.py", "chaos", FUZZ_RUNS="1", PYTEST_ADDOPTS="-k one")[0] == 0
