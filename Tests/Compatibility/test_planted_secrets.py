@@ -160,6 +160,15 @@ def test_a_mistyped_login_argument_shows_no_secret(apus, source):
             assert_hidden(output(apus, *storage, *words, codes=(1, 2)), words)
 
 
+def test_a_login_in_place_of_a_server_shows_no_secret(apus, tmp_path):
+    for login in f"alice:{SECRET}", f"SASL_SSL://alice:{SECRET}", f"alice:1,{SECRET}":
+        for command in (f"topics list -b {login}", f"context set a -b {login}", "topics list",
+                        f"topics list --command-property bootstrap.servers={login}"):
+            told = output(apus, *command.split(), codes=(1,), APUS_BOOTSTRAP_SERVER=login, XDG_CONFIG_HOME=str(tmp_path))
+            assert "host:port" in told
+            assert_hidden(told, command)
+
+
 def test_a_running_mirror_names_only_the_damaged_line(source, target):
     lines = client_file("password", source)
     with Mirror(source, target, *lines) as mirror:

@@ -56,7 +56,7 @@ struct ClusterConnection {
 
     func bootstrapServers() throws -> [BootstrapServer] {
         do {
-            return try BootstrapServer.list(self.servers ?? "localhost:9092")
+            return try BootstrapServer.list(argument: self.servers ?? "localhost:9092")
         } catch {
             guard let source = self.source else { throw error }
             throw CommandFailure("\(source): \(error)")
@@ -97,6 +97,18 @@ struct ClusterConnection {
             throw CommandFailure(
                 "\(source) uses TLS, but this command's security.protocol does not; correct it"
             )
+        }
+    }
+}
+
+extension BootstrapServer {
+    /// Parses servers that a user has typed. An error quotes nothing of a text with a colon, which may be `user:password`.
+    static func list(argument text: String) throws(ClientError) -> [BootstrapServer] {
+        do {
+            return try Self.list(text)
+        } catch {
+            guard text.unicodeScalars.contains(":") else { throw error }
+            throw ClientError(.invalidArgument, "a bootstrap server is not in the format host:port")
         }
     }
 }

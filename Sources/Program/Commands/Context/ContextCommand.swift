@@ -59,7 +59,7 @@ enum ContextCommand {
         guard let servers = options.bootstrapServers ?? properties["bootstrap.servers"] else {
             throw parsed.misuse("a context needs --bootstrap-server, or client configs with bootstrap.servers")
         }
-        _ = try BootstrapServer.list(servers)
+        _ = try BootstrapServer.list(argument: servers)
         let store = ContextStore()
         try store.save(options, as: name)
         let advice = try store.current() == name ? "" : "; 'apus context use \(name)' makes it the current one"
