@@ -52,5 +52,11 @@ def test_a_leader_refuses_a_group_with_too_many_topics(cluster):
         return str([call(cluster, "GET", f"{path}/records", user="admin", timeout=0) for path in paths])
 
     wait_until(lambda: "more than 10000 topics" in fetched(), 30, "the leader tells the limit", pause=0.3)
+
+    def members():
+        return call(cluster, "GET", "/apus/v1/group", id=group)[1]["members"]
+
+    # The leader's session would expire after 45 s.
+    wait_until(lambda: len(members()) == 10, 8, "the leader has left")
     for path in paths:
         call(cluster, "DELETE", path, user="admin")
