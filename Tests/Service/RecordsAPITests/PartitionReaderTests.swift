@@ -54,6 +54,28 @@ private struct RandomLog {
 }
 
 struct PartitionReaderTests {
+    @Test("a read scans no further partition when its matches fill their memory")
+    func footprint() throws {
+        let scratch = CompressionScratch()
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        let headers = [RecordHeader](repeating: RecordHeader(key: .empty, value: nil), count: 10_000)
+        builder.append(timestamp: 1, key: ByteSlice.empty, value: ByteSlice.empty, headers: headers)
+        var answer = FetchResponse.PartitionData()
+        (answer.logStartOffset, answer.highWatermark) = (0, 1)
+        answer.records = .bytes(try builder.finish(scratch: scratch) ?? .empty)
+        let start = ReadCursor.Position(partition: 0, offset: 0, epoch: .unknown)
+        var scan = BatchScan(filter: RecordFilter(), isBackward: false, readsCommitted: false, limit: 1)
+        var matchCounts: [Int] = []
+        for _ in 0..<100 {
+            var reader = PartitionReader(start, isBackward: false, fetchBytes: 200)
+            reader.take(answer, &scan, scratch)
+            #expect(reader.cursor.offset == 0)
+            matchCounts.append(reader.queue.count)
+        }
+        #expect(matchCounts.first == 1)
+        #expect(matchCounts.last == 0)
+    }
+
     @Test(
         "reads in both directions return each match once and end, wherever a page ends",
         arguments: 1...20 as ClosedRange<UInt64>)

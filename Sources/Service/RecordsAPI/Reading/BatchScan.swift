@@ -18,6 +18,8 @@ package struct BatchScan: Sendable {
     private(set) var bytes = 0
     private(set) var records = 0
     private(set) var skipped = SkippedRecords()
+    /// The memory that the matches of all partitions take.
+    private var footprint = 0
     private var bytesBeforeRound = 0
     /// Whether a position has moved. Until then, the limits do not end the read.
     var hasProgressed = false
@@ -26,6 +28,8 @@ package struct BatchScan: Sendable {
 
     /// The limit of a read, and of one batch when it is decompressed.
     static let bytesMax = 64 << 20
+    /// A match can take hundreds of times its stored size. This is room for 100 small matches in each of 1,000 partitions.
+    private static let footprintMax = 128 << 20
 
     /// A batch that was fetched. Markers and aborted batches only move the position.
     struct Batch {
@@ -43,7 +47,9 @@ package struct BatchScan: Sendable {
         self.limit = limit
     }
 
-    var isSpent: Bool { self.hasProgressed && (self.bytes >= Self.bytesMax || self.isLate()) }
+    var isFull: Bool { self.bytes >= Self.bytesMax || self.footprint >= Self.footprintMax }
+
+    var isSpent: Bool { self.hasProgressed && (self.isFull || self.isLate()) }
 
     /// Whether the round may scan another partition. A late round ends after one partition, even without progress.
     var mayScanPartition: Bool { !self.isSpent && (self.bytes == self.bytesBeforeRound || !self.isLate()) }
@@ -56,6 +62,11 @@ package struct BatchScan: Sendable {
 
     /// A round scans the responses to one fetch from each leader.
     mutating func beginRound() { self.bytesBeforeRound = self.bytes }
+
+    /// Counts the matches that a partition keeps for the merge.
+    mutating func charge(for matches: ArraySlice<FoundRecord>) {
+        for match in matches { self.footprint += match.footprint }
+    }
 
     /// Whether it is certain that a scan of these parts of logs takes little time.
     func isCheap(_ logs: [ByteSlice]) -> Bool {

@@ -21,7 +21,7 @@ package struct FoundRecord: Sendable {
     var omittedHeaders: Int
     /// The fields of the value that the read asks for.
     var columns: [String?]?
-    /// The approximate size in a response, which is at least that in memory.
+    /// The approximate size in a response.
     let size: Int
 
     /// How keys, values and headers are returned.
@@ -52,7 +52,7 @@ package struct FoundRecord: Sendable {
 
     /// A read ends when its records have this size.
     static let responseBytesMax = 8 << 20
-    /// An empty header takes two bytes in a batch and a hundred here.
+    /// An empty header takes two bytes in a batch and hundreds here.
     private static let headersMax = 10_000
 
     /// Copies the bytes. A slice would keep a whole response or decompressed batch alive after its scan.
@@ -79,6 +79,12 @@ package struct FoundRecord: Sendable {
         self.omittedHeaders = record.headers.count - self.headers.count
         let headers = self.headers.reduce(0) { $0 + 100 + $1.name.encodedCount + ($1.value?.encodedCount ?? 0) }
         self.size = 200 + (self.key?.encodedCount ?? 0) + (self.value?.encodedCount ?? 0) + headers
+    }
+
+    /// The approximate size in memory.
+    var footprint: Int {
+        let headers: Int = self.headers.count * 2 * MemoryLayout<Bytes>.stride
+        return self.size + MemoryLayout<FoundRecord>.stride + headers
     }
 
     /// Where a read begins that returns this record first.

@@ -92,6 +92,7 @@ package struct PartitionReader: Sendable {
             self.position = end
         } else if scan.mayScanPartition {
             self.read(answer, from: from, &scan, scratch)
+            scan.charge(for: self.queue)
         }
         if self.position != before { scan.hasProgressed = true }
     }

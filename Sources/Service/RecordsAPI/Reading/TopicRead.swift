@@ -93,7 +93,7 @@ struct TopicRead {
             let (hungry, elapsed) = (self.hungry, (self.leaders.now - start) - self.timeInLine)
             guard !hungry.isEmpty else { return .end }
             guard !self.scan.isSpent, self.throttleMs == 0, elapsed < Self.timeout else {
-                return self.merge(isFinal: true) ?? (self.scan.bytes >= BatchScan.bytesMax ? .bytes : .time)
+                return self.merge(isFinal: true) ?? (self.scan.isFull ? .bytes : .time)
             }
             let before = hungry.map { self.readers[$0].fetch.fetchOffset }
             try await self.fetch(hungry, wait: .zero, mayRetry: elapsed < Self.retryMax)
