@@ -3,7 +3,7 @@ package import Networking
 import Serving
 import Synchronization
 
-/// Runs two requests of each account at a time, and the others in the order of their arrival. Thread-safe.
+/// Runs a few requests of each account at a time, and the others in the order of their arrival. Thread-safe.
 ///
 /// A broker has one queue of calls to the inspector and one of reads from the history. With turns, no account fills these.
 package final class AccountTurns: Sendable {
@@ -14,12 +14,12 @@ package final class AccountTurns: Sendable {
 
     private let lines = Mutex<[Account: Line]>([:])
     private let lastID = Atomic(0)
+    private let runningMax: Int
 
-    private static let runningMax = 2
     /// As many as an account can have in progress on a listener.
     package static let waitingMax = 256
 
-    package init() {}
+    package init(runningMax: Int = 2) { self.runningMax = runningMax }
 
     /// How many requests of the account wait for a turn.
     package func waitingCount(of account: Account) -> Int { self.lines.withLock { $0[account]?.waiting.count ?? 0 } }
@@ -48,7 +48,7 @@ package final class AccountTurns: Sendable {
         let isAdmitted = self.lines.withLock { lines -> Bool? in
             var line = lines.removeValue(forKey: account) ?? Line()
             defer { lines[account] = line }
-            if line.runningCount < Self.runningMax {
+            if line.runningCount < self.runningMax {
                 line.runningCount += 1
                 return true
             }
