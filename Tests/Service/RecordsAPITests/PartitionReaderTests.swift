@@ -76,6 +76,32 @@ struct PartitionReaderTests {
         #expect(matchCounts.last == 0)
     }
 
+    @Test("matches that find no room are on a later page", arguments: 1...5 as ClosedRange<UInt64>, [false, true])
+    func refusedMatches(seed: UInt64, isBackward: Bool) throws {
+        let log = try RandomLog(seed: seed)
+        let scratch = CompressionScratch()
+        var position = ReadCursor.Position(partition: 0, offset: isBackward ? Offset(.max) : 0, epoch: .unknown)
+        var found: [Offset] = []
+        for page in 0..<1000 {
+            let capacity: Int = page % 3 * 6000
+            var reader = PartitionReader(position, isBackward: isBackward, fetchBytes: 20_000)
+            var scan = BatchScan(filter: RecordFilter(), isBackward: isBackward, readsCommitted: true, limit: 100)
+            scan.claim = MatchMemory.Claim(on: MatchMemory(capacity: capacity), for: Account(of: "acme"))
+            for _ in 0..<5000 {
+                guard reader.queue.isEmpty, !reader.isExhausted, !scan.isRefused else { break }
+                reader.take(log.answer(reader.fetch), &scan, scratch)
+            }
+            if capacity == 0 { #expect(reader.queue.isEmpty) }
+            found += reader.queue.map(\.offset)
+            reader.queue = []
+            position = reader.cursor
+            if reader.isExhausted { break }
+        }
+        if isBackward { found.reverse() }
+        let expected: [Offset] = log.records.map(\.offset)
+        #expect(found == expected)
+    }
+
     @Test(
         "reads in both directions return each match once and end, wherever a page ends",
         arguments: 1...20 as ClosedRange<UInt64>)

@@ -64,6 +64,31 @@ struct ReadCostTests {
         }
     }
 
+    @Test("a page ends at a match that has no room, and a page without a record is refused")
+    func refusedMatch() throws {
+        try SearchThreads.matchBytesMax.withValue(40_000) {
+            try APICluster.run { api in
+                try api.createTopic("t")
+                try api.produce(["a", String(repeating: "b", count: 30_000)], at: [0, 1], to: "t")
+                try api.play("GET records?topic=t -> 200 records.offset=[0]; stopped=bytes; cursor>next")
+                let cursor = try #require(api.captures["next"])
+                try api.play("GET records?topic=t&cursor=\(cursor) -> 429")
+                try api.play("GET records?topic=t&cursor=\(cursor)&truncate=1 -> 200 records.offset=[1]")
+            }
+        }
+    }
+
+    @Test("a long poll returns a batch that is larger than what it has asked for")
+    func largeBatchInLongPoll() throws {
+        try APICluster.run { api in
+            try api.createTopic("t")
+            let page = api.open("GET records?topic=t&wait_ms=30000&truncate=1")
+            api.pass(.milliseconds(200))
+            try api.produce([String(repeating: "a", count: 100_000)], at: [0], to: "t")
+            try api.expect(page, "200 records.offset=[0]")
+        }
+    }
+
     private func withoutFetchMemory(_ test: (APICluster) throws -> Void) throws {
         try SearchThreads.fetchedBytesMax.withValue(0) { try APICluster.run(["apus.failover.silence.ms": "0"], test) }
     }

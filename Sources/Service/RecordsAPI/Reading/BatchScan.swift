@@ -20,6 +20,10 @@ package struct BatchScan: Sendable {
     private(set) var skipped = SkippedRecords()
     /// The memory that the matches of all partitions take.
     private var footprint = 0
+    /// Charges `footprint` to the account for as long as a copy of the scan exists.
+    package var claim: MatchMemory.Claim?
+    /// Whether the account had no room for a match. This ends the read, even without progress.
+    package private(set) var isRefused = false
     private var bytesBeforeRound = 0
     /// Whether a position has moved. Until then, the limits do not end the read.
     var hasProgressed = false
@@ -47,9 +51,9 @@ package struct BatchScan: Sendable {
         self.limit = limit
     }
 
-    var isFull: Bool { self.bytes >= Self.bytesMax || self.footprint >= Self.footprintMax }
+    var isFull: Bool { self.isRefused || self.bytes >= Self.bytesMax || self.footprint >= Self.footprintMax }
 
-    var isSpent: Bool { self.hasProgressed && (self.isFull || self.isLate()) }
+    var isSpent: Bool { self.hasProgressed ? self.isFull || self.isLate() : self.isRefused }
 
     /// Whether the round may scan another partition. A late round ends after one partition, even without progress.
     var mayScanPartition: Bool { !self.isSpent && (self.bytes == self.bytesBeforeRound || !self.isLate()) }
@@ -64,8 +68,20 @@ package struct BatchScan: Sendable {
     mutating func beginRound() { self.bytesBeforeRound = self.bytes }
 
     /// Counts the matches that a partition keeps for the merge.
-    mutating func charge(for matches: ArraySlice<FoundRecord>) {
-        for match in matches { self.footprint += match.footprint }
+    ///
+    /// - Returns: how many of the first matches have found room. The partition must drop the others.
+    mutating func charge(for matches: ArraySlice<FoundRecord>) -> Int {
+        var count = matches.count
+        while count > 0 {
+            let size: Int = matches.prefix(count).reduce(0) { $0 + $1.footprint }
+            if self.claim?.grow(by: size) ?? true {
+                self.footprint += size
+                break
+            }
+            self.isRefused = true
+            count /= 2
+        }
+        return count
     }
 
     /// Whether it is certain that a scan of these parts of logs takes little time.

@@ -8,8 +8,8 @@ import Synchronization
 /// a batch of any size can be read. A scan never waits for this memory, which rules out a deadlock.
 package final class FetchMemory: Sendable {
     private let shares: Mutex<SharedBudget>
-    /// Keeps an account from filling `commonTurns`.
-    private let accountTurns = AccountTurns()
+    /// An account gets one of the two `commonTurns`, so that its slow fetches hold up no other account.
+    private let accountTurns = AccountTurns(runningMax: 1)
     /// Has a single line for all accounts.
     private let commonTurns = AccountTurns()
 
@@ -23,7 +23,7 @@ package final class FetchMemory: Sendable {
     /// Gives reserved bytes back.
     package func release(_ size: Int, of account: Account) { self.shares.withLock { $0.add(-size, for: account) } }
 
-    /// Runs a fetch and its scan without a reservation, two at a time. The fetch must not wait for new records.
+    /// Runs a fetch and its scan without a reservation. The fetch must not wait for new records.
     ///
     /// - Throws: the errors of `work` and of `AccountTurns.run`.
     package func inTurn(of account: Account, began: Instant, _ work: () async throws -> Void) async throws {

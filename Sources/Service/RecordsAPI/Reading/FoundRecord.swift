@@ -48,12 +48,20 @@ package struct FoundRecord: Sendable {
         var whole: ByteSlice?
         var frame: SchemaFrame?
         var decoded: DecodedPart?
+
+        /// `shown`, `whole` and `frame` each have a copy of the bytes.
+        fileprivate var copiedSize: Int {
+            let framed: Int = self.frame == nil ? 0 : self.size
+            return self.shown.count + (self.whole?.count ?? 0) + framed
+        }
     }
 
     /// A read ends when its records have this size.
     static let responseBytesMax = 8 << 20
     /// An empty header takes two bytes in a batch and hundreds here.
     private static let headersMax = 10_000
+    /// What the buffers of a key and a value take beyond their bytes.
+    private static let allocationOverhead = 128
 
     /// Copies the bytes. A slice would keep a whole response or decompressed batch alive after its scan.
     init(_ record: Record, partition: PartitionIndex, epoch: LeaderEpoch, form: Form) {
@@ -83,8 +91,14 @@ package struct FoundRecord: Sendable {
 
     /// The approximate size in memory.
     var footprint: Int {
-        let headers: Int = self.headers.count * 2 * MemoryLayout<Bytes>.stride
-        return self.size + MemoryLayout<FoundRecord>.stride + headers
+        var sum: Int = MemoryLayout<FoundRecord>.stride + Self.allocationOverhead
+        sum += self.key?.copiedSize ?? 0
+        sum += self.value?.copiedSize ?? 0
+        for header in self.headers {
+            sum += 2 * MemoryLayout<Bytes>.stride + Self.allocationOverhead
+            sum += header.name.copiedSize + (header.value?.copiedSize ?? 0)
+        }
+        return sum
     }
 
     /// Where a read begins that returns this record first.

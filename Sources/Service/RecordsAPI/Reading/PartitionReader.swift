@@ -92,9 +92,18 @@ package struct PartitionReader: Sendable {
             self.position = end
         } else if scan.mayScanPartition {
             self.read(answer, from: from, &scan, scratch)
-            scan.charge(for: self.queue)
+            self.keepMatches(count: scan.charge(for: self.queue))
         }
         if self.position != before { scan.hasProgressed = true }
+    }
+
+    /// Drops all but the first matches, and moves the position back to the first dropped match.
+    private mutating func keepMatches(count: Int) {
+        guard let next = self.queue.dropFirst(count).first?.position(isBackward: self.isBackward) else { return }
+        self.position = next.offset
+        self.epoch = next.epoch
+        // A slice would keep the dropped matches alive.
+        self.queue = Array(self.queue.prefix(count))[...]
     }
 
     private mutating func read(

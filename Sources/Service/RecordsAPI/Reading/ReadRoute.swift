@@ -35,6 +35,7 @@ struct ReadRoute: Sendable {
         var records: [FoundRecord]
         var cursor: ReadCursor
         var stop: TopicRead.Stop
+        /// Its claim keeps the matches charged to the account while the response is written.
         var scan: BatchScan
         var readers: [PartitionReader]
         var warning: String?

@@ -16,11 +16,14 @@ package final class SearchThreads: Sendable {
 
     private let searches: Pool
     private let reads: Pool
+    let matchMemory = MatchMemory(capacity: SearchThreads.matchBytesMax.get())
 
     /// Uncompressed records up to this size are not worth a change of threads.
     static let inlineBytesMax = 256 << 10
     /// For each pool. The share of a single account has room for eight full rounds. Only tests bind another value.
     package static let fetchedBytesMax = TaskLocal<Int>(wrappedValue: 256 << 20)
+    /// For both pools. The share of a single account has room for the largest match. Only tests bind another value.
+    package static let matchBytesMax = TaskLocal<Int>(wrappedValue: 512 << 20)
 
     /// - Parameter virtual: runs the work in virtual time; nil in a real process.
     package init(virtual: BlockingPool?) {

@@ -41,6 +41,8 @@ struct TopicRead {
     static let retryPause = Interval.milliseconds(20)
     /// The limit of the responses of one round together.
     private static let roundBytesMax = 16 << 20
+    /// The same for a long poll, which has no reservation. The next round fetches the rest with a reservation.
+    private static let longPollBytesMax = 64 << 10
 
     init(leaders: TopicLeaders, threads: SearchThreads, scan: BatchScan, readers: [PartitionReader]) {
         self.leaders = leaders
@@ -48,11 +50,12 @@ struct TopicRead {
         self.scan = scan
         self.readers = readers
         self.began = leaders.now
+        self.scan.claim = MatchMemory.Claim(on: threads.matchMemory, for: leaders.account)
     }
 
     /// Reads until a limit is reached. If there is no record, it waits for one.
     ///
-    /// - Throws: if the caller may not read, the topic was deleted, or the client has left.
+    /// - Throws: if the caller may not read, the topic was deleted, or the client has left; 429 if no match found room.
     mutating func run(waiting wait: Interval) async throws -> Stop {
         let waitEnd = self.leaders.now + wait
         var stop = try await self.read(waiting: .zero)
@@ -66,6 +69,9 @@ struct TopicRead {
             stop = try await self.read(waiting: min(waitEnd - self.leaders.now, .milliseconds(isAlone ? 1000 : 100)))
             // The next read tries the partition again.
             if self.readers.contains(where: { $0.failure != nil }) { break }
+        }
+        if self.scan.isRefused, self.records.isEmpty {
+            throw APIError(status: 429, "the reads of your account hold too much memory; send fewer at a time")
         }
         return stop
     }
@@ -182,7 +188,8 @@ struct TopicRead {
         // A leader fills its response in this order, and returns a batch of any size only for the first partition.
         let ordered = indexes.filter { self.readers[$0].isStarved } + indexes.filter { !self.readers[$0].isStarved }
         let byLeader = Dictionary(grouping: ordered) { topic[self.readers[$0].partition]?.leader ?? .none }
-        let requests = byLeader.mapValues { self.request($0, wait: wait, bytes: Self.roundBytesMax / byLeader.count) }
+        let roundBytes = wait > .zero ? Self.longPollBytesMax : Self.roundBytesMax
+        let requests = byLeader.mapValues { self.request($0, wait: wait, bytes: roundBytes / byLeader.count) }
         var answers: Answers = []
         self.throttleMs = 0
         for (leader, result) in await self.leaders.send(requests, timeout: wait + Self.timeout) {
