@@ -54,6 +54,54 @@ private struct RandomLog {
 }
 
 struct PartitionReaderTests {
+    @Test("a read scans no further partition when its matches fill their memory")
+    func footprint() throws {
+        let scratch = CompressionScratch()
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        let headers = [RecordHeader](repeating: RecordHeader(key: .empty, value: nil), count: 10_000)
+        builder.append(timestamp: 1, key: ByteSlice.empty, value: ByteSlice.empty, headers: headers)
+        var answer = FetchResponse.PartitionData()
+        (answer.logStartOffset, answer.highWatermark) = (0, 1)
+        answer.records = .bytes(try builder.finish(scratch: scratch) ?? .empty)
+        let start = ReadCursor.Position(partition: 0, offset: 0, epoch: .unknown)
+        var scan = BatchScan(filter: RecordFilter(), isBackward: false, readsCommitted: false, limit: 1)
+        var matchCounts: [Int] = []
+        for _ in 0..<100 {
+            var reader = PartitionReader(start, isBackward: false, fetchBytes: 200)
+            reader.take(answer, &scan, scratch)
+            #expect(reader.cursor.offset == 0)
+            matchCounts.append(reader.queue.count)
+        }
+        #expect(matchCounts.first == 1)
+        #expect(matchCounts.last == 0)
+    }
+
+    @Test("matches that find no room are on a later page", arguments: 1...5 as ClosedRange<UInt64>, [false, true])
+    func refusedMatches(seed: UInt64, isBackward: Bool) throws {
+        let log = try RandomLog(seed: seed)
+        let scratch = CompressionScratch()
+        var position = ReadCursor.Position(partition: 0, offset: isBackward ? Offset(.max) : 0, epoch: .unknown)
+        var found: [Offset] = []
+        for page in 0..<1000 {
+            let capacity: Int = page % 3 * 6000
+            var reader = PartitionReader(position, isBackward: isBackward, fetchBytes: 20_000)
+            var scan = BatchScan(filter: RecordFilter(), isBackward: isBackward, readsCommitted: true, limit: 100)
+            scan.claim = MatchMemory.Claim(on: MatchMemory(capacity: capacity), for: Account(of: "acme"))
+            for _ in 0..<5000 {
+                guard reader.queue.isEmpty, !reader.isExhausted, !scan.isRefused else { break }
+                reader.take(log.answer(reader.fetch), &scan, scratch)
+            }
+            if capacity == 0 { #expect(reader.queue.isEmpty) }
+            found += reader.queue.map(\.offset)
+            reader.queue = []
+            position = reader.cursor
+            if reader.isExhausted { break }
+        }
+        if isBackward { found.reverse() }
+        let expected: [Offset] = log.records.map(\.offset)
+        #expect(found == expected)
+    }
+
     @Test(
         "reads in both directions return each match once and end, wherever a page ends",
         arguments: 1...20 as ClosedRange<UInt64>)

@@ -21,7 +21,7 @@ package struct FoundRecord: Sendable {
     var omittedHeaders: Int
     /// The fields of the value that the read asks for.
     var columns: [String?]?
-    /// The approximate size in a response, which is at least that in memory.
+    /// The approximate size in a response.
     let size: Int
 
     /// How keys, values and headers are returned.
@@ -48,12 +48,20 @@ package struct FoundRecord: Sendable {
         var whole: ByteSlice?
         var frame: SchemaFrame?
         var decoded: DecodedPart?
+
+        /// `shown`, `whole` and `frame` each have a copy of the bytes.
+        fileprivate var copiedSize: Int {
+            let framed: Int = self.frame == nil ? 0 : self.size
+            return self.shown.count + (self.whole?.count ?? 0) + framed
+        }
     }
 
     /// A read ends when its records have this size.
     static let responseBytesMax = 8 << 20
-    /// An empty header takes two bytes in a batch and a hundred here.
+    /// An empty header takes two bytes in a batch and hundreds here.
     private static let headersMax = 10_000
+    /// What the buffers of a key and a value take beyond their bytes.
+    private static let allocationOverhead = 128
 
     /// Copies the bytes. A slice would keep a whole response or decompressed batch alive after its scan.
     init(_ record: Record, partition: PartitionIndex, epoch: LeaderEpoch, form: Form) {
@@ -79,6 +87,18 @@ package struct FoundRecord: Sendable {
         self.omittedHeaders = record.headers.count - self.headers.count
         let headers = self.headers.reduce(0) { $0 + 100 + $1.name.encodedCount + ($1.value?.encodedCount ?? 0) }
         self.size = 200 + (self.key?.encodedCount ?? 0) + (self.value?.encodedCount ?? 0) + headers
+    }
+
+    /// The approximate size in memory.
+    var footprint: Int {
+        var sum: Int = MemoryLayout<FoundRecord>.stride + Self.allocationOverhead
+        sum += self.key?.copiedSize ?? 0
+        sum += self.value?.copiedSize ?? 0
+        for header in self.headers {
+            sum += 2 * MemoryLayout<Bytes>.stride + Self.allocationOverhead
+            sum += header.name.copiedSize + (header.value?.copiedSize ?? 0)
+        }
+        return sum
     }
 
     /// Where a read begins that returns this record first.
