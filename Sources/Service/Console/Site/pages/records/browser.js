@@ -114,7 +114,7 @@ function results(view, topic, reader) {
     return notice("bad", "The search is not valid: ", error.message.replace(/^\w*where: /, ""));
   }
   if (error && !isReading && records.length === 0) return h("div.card", failure(error, () => reader.read()));
-  if (isReading && !reader.hasPosition && !error) return loading();
+  if (isReading && !reader.cursor && !error) return loading();
   const none = () => {
     const search = view.get("search");
     if ((query.text ?? query.regex) && /^(not\b|[(\s])*[\w.-]+\s*([=!<>]=|[<>])/.test(search)) {
@@ -167,7 +167,7 @@ export function recordsTab(view, topic) {
     const next = reader = new RecordReader(query, () => {
       if (reader !== next) return;
       if (!view.signal.aborted) noteProgress({ cursor: next.isTail ? next.cursor : undefined });
-      region.setAttribute("aria-busy", String(next.isReading && !next.hasPosition && !next.error));
+      region.setAttribute("aria-busy", String(next.isReading && !next.cursor && !next.error));
       patch(region, results(view, topic, next));
     }, reader === undefined && query.from === "latest" ? cursor : undefined);
     next.read();

@@ -245,9 +245,4 @@ export class RecordReader {
     this.failedPartitions = page.partitions.filter(({ error }) => error);
     return page;
   }
-
-  /** Whether it is known where the read continues. */
-  get hasPosition() {
-    return this.#cursor !== undefined;
-  }
 }
