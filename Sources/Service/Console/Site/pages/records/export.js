@@ -24,6 +24,7 @@ export async function exportMatches(topic, query) {
   const dialog = openDialog("Export all matches", "form", progress, h("footer", button("Save what is found", save)));
   dialog.addEventListener("close", () => run.abort());
   let [cursor, length] = [/** @type {string | undefined} */ (undefined), 0];
+  let omission;
   try {
     while (length < LENGTH_MAX) {
       const text = await sendForText(
@@ -33,13 +34,17 @@ export async function exportMatches(topic, query) {
       const page = /** @type {API.RecordPage} */ (parse(text));
       for (const record of firstArray(text)) lines.push(`${record}\n`);
       length += text.length;
-      if (checked(page).done) return save();
+      if (page.incomplete) omission ??= notice("warn", h("p", "The export may lack matches."), h("p", page.warning));
+      if (checked(page).done) {
+        return omission ? fill(progress, `${plural(lines.length, "record")} found`, omission) : save();
+      }
       cursor = page.cursor;
-      fill(progress, `${plural(lines.length, "record")} so far, ${bytes(length)}`);
+      fill(progress, `${plural(lines.length, "record")} so far, ${bytes(length)}`, omission);
     }
     throw new ApiError(413, `An export has ${bytes(LENGTH_MAX)} at most. Narrow the search, or use apus consume.`);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    fill(progress, notice("bad", `The export is incomplete after ${plural(lines.length, "record")}. ${error.message}`));
+    const failure = `The export is incomplete after ${plural(lines.length, "record")}. ${error.message}`;
+    fill(progress, notice("bad", failure), omission);
   }
 }
