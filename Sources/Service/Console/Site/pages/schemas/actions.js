@@ -25,9 +25,9 @@ export function subjectSegment(subject) {
 export const EXPLAINED = { verbose: true, warnings: true };
 
 /** Why a schema is incompatible, and which changes alter the meaning of records. @param {API.Compatibility} answer */
-export function verdict({ is_compatible, messages = [], warnings = [] }) {
+export function verdict({ is_compatible, messages = [], warnings = [] }, mayBeFirst = false) {
   const tone = !is_compatible ? "bad" : warnings.length > 0 ? "warn" : "good";
-  const result = is_compatible ? ["The schema is compatible."] : messages;
+  const result = is_compatible ? [`The schema is compatible${mayBeFirst ? ", or the subject is new" : ""}.`] : messages;
   return notice(tone, [...result, ...warnings].map((text) => h("p", text)));
 }
 
@@ -70,7 +70,10 @@ export function registerSchema(latest) {
       },
     ],
     submit: "Register",
-    preview: { call: (values) => call("/compatibility", values), render: verdict },
+    preview: {
+      call: (values) => call("/compatibility", values),
+      render: (/** @type {API.Compatibility} */ answer) => verdict(answer, !latest),
+    },
     call: (values) => call("", values),
     done(/** @type {API.SchemaVersion} */ { subject, version, id }) {
       go("subject", { name: subject, version });
