@@ -86,7 +86,7 @@ def sales_topic(cluster):
 def test_a_subject_from_its_first_version_to_its_deletion(cluster, console):
     console.open("schemas")
     console.click("Register schema")
-    console.complete("version 1", preview="is compatible", subject="life-value", schema=SCHEMAS["avro"])
+    console.complete("version 1", preview="or the subject is new", subject="life-value", schema=SCHEMAS["avro"])
     expect(console.main.locator("h1")).to_have_text("life-value")
     console.click("New version")
     assert json.loads(console.dialog.locator("[name=schema]").input_value()) == json.loads(SCHEMAS["avro"])
@@ -94,7 +94,7 @@ def test_a_subject_from_its_first_version_to_its_deletion(cluster, console):
     console.fill({"schema": avro_record(*FIELDS, NOTE)})
     console.submit()
     expect(console.dialog.locator(".notice.bad")).to_contain_text("note")
-    console.complete("version 2", preview="is compatible", schema=WITH_NOTE)
+    console.complete("version 2", preview="is compatible.", schema=WITH_NOTE)
     console.sees("Changes since version 1")
     expect(console.main.locator("ins", has_text="onerror")).to_be_visible()
     expect(console.main.locator("del, img")).to_have_count(0)
@@ -289,6 +289,22 @@ def test_an_export_searches_the_readable_form_and_saves_the_standard_form(cluste
         console.click("Export all")
     saved = json.loads(pathlib.Path(file.value.path()).read_text())
     assert saved["value"]["decoded"]["data"] == {"total": "\x31\x32", "day": 20822, "email": None}
+
+
+@pytest.mark.parametrize("incomplete_page", [0, 1], ids=["first", "last"])
+def test_an_export_that_skips_records_warns_before_it_saves(cluster, console, incomplete_page):
+    console.open("topic", name=sales_topic(cluster), search="125.94")
+    records = [{"offset": "2"}, {"offset": "0"}]
+    pages = [{"records": [record], "partitions": [], "cursor": "next", "done": record is records[-1]} for record in records]
+    pages[incomplete_page] |= {"incomplete": True, "warning": "A record costs too much."}
+    console.page.route(lambda url: "/records?" in url and "limit=10000" in url,
+                       lambda route: route.fulfill(json=pages.pop(0)))
+    console.click("Export all")
+    expect(console.dialog).to_contain_text("2 records found")
+    expect(console.dialog.locator(".notice.warn p")).to_have_text(["The export may lack matches.", "A record costs too much."])
+    with console.page.expect_download() as file:
+        console.dialog.get_by_role("button", name="Save what is found").click()
+    assert [json.loads(line) for line in pathlib.Path(file.value.path()).read_text().splitlines()] == records
 
 
 def test_a_search_takes_one_row_and_its_address_keeps_the_columns(cluster, console):
