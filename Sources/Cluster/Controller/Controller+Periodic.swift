@@ -9,11 +9,11 @@ extension Controller {
     static let electionsMax = 1000
 
     package var nextDeadline: Instant {
-        var deadline = self.awaited.values.reduce(min(self.schedule.nextDeadline, self.judge.nextReview), min)
+        var deadline = self.awaited.values.min() ?? Instant.distantFuture
         for (id, broker) in self.image.brokers where !broker.isFenced {
             deadline = min(deadline, self.sessions.deadline(of: id))
         }
-        return deadline
+        return min(self.sessions.dueTime(of: deadline), self.schedule.nextDeadline, self.judge.nextReview)
     }
 
     package mutating func tick(_ context: MachineContext) -> CommandResult<MetadataRecord, [Verdict]> {
@@ -30,7 +30,7 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, [Verdict]> {
         var draft = self.draft(at: appendOffset)
         var verdict: Verdict?
-        for (broker, end) in self.awaited where end <= now {
+        for (broker, end) in self.awaited where self.sessions.dueTime(of: end) <= now {
             let deadline = self.sessions.deadline(of: broker)
             guard deadline > now else {
                 self.endWait(for: broker)
@@ -86,6 +86,15 @@ extension Controller {
         return draft.result(response, isAtomic: isAtomic || hasReports)
     }
 
+    /// The time between a call of `responded` and the driver's next check.
+    package static let responseCheckInterval = Interval.milliseconds(250)
+
+    /// A command without records has got its response, as a heartbeat would. From the first call on, at most a second
+    /// between two calls counts against the sessions of brokers.
+    package mutating func responded(now: Instant) {
+        self.sessions.controllerResponded(now: now)
+    }
+
     /// The connection over which a broker sends heartbeats was lost.
     package mutating func brokerConnectionLost(_ broker: NodeID, now: Instant) {
         self.sessions.connectionLost(to: broker, now: now)
@@ -106,7 +115,7 @@ extension Controller {
         self.image.brokers.values
             .filter { !$0.isFenced }
             .map { (deadline: self.sessions.deadline(of: $0.id), id: $0.id) }
-            .filter { $0.deadline <= now }
+            .filter { self.sessions.dueTime(of: $0.deadline) <= now }
             .min { ($0.deadline, $0.id) < ($1.deadline, $1.id) }?.id
     }
 }

@@ -7,15 +7,23 @@ import Liveness
 /// An unfenced broker counts as failed in three cases: it sends no heartbeat for the session timeout; its connection is
 /// lost and it does not reconnect or send a heartbeat within a short time; or its port refuses connections, which
 /// proves that the process has ended.
+///
+/// A stalled controller reads no heartbeat or withholds its response, and a broker sends one heartbeat at a time. So the
+/// clock of the sessions stops `stallMax` after the controller was last responsive.
 struct BrokerSessions: Sendable {
     private let sessionTimeout: Interval
     private let disconnectGrace: Interval
-    private let startTime: Instant
+    private var startTime: Instant
     private var sessions: [NodeID: Session] = [:]
+    /// When the clock of the sessions stops, unless the controller is responsive before.
+    private var clockStop = Instant.distantFuture
+
+    /// So much of each stall counts, so that a controller that is always slow still fences dead brokers.
+    private static let stallMax = Interval.seconds(1)
 
     struct Session: Equatable, Sendable {
         var epoch: BrokerEpoch
-        /// The time of the last heartbeat; nil before the first one of this epoch.
+        /// The time of the last heartbeat, plus the stalls since; nil before the first one of this epoch.
         var contactTime: Instant?
         /// The end of the delay after a lost connection; nil if there is none.
         var graceEnd: Instant?
@@ -87,6 +95,24 @@ struct BrokerSessions: Sendable {
         self.sessions[broker]?.graceEnd = nil
     }
 
+    /// The controller can respond to a heartbeat now. Extends the sessions by the time for which their clock has stopped.
+    mutating func controllerResponded(now: Instant) {
+        defer { self.clockStop = now + Self.stallMax }
+        guard now > self.clockStop else { return }
+        let stall = now - self.clockStop
+        let graceEndMax = now + self.disconnectGrace
+        self.startTime = min(self.startTime + stall, now)
+        self.sessions = self.sessions.mapValues { session in
+            var extended = session
+            extended.contactTime = session.contactTime.map { min($0 + stall, now) }
+            extended.graceEnd = session.graceEnd.map { min($0 + stall, graceEndMax) }
+            return extended
+        }
+    }
+
+    /// When the clock of the sessions reaches `deadline`: never, if the clock stops before.
+    func dueTime(of deadline: Instant) -> Instant { deadline <= self.clockStop ? deadline : .distantFuture }
+
     /// When the broker counts as failed without further contact.
     func deadline(of broker: NodeID) -> Instant {
         guard let session = self.sessions[broker] else { return self.startTime + self.sessionTimeout }
@@ -107,6 +133,6 @@ struct BrokerSessions: Sendable {
         guard let session = self.sessions[broker], session.epoch == epoch, session.contactTime != nil else {
             return false
         }
-        return now < self.deadline(of: broker)
+        return now < self.dueTime(of: self.deadline(of: broker))
     }
 }

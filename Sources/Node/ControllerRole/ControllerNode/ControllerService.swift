@@ -25,6 +25,7 @@ package final class ControllerService {
     let runtime: CoordinatorRuntime<Controller, QuorumRuntime>
     /// The connection of the last request of each broker.
     private var connections: [NodeID: UInt64] = [:]
+    private var responseCheck: TimerID?
 
     init(
         configuration: ControllerConfiguration, rules: any ConfigurationRules, quorum: QuorumRuntime,
@@ -77,6 +78,23 @@ package final class ControllerService {
         } conclude: { _, _ in
         }
         self.probeBrokers(image)
+        self.responded()
+    }
+
+    /// Tells the controller that it is responsive, and checks again with an empty command. Like a heartbeat, the command
+    /// waits for the loop and for the commit of earlier records. The checks end when the controller resigns.
+    private func responded() {
+        self.runtime.update { $0.responded(now: self.loop.now) }
+        if let timer = self.responseCheck { self.loop.cancel(timer) }
+        self.responseCheck = self.loop.schedule(after: Controller.responseCheckInterval) { [weak self] in
+            guard let self else { return }
+            self.responseCheck = nil
+            self.runtime.run { _, _ in
+                CommandResult<MetadataRecord, NoResponse>.answer(NoResponse())
+            } conclude: { _, conclusion in
+                if case .committed = conclusion { self.responded() }
+            }
+        }
     }
 
     /// This node is no longer leader. Uncommitted records are dropped, and pending requests fail.

@@ -27,6 +27,36 @@ struct FencingTests {
         #expect(try test.replay() == test.image)
     }
 
+    @Test("Only a second of a stall of the controller counts against a session")
+    func stalledController() throws {
+        var test = try TestController { $0.idleIntervalMax = .zero }
+        try test.start([0])
+        test.controller.responded(now: test.now)
+        test.now = test.now + .seconds(20)
+        // Other work can cause a tick before the controller has read the waiting heartbeats.
+        let late = try test.run { $0.tick(now: $1.now, time: $1.time, appendOffset: $1.appendOffset) }
+        #expect(late.records == [])
+        for second in 2...9 {
+            test.controller.responded(now: test.now)
+            try test.tick(after: .seconds(1))
+            let isExpired = second == 9
+            #expect(test.image.brokers[0]?.isFenced == isExpired)
+        }
+    }
+
+    @Test("A controller whose commits are always slow fences only the dead broker")
+    func slowController() throws {
+        var test = try TestController()
+        try test.start([0, 1])
+        for _ in 0..<9 {
+            test.controller.responded(now: test.now)
+            try test.heartbeat(0)
+            try test.tick(after: .seconds(10))
+            #expect(test.image.brokers[0]?.isFenced == false)
+        }
+        #expect(test.image.brokers[1]?.isFenced == true)
+    }
+
     @Test("A broker whose connection is lost is fenced after the grace period")
     func lostConnection() throws {
         var test = try TestController { $0.idleIntervalMax = .zero }
