@@ -12,7 +12,8 @@ from tools import FAULT_DISK
 def test_a_hung_metadata_log_fails_health_and_readiness(apus, tmp_path, monkeypatch, fault):
     nodes, control = Nodes(apus, tmp_path), tmp_path / "faults"
     address = f"127.0.0.1:{nodes.port + 250}"
-    nodes.configure(1, f"apus.http.listener={address}")
+    # The session is shorter than the hang that fails the routes.
+    nodes.configure(1, f"apus.http.listener={address}", "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=250")
     nodes.format(1, "--standalone")
     with monkeypatch.context() as patch:
         patch.setenv("LD_PRELOAD", str(PROGRAM.with_name("libapus-fault-disk.so")))
@@ -30,5 +31,7 @@ def test_a_hung_metadata_log_fails_health_and_readiness(apus, tmp_path, monkeypa
                    10, "both routes name the disk", pause=1)
         control.unlink()
         wait_until(lambda: all(one.returncode == 0 for one in answers()), 20, "the node is ready again", pause=0.5)
+        nodes.create("after-the-hang")
+        assert "fenced a broker" not in (tmp_path / "1.log").read_text()
     finally:
         nodes.end(1)

@@ -44,6 +44,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private var lifecycle: BrokerLifecycle
     private var channel: RequestChannel?
     private var timer: TimerID?
+    /// Logs that a heartbeat waits for the metadata thread.
+    private var heartbeatWarning: TimerID?
     /// The failed log directories at the last check. Accessed on the storage loop.
     private var failedDirectories: [KafkaUUID] = []
     /// The failed log directories that were reported to the controller.
@@ -324,11 +326,21 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     }
 
     /// Calls `send` when the metadata thread is free, unless the connection was lost meanwhile. A broker whose metadata
-    /// disk hangs learns of no new leaders, so its session must expire.
+    /// disk hangs learns of no new leaders, so its session must expire. The only broker of a cluster does not wait,
+    /// because no other broker could take its partitions.
     private func afterMetadataJob(_ send: @escaping @Sendable () -> Void) {
+        guard self.metadata.current.image.brokerIDs != [self.configuration.nodeID] else { return send() }
+        if let timer = self.heartbeatWarning { self.control.cancel(timer) }
+        self.heartbeatWarning = self.control.schedule(after: .seconds(2)) { [weak self] in
+            self?.heartbeatWarning = nil
+            self?.log.warn("sending no heartbeats while the metadata log hangs; check its disk", [:])
+        }
         let channel = self.channel
         self.onMetadataThread {
-            self.control.execute { if self.channel === channel { send() } }
+            self.control.execute {
+                if let timer = self.heartbeatWarning.take() { self.control.cancel(timer) }
+                if self.channel === channel { send() }
+            }
         }
     }
 
