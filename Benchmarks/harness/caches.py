@@ -5,6 +5,7 @@ import os
 import time
 from collections.abc import Callable
 from pathlib import Path
+from typing import NamedTuple
 
 from . import traffic, wire
 from .cluster import Cluster
@@ -22,34 +23,46 @@ BATCH_RECORDS = 100
 BATCHES_PER_SECOND = 50e6 / traffic.RECORD / BATCH_RECORDS / PARTITIONS
 
 
+class Transfer(NamedTuple):
+    """Batches that were produced or fetched together."""
+
+    start: float
+    end: float
+    batches: int
+
+
 def wait_until(moment: float) -> None:
     time.sleep(max(0, moment - time.monotonic()))
 
 
-def write(port: int, partition: int, batch: bytes, begin: float, seconds: float) -> None:
+def write(port: int, partition: int, batch: bytes, begin: float, seconds: float) -> list[Transfer]:
     """Sends batches at an even rate, five at a time."""
     request = wire.produce(TOPIC, partition, batch)
+    writes = []
     with connect(port) as stream:
         for sent in range(0, int(seconds * BATCHES_PER_SECOND), 5):
             wait_until(begin + sent / BATCHES_PER_SECOND)
+            start = time.monotonic()
             for part in [5 * request, *[b""] * 4]:
                 if error := wire.produce_error(ask(stream, part), TOPIC):
                     raise RuntimeError(f"a produce request failed with error {error}")
+            writes.append(Transfer(start, time.monotonic(), 5))
+    return writes
 
 
-def read(port: int, partition: int, batch: bytes, begin: float, seconds: float) -> list[tuple[float, float]]:
-    """Fetches at the rate of `write`. Returns the start and the milliseconds of each fetch."""
-    fetches: list[tuple[float, float]] = []
+def read(port: int, partition: int, batch: bytes, begin: float, seconds: float) -> list[Transfer]:
+    """Fetches at the rate of `write`."""
+    fetches = []
     count = 0
     with connect(port) as stream:
         while count < seconds * BATCHES_PER_SECOND:
             wait_until(begin + count / BATCHES_PER_SECOND)
             start = time.monotonic()
             response = ask(stream, wire.fetch(TOPIC, partition, count * BATCH_RECORDS, 30_000, session=(0, -1)))
-            fetches.append((start, (time.monotonic() - start) * 1000))
+            fetches.append(Transfer(start, time.monotonic(), len(response) // len(batch)))
             if len(response) < len(batch):
                 raise RuntimeError(f"a fetch has no records: {response[:80]!r}")
-            count += len(response) // len(batch)
+            count += fetches[-1].batches
     return fetches
 
 
@@ -66,12 +79,14 @@ def lagging(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[st
              for index, (_, port) in enumerate(leaders)] for work, delay in [(write, 0), (read, LAG_SECONDS)])
         wait_until(begin + warm_up)
         busy, disk = cluster.cpu_seconds(), gigabytes_from_disk(cluster)
-        for writer in writers:
-            writer.result()
-        taken = sorted(length for reader in readers for start, length in reader.result() or [] if start > begin + warm_up)
+        writes, fetches = ([each for client in clients for each in client.result() if each.start > begin + warm_up]
+                           for clients in (writers, readers))
         busy, disk = cluster.cpu_seconds() - busy, gigabytes_from_disk(cluster) - disk
         late = time.monotonic() - begin - seconds
-    found = {"lagging-cpu": busy / (0.05 * (seconds - warm_up)), "lagging-disk": disk * 1000,
+    taken = sorted((fetch.end - fetch.start) * 1000 for fetch in fetches)
+    # A cluster that falls behind in the warm-up moves more than the planned bytes afterwards.
+    gigabytes = sum(each.batches for each in writes + fetches) / 2 * BATCH_RECORDS * traffic.RECORD / 1e9
+    found = {"lagging-cpu": busy / gigabytes, "lagging-disk": disk * 1000,
              "lagging-latency": p99(taken, is_sustained=late < 0.1 * seconds)}
     say(f"a lagging consumer: {found['lagging-cpu']:.2f} CPU s/GB, p50 {taken[len(taken) // 2]:.1f} ms, "
         f"p99 {percentile(taken):.1f} ms, {disk:.2f} GB from the disk; the clients ended {late:.1f} s late")
