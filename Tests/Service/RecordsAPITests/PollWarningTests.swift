@@ -24,7 +24,8 @@ struct PollWarningTests {
     }
 
     @Test("the header has only printable ASCII") func escapes() {
-        let expected = "1 of 1 records may be misread, first at offset 0 of t-0: in the value, a%0D%0Ab: %25%7F%E2%80%AE"
+        let expected =
+            "1 of 1 records may be misread, first at offset 0 of t-0: in the value, a%0D%0Ab: %25%7F%E2%80%AE"
         #expect(self.header(["a\r\nb: %\u{7F}\u{202E}"]) == expected)
     }
 }
