@@ -8,6 +8,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from . import traffic
+from .figures import p99, slowdown
 from .warm_up import warmed
 
 TOPIC = "compacted"
@@ -84,7 +85,7 @@ def compaction(make, kind, plan, say):
         fill(cluster, gigabytes, keys)
         traffic.await_full(cluster, [TOPIC])
         time.sleep(5)
-        calm = percentile(traffic.latencies(cluster, "latency", 6, seconds, rate=1000, warm_up=3))
+        calm = p99(traffic.latencies(cluster, "latency", 6, seconds, rate=1000, warm_up=3))
         # All but the active segment.
         target = int(gigabytes * 1e9 / RECORD * 0.9)
         memory, watch = cluster.resident_megabytes(), MemoryWatch(cluster)
@@ -101,7 +102,7 @@ def compaction(make, kind, plan, say):
         watch.must_end.set()
         watch.join()
     found = {"compaction-cpu": busy / 3, "compaction-memory": max(0, watch.highest - memory),
-             "compaction-latency": percentile(sorted(taken)) / calm}
+             "compaction-latency": slowdown(p99(sorted(taken)), calm)}
     say(f"{kind}: compaction takes {duration:.0f} s, {found['compaction-cpu']:.1f} s of CPU of each node and "
         f"{found['compaction-memory']:.0f} MB; p99 {calm:.1f} ms before, {percentile(sorted(taken)):.1f} ms meanwhile")
     return found
