@@ -26,7 +26,8 @@ def temporary(tmp_path, monkeypatch):
 @contextlib.contextmanager
 def dev(apus, *options, launcher=()):
     """Yields the process and its addresses."""
-    words = [*launcher, apus, "dev", "--port", "0", "--json", *map(str, options)]
+    # Under nohup, the node would inherit that SIGHUP is ignored.
+    words = ["env", "--default-signal=HUP", *launcher, apus, "dev", "--port", "0", "--json", *map(str, options)]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
             line = process.stdout.readline()
