@@ -2,16 +2,20 @@
 
 import base64
 import contextlib
+import itertools
 import os
 import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 from pathlib import Path
 
 NODES = 3
 TICKS = os.sysconf("SC_CLK_TCK")
+#: Below the ports that Linux gives to outgoing connections.
+PORTS = itertools.cycle(range(7000, 8000))
 
 
 def cpu_seconds(process):
@@ -20,12 +24,12 @@ def cpu_seconds(process):
 
 
 def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for each in sockets:
-        each.bind(("127.0.0.1", 0))
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
+    """Ports that no recent call has returned, since its caller may not listen yet."""
+    ports = []
+    while len(ports) < count:
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", next(PORTS)))
+            ports.append(probe.getsockname()[1])
     return ports
 
 
@@ -160,6 +164,10 @@ transaction.state.log.min.isr=2
         return self
 
     def __exit__(self, *_):
+        for node, process in self.processes.items():
+            if process.poll() not in (None, 0, -signal.SIGKILL):
+                log = (self.directory / str(node) / "server.log").read_text(errors="replace")
+                print(f"{self.name}: node {node} has failed:\n{log[-2000:]}", file=sys.stderr)
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
 
