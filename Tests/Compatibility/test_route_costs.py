@@ -298,6 +298,9 @@ def test_validation_does_not_parse_a_large_schema_for_each_record(node):
         "confluent.value.schema.validation": "true",
         "confluent.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.RecordNameStrategy"}})
     producer = Producer({"bootstrap.servers": f"127.0.0.1:{node.port}", "linger.ms": 60_000})
+    # A producer that learns of the partition during a flush sends several batches, and each batch parses the schemas.
+    producer.produce(topic, framed(ids[0]))
+    assert producer.flush(30 * PATIENCE) == 0
     errors = []
     with measured(node) as cost:
         for schema_id in ids * 100:
