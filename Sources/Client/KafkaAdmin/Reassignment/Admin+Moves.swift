@@ -127,7 +127,9 @@ extension Admin {
             let resolved = try await self.resolvingPaths(of: plan, on: disks.keys.sorted())
             let progress = ReassignmentProgress(resolved, moves: moves, states: states, disks: disks, demoted: demoted)
             // A broker that has not seen the end of a move yet lists the old replicas after the new ones.
-            let mayLag = progress.rows.contains { $0.state == .different && $0.replicas.starts(with: $0.target) }
+            let mayLag = progress.rows.contains {
+                $0.state == .different && $0.replicas.count > $0.target.count && $0.replicas.starts(with: $0.target)
+            }
             guard mayLag, self.cluster.now < deadline else { return progress }
             await self.pause()
         }
