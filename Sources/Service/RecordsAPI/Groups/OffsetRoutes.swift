@@ -23,7 +23,7 @@ struct OffsetRoutes: Sendable {
 
         func resolved(_ call: Call, field: String) throws(APIError) -> [TopicPartition] {
             let topic = try call.topic(named: self.topic)
-            guard self.partitions?.allSatisfy({ topic[$0] != nil }) ?? true else {
+            guard self.partitions?.allSatisfy({ topic.contains($0) }) ?? true else {
                 throw .notFound("topic '\(topic.name)' has only \(topic.partitions.count) partitions", field: field)
             }
             return (self.partitions ?? Array(topic.partitionIndexes)).map {
@@ -130,7 +130,7 @@ struct OffsetRoutes: Sendable {
         guard let topic = call.node.image.topic(id: cursor.topic), call.allows(.describe, on: .topic, topic.name) else {
             throw ReadCursor.outlived
         }
-        guard !cursor.isBackward, cursor.positions.allSatisfy({ topic[$0.partition] != nil }) else {
+        guard !cursor.isBackward, cursor.positions.allSatisfy({ topic.contains($0.partition) }) else {
             throw .invalid("must be from a read of the oldest records first", field: "cursor")
         }
         let known = cursor.positions.filter { $0.offset >= 0 }
