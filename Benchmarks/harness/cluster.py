@@ -26,11 +26,13 @@ def cpu_seconds(process):
 def free_ports(count):
     """Ports that no recent call has returned, since its caller may not listen yet."""
     ports = []
-    while len(ports) < count:
+    for port in itertools.islice(PORTS, 1000):
         with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", next(PORTS)))
-            ports.append(probe.getsockname()[1])
-    return ports
+            probe.bind(("127.0.0.1", port))
+            ports.append(port)
+        if len(ports) == count:
+            return ports
+    raise RuntimeError("too few ports from 7000 to 7999 are free")
 
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -164,11 +166,11 @@ transaction.state.log.min.isr=2
         return self
 
     def __exit__(self, *_):
-        for node, process in self.processes.items():
-            if process.poll() not in (None, 0, -signal.SIGKILL):
-                log = (self.directory / str(node) / "server.log").read_text(errors="replace")
-                print(f"{self.name}: node {node} has failed:\n{log[-2000:]}", file=sys.stderr)
+        failed = [node for node, process in self.processes.items() if process.poll() not in (None, 0, -signal.SIGKILL)]
         self.stop()
+        for node in failed:
+            log = (self.directory / str(node) / "server.log").read_text(errors="replace")
+            print(f"{self.name}: node {node} has failed:\n{log[-2000:]}", file=sys.stderr)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def series(self, start):
