@@ -194,14 +194,15 @@ package final class LogStore: Sendable {
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean && !isPromoted,
             isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
-        if isKnown, let end = place.compactedEnds[name] { log.compacted(to: end) }
+        let highWatermark: Offset = isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0
+        // Only committed records are compacted. Above the high watermark, a truncation may have replaced them since.
+        if isKnown, let end = place.compactedEnds[name] { log.compacted(to: min(end, highWatermark)) }
         try log.deferChanges()
         self.setPlace(index, of: id)
         self.forget(name, in: index)
         if isPromoted { self.promoted.withLock { $0[id] = nil } }
         let partition = Partition(
-            id: id, topicPartition: name, localID: localID, policy: policy,
-            highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
+            id: id, topicPartition: name, localID: localID, policy: policy, highWatermark: highWatermark,
             log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
         partition.directoryIndex.store(index, ordering: .relaxed)
         return partition
@@ -437,11 +438,12 @@ package final class LogStore: Sendable {
         _ checkpoints: [(name: TopicPartition, point: PartitionCheckpoint)], in directory: LogDirectory
     ) throws(LogError) {
         try directory.write(checkpoints.map { ($0.name, $0.point.recoveryPoint) }, .recoveryPoint)
+        // In this order, a crash cannot leave a compacted end from before a truncation with a high watermark from after it.
+        try directory.write(
+            checkpoints.filter { $0.point.compactedEnd > 0 }.map { ($0.name, $0.point.compactedEnd) }, .compacted)
         try directory.write(checkpoints.map { ($0.name, $0.point.highWatermark) }, .highWatermark)
         try directory.write(
             checkpoints.filter { $0.point.logStartOffset > 0 }.map { ($0.name, $0.point.logStartOffset) }, .logStart)
-        try directory.write(
-            checkpoints.filter { $0.point.compactedEnd > 0 }.map { ($0.name, $0.point.compactedEnd) }, .compacted)
     }
 
     /// Closes all logs, writes the checkpoint files, and marks the log directories as cleanly shut down.

@@ -139,6 +139,32 @@ struct LogStoreTests {
         }
     }
 
+    @Test("Records that have replaced compacted records since the checkpoint are dirty", arguments: [false, true])
+    func replacedRecords(wasTruncated: Bool) throws {
+        let fileSystem = SimulatedFileSystem()
+        let directory = try LogDirectory(path: "/data", cache: OpenFileCache(fileSystem: fileSystem, capacity: 10))
+        try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 1, low: 1)))
+        let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 2)), partition: 0)
+        let name = TopicPartition(topic: "t", partition: 0)
+        try directory.createFolder(PartitionFolder(name), topicID: id.topicID)
+        // The active segment begins beyond the offsets in the checkpoints.
+        try fileSystem.replaceContents(of: "/data/t-0/00000000000000000040.log", with: [UInt8]())
+        try directory.write([(name, 36)], .highWatermark)
+        try directory.write([(name, 23)], .compacted)
+        if wasTruncated {
+            let tail = TailMark(lastEpoch: 0, leaderEpoch: 4, highWatermark: 36)
+            try fileSystem.replaceContents(of: "/data/t-0/00000000000000000010.log\(tail.suffix)", with: [UInt8]())
+        }
+        let store = try LogStore(directories: [directory], clusterID: "c", nodeID: 1, log: .disabled)
+        let policy = TopicPolicy(
+            log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
+            validation: BatchValidator(rules: TopicRecordRules()))
+        let partition = try store.open(
+            id, name: name, directoryID: nil, localID: 1, policy: policy, time: 1_700_000_000_000, seed: 1,
+            effectHandler: RecordedEffects())
+        #expect(partition.figures.compactedEnd == Offset(wasTruncated ? 10 : 23))
+    }
+
     @Test("A checkpoint beyond the end of a recovered log is lowered on the disk")
     func lostEnd() throws {
         let directory = try LogDirectory(
