@@ -194,7 +194,8 @@ package final class LogStore: Sendable {
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean && !isPromoted,
             isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
-        let highWatermark: Offset = isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0
+        let highWatermark: Offset =
+            isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0
         // Only committed records are compacted. Above the high watermark, a truncation may have replaced them since.
         if isKnown, let end = place.compactedEnds[name] { log.compacted(to: min(end, highWatermark)) }
         try log.deferChanges()
