@@ -190,20 +190,20 @@ package final class LogStore: Sendable {
         } else if standing != .eligible, self.hasOfflineDirectory, try place.directory.isBlank(folder) {
             try place.directory.markAsRecreated(folder)
         }
+        let isClean = isKnown && place.isClean && !isPromoted
         let log = try place.directory.openLog(
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
-            logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isKnown && place.isClean && !isPromoted,
+            logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isClean,
             isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
-        let highWatermark: Offset =
-            isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0
-        // Only committed records are compacted. Above the high watermark, a truncation may have replaced them since.
-        if isKnown, let end = place.compactedEnds[name] { log.compacted(to: min(end, highWatermark)) }
+        // After a crash, the checkpoint may be older than a truncation or a retrieval that put dirty records below it.
+        if isClean, let end = place.compactedEnds[name] { log.compacted(to: end) }
         try log.deferChanges()
         self.setPlace(index, of: id)
         self.forget(name, in: index)
         if isPromoted { self.promoted.withLock { $0[id] = nil } }
         let partition = Partition(
-            id: id, topicPartition: name, localID: localID, policy: policy, highWatermark: highWatermark,
+            id: id, topicPartition: name, localID: localID, policy: policy,
+            highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
             log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
         partition.directoryIndex.store(index, ordering: .relaxed)
         return partition
@@ -439,12 +439,11 @@ package final class LogStore: Sendable {
         _ checkpoints: [(name: TopicPartition, point: PartitionCheckpoint)], in directory: LogDirectory
     ) throws(LogError) {
         try directory.write(checkpoints.map { ($0.name, $0.point.recoveryPoint) }, .recoveryPoint)
-        // In this order, a crash cannot leave a compacted end from before a truncation with a high watermark from after it.
-        try directory.write(
-            checkpoints.filter { $0.point.compactedEnd > 0 }.map { ($0.name, $0.point.compactedEnd) }, .compacted)
         try directory.write(checkpoints.map { ($0.name, $0.point.highWatermark) }, .highWatermark)
         try directory.write(
             checkpoints.filter { $0.point.logStartOffset > 0 }.map { ($0.name, $0.point.logStartOffset) }, .logStart)
+        try directory.write(
+            checkpoints.filter { $0.point.compactedEnd > 0 }.map { ($0.name, $0.point.compactedEnd) }, .compacted)
     }
 
     /// Closes all logs, writes the checkpoint files, and marks the log directories as cleanly shut down.

@@ -137,8 +137,8 @@ extension PartitionLog {
         }
     }
 
-    /// Records that everything below `offset` is compacted. Offsets outside of the log are ignored. Survives a crash
-    /// after the checkpoint of the log directory was written; otherwise the compaction is repeated.
+    /// Records that everything below `offset` is compacted. Offsets outside of the log are ignored. Survives a clean
+    /// shutdown in the checkpoint of the log directory. After a crash, the compaction is repeated.
     package func compacted(to offset: Offset) {
         // A checkpoint may be older than a truncation. The records that were appended since are not compacted.
         guard offset <= self.logEndOffset else { return }

@@ -30,7 +30,7 @@ import Testing
         #expect(test.run(for: .seconds(60), until: "table", hasAtMost: 6))
         let stored = try test.storedRecords(of: "table")
         #expect(stored.suffix(3) == ["27 a=9", "28 b=9", "29 c=9"])
-        // The checkpoint file is written next. A killed node continues from there.
+        // The checkpoint file is written next. A killed node ignores it and compacts the whole log again.
         let checkpoint = "/data/cleaner-offset-checkpoint"
         #expect(
             test.machine.run(for: .seconds(60)) {

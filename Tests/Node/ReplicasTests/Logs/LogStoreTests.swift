@@ -139,22 +139,19 @@ struct LogStoreTests {
         }
     }
 
-    @Test("Records that have replaced compacted records since the checkpoint are dirty", arguments: [false, true])
-    func replacedRecords(wasTruncated: Bool) throws {
+    @Test("The cleaner's checkpoint counts only within a cleanly closed log", arguments: [false, true], [23, 41])
+    func compactedEnd(isClean: Bool, checkpointed: Int) throws {
         let fileSystem = SimulatedFileSystem()
         let directory = try LogDirectory(path: "/data", cache: OpenFileCache(fileSystem: fileSystem, capacity: 10))
         try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 1, low: 1)))
         let id = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 2)), partition: 0)
         let name = TopicPartition(topic: "t", partition: 0)
         try directory.createFolder(PartitionFolder(name), topicID: id.topicID)
-        // The active segment begins beyond the offsets in the checkpoints.
+        // The log ends at offset 40.
         try fileSystem.replaceContents(of: "/data/t-0/00000000000000000040.log", with: [UInt8]())
         try directory.write([(name, 36)], .highWatermark)
-        try directory.write([(name, 23)], .compacted)
-        if wasTruncated {
-            let tail = TailMark(lastEpoch: 0, leaderEpoch: 4, highWatermark: 36)
-            try fileSystem.replaceContents(of: "/data/t-0/00000000000000000010.log\(tail.suffix)", with: [UInt8]())
-        }
+        try directory.write([(name, Offset(Int64(checkpointed)))], .compacted)
+        if isClean { try directory.write(CleanShutdownMark(brokerEpoch: .unknown)) }
         let store = try LogStore(directories: [directory], clusterID: "c", nodeID: 1, log: .disabled)
         let policy = TopicPolicy(
             log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
@@ -162,7 +159,8 @@ struct LogStoreTests {
         let partition = try store.open(
             id, name: name, directoryID: nil, localID: 1, policy: policy, time: 1_700_000_000_000, seed: 1,
             effectHandler: RecordedEffects())
-        #expect(partition.figures.compactedEnd == Offset(wasTruncated ? 10 : 23))
+        let expected: Offset = isClean && checkpointed == 23 ? 23 : 0
+        #expect(partition.figures.compactedEnd == expected)
     }
 
     @Test("A checkpoint beyond the end of a recovered log is lowered on the disk")
