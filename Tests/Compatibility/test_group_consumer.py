@@ -8,6 +8,7 @@ from confluent_kafka.admin import AdminClient
 
 from cluster import kafka_tool, wait_until
 from group_members import committed, fill, make_consumer, numbers, poll_until
+from messages import Connection
 from tools import needs_kafka
 from topics import new_topic
 
@@ -64,6 +65,28 @@ def test_it_shares_partitions_with_other_clients_and_leaves_at_once(cluster, apu
     poll_until([other], lambda: len(member.printed()) + len(found) >= 90, 60, "the other member continues", found)
     assert sorted(member.printed() + found) == list(range(90))
     other.close()
+
+
+def test_it_leaves_its_group_after_a_failure(cluster, apus, tmp_path):
+    topic, group = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}"
+    admin = AdminClient(cluster.settings())
+    coordinator = admin.describe_consumer_groups([group])[group].result(20).coordinator.id
+    with Connection(cluster.port + coordinator) as leader:
+        def join(name):
+            return leader.ask("JoinGroup", 3, GroupId=group, MemberId=name, SessionTimeoutMs=600_000, RebalanceTimeoutMs=600_000,
+                              ProtocolType="consumer", Protocols=[{"Name": "range", "Metadata": bytes(10)}])
+
+        def members():
+            return {one["MemberId"] for one in leader.ask("DescribeGroups", 0, Groups=[group])["Groups"][0]["Members"]}
+
+        own = wait_until(lambda: join("")["MemberId"], 30, "the leader has joined")
+        member = Member(cluster, apus, tmp_path, topic, group)
+        [other] = wait_until(lambda: members() - {own}, 60, "the command joins")
+        leader.ask("SyncGroup", 2, GroupId=group, MemberId=own, GenerationId=join(own)["GenerationId"],
+                   Assignments=[{"MemberId": other, "Assignment": bytes(3)}])
+        assert "cannot be decoded" in member.process.communicate(timeout=60)[1]
+        assert (member.process.returncode, members()) == (1, {own})
+        leader.ask("LeaveGroup", 2, GroupId=group, MemberId=own)
 
 
 def test_it_goes_on_when_its_coordinator_is_killed(own_cluster, apus, tmp_path):

@@ -14,7 +14,7 @@ package enum GroupConsumerEvent: Hashable, Sendable {
     case released
     /// The coordinator has stored these offsets.
     case committed([TopicPartition: Offset])
-    /// The member has left the group, or failed with an error. This is the last event.
+    /// The member has left the group, on request or because of this error. This is the last event.
     case ended(ClientError?)
 }
 
@@ -261,7 +261,7 @@ extension GroupConsumer {
             switch result {
             case .success(let node?): self.membership.foundCoordinator(node)
             case .success(nil): self.membership.lostCoordinator(now: self.loop.now)
-            case .failure(let error): self.membership.fail(error)
+            case .failure(let error): self.membership.fail(error, now: self.loop.now)
             }
             self.advance()
         }
@@ -295,7 +295,7 @@ extension GroupConsumer {
             switch result {
             case .success(let response): take(self, response)
             case .failure(.disconnected): self.membership.lostCoordinator(now: self.loop.now)
-            case .failure(let error): self.membership.fail(ClientError(error, from: "the coordinator"))
+            case .failure(let error): self.membership.fail(ClientError(error, from: "the coordinator"), now: self.loop.now)
             }
             self.advance()
         }
@@ -328,7 +328,7 @@ extension GroupConsumer {
                 response.errorCode, memberID: response.memberId, generation: response.generationId, members: members,
                 now: self.loop.now)
         } catch {
-            self.membership.fail(error)
+            self.membership.fail(error, now: self.loop.now)
         }
     }
 
@@ -348,7 +348,7 @@ extension GroupConsumer {
         self.ask(request, timeout: self.configuration.rebalanceTimeout + Self.answerMax) { member, response in
             guard let partitions = ConsumerProtocolAssignment.partitions(in: response.assignment) else {
                 return member.membership.fail(
-                    ClientError(.malformed, "the assignment of the group leader cannot be decoded"))
+                    ClientError(.malformed, "the assignment of the group leader cannot be decoded"), now: member.loop.now)
             }
             member.membership.synced(response.errorCode, partitions, now: member.loop.now)
         }

@@ -25,7 +25,7 @@ package enum GroupStep: Hashable, Sendable {
 /// The state of a member of a classic group. The driver carries out one action of `next` at a time and reports the result.
 ///
 /// Transitions: joining -> assigning (group leader only) -> syncing -> starting (fetches offsets) -> reading; from any of
-/// these -> releasing (rebalance or leave) -> joining or leaving -> ended.
+/// these -> releasing (rebalance or leave) -> joining or leaving -> ended. A permanent error leads directly to leaving.
 package struct GroupMembership: Equatable, Sendable {
     enum Phase: Equatable, Sendable {
         case joining
@@ -36,7 +36,7 @@ package struct GroupMembership: Equatable, Sendable {
         /// Commits offsets before the partitions are assigned to other members.
         case releasing
         case leaving
-        case ended(ClientError?)
+        case ended
     }
 
     let heartbeatInterval: Interval
@@ -61,6 +61,8 @@ package struct GroupMembership: Equatable, Sendable {
     private var commitAt = Instant(nanoseconds: 0)
     private var retryAt: Instant?
     private var leaveBy: Instant?
+    /// The error that made the member leave.
+    private var failure: ClientError?
 
     package init(_ configuration: GroupConsumerConfiguration) {
         self.heartbeatInterval = configuration.heartbeatInterval
@@ -80,11 +82,8 @@ package struct GroupMembership: Equatable, Sendable {
             self.isReading = false
             return .stopReading
         }
-        if case .ended(let error) = self.phase { return .end(error) }
-        if let leaveBy = self.leaveBy, now >= leaveBy || self.memberID.isEmpty {
-            self.phase = .ended(nil)
-            return .end(nil)
-        }
+        if let leaveBy = self.leaveBy, now >= leaveBy || self.memberID.isEmpty { self.phase = .ended }
+        if self.phase == .ended { return .end(self.failure) }
         if let retryAt = self.retryAt, now < retryAt { return .rest(until: retryAt) }
         self.retryAt = nil
         if self.mayRead, let starts = self.starts {
@@ -126,7 +125,7 @@ package struct GroupMembership: Equatable, Sendable {
             self.phase = self.leaveBy == nil ? .joining : .leaving
             return self.leaveBy == nil ? .join : .leave
         case .leaving: return .leave
-        case .ended(let error): return .end(error)
+        case .ended: return .end(self.failure)
         }
     }
 
@@ -159,13 +158,15 @@ package struct GroupMembership: Equatable, Sendable {
         guard self.leaveBy == nil else { return }
         self.leaveBy = now + self.leaveMax
         self.retryAt = nil
-        if case .ended = self.phase { return }
         self.phase = .releasing
     }
 
-    /// A permanent error has occurred.
-    package mutating func fail(_ error: ClientError) {
-        self.phase = .ended(self.leaveBy == nil ? error : nil)
+    /// A permanent error has occurred. The member leaves without a commit, so that the other members need not wait until
+    /// its session expires. It ends with the error, unless it had already begun to leave.
+    package mutating func fail(_ error: ClientError, now: Instant) {
+        if self.leaveBy == nil { self.failure = error }
+        self.leave(now: now)
+        self.phase = self.phase == .releasing ? .leaving : .ended
     }
 
     /// The response to `countPartitions`. Topics that do not exist have no partitions.
@@ -234,7 +235,7 @@ package struct GroupMembership: Equatable, Sendable {
             case .earliest: starts[partition] = .earliest
             case .latest: starts[partition] = .latest
             case .none:
-                return self.fail(ClientError(.invalidArgument, "the group has no offset for \(partition)"))
+                return self.fail(ClientError(.invalidArgument, "the group has no offset for \(partition)"), now: now)
             }
         }
         self.begin(starts, now: now)
@@ -278,7 +279,7 @@ package struct GroupMembership: Equatable, Sendable {
         switch GroupErrorAction(code) {
         case .findCoordinator: self.lostCoordinator(now: now)
         case .retry: self.retryAt = now + self.retryBackoff
-        case .proceed, .rejoin, .rejoinLate, .rejoinAsNew, .fail: self.phase = .ended(nil)
+        case .proceed, .rejoin, .rejoinLate, .rejoinAsNew, .fail: self.phase = .ended
         }
     }
 
@@ -297,7 +298,7 @@ package struct GroupMembership: Equatable, Sendable {
             self.rejoin()
         case .fail:
             let cause = code == .inconsistentGroupProtocol ? "it is of another kind, or uses other assignors" : nil
-            self.fail(.refused(code, cause, "\(what) the group"))
+            self.fail(.refused(code, cause, "\(what) the group"), now: now)
         }
         return false
     }

@@ -1,9 +1,6 @@
 import ApusCore
 import EventLoop
-import KafkaAdmin
 import KafkaClient
-import KafkaPrimitives
-import KafkaProtocol
 import Synchronization
 
 /// Keeps a consumer instance in its group between requests. It reads no records. Thread-safe.
@@ -28,7 +25,6 @@ final class InstanceMember: GroupConsumerHandler {
     }
 
     let topics: [String]
-    private let group: String
     private let cluster: ClusterClient
     private let topicID: @Sendable (String) -> TopicID?
     private let state = Mutex(State())
@@ -37,7 +33,6 @@ final class InstanceMember: GroupConsumerHandler {
     private static let groupSubscriptionBytesMax = 4 << 20
     /// A group leader asks for all topics in one Metadata request, which it repeats until a response arrives in time.
     private static let groupTopicsMax = 10_000
-    private static let leaveMax = Interval.seconds(5)
 
     /// Joins the group. `leave` must follow.
     ///
@@ -49,7 +44,6 @@ final class InstanceMember: GroupConsumerHandler {
     ) {
         self.topicID = topicID
         self.topics = topics
-        self.group = group
         self.cluster = cluster
         var configuration = GroupConsumerConfiguration(group: group, topics: topics)
         configuration.groupSubscriptionBytesMax = Self.groupSubscriptionBytesMax
@@ -100,12 +94,8 @@ final class InstanceMember: GroupConsumerHandler {
             case .ended(let failure):
                 state.standing.partitions = []
                 state.standing.failure = failure
-                if failure != nil, let id = state.consumer?.identity.id, !id.isEmpty {
-                    Task { await self.leaveAfterFailure(as: id) }
-                } else {
-                    self.cluster.close()
-                }
                 state.consumer = nil
+                self.cluster.close()
             }
             state.standing.number += 1
             return state.consumer == nil ? exchange(&state.whenEnded, with: []) : []
@@ -118,21 +108,4 @@ final class InstanceMember: GroupConsumerHandler {
     }
 
     func noticed(_ event: ConsumerEvent, topic: String, partition: PartitionIndex) {}
-
-    /// A `GroupConsumer` that fails sends no LeaveGroup, so the other members would wait until its session expires.
-    private func leaveAfterFailure(as memberID: String) async {
-        defer { self.cluster.close() }
-        var identity = LeaveGroupRequest.MemberIdentity()
-        identity.memberId = memberID
-        var request = LeaveGroupRequest()
-        request.groupId = self.group
-        request.memberId = memberID
-        request.members = [identity]
-        let admin = Admin(self.cluster, timeout: Self.leaveMax)
-        do {
-            _ = try await admin.ask(coordinatorOf: self.group, request) { $0.errorCode }
-        } catch {
-            // The coordinator removes the member when its session expires.
-        }
-    }
 }

@@ -165,6 +165,36 @@ struct GroupMembershipTests {
         #expect(member.next(now: Self.at(0)) == .end(.refused(.groupAuthorizationFailed, nil, "")))
     }
 
+    @Test("leaves the group after a failure, and ends with that failure whether or not leaving succeeds")
+    func leavingAfterFailure() {
+        let error = ClientError(.malformed, "")
+        var member = Self.reading()
+        member.consumed(Self.zero, upTo: 11)
+        member.fail(error, now: Self.at(100))
+        let steps = [member.next(now: Self.at(100)), member.next(now: Self.at(100))]
+        #expect(steps == [.stopReading, .leave])
+        var late = member
+        var refused = member
+        member.answeredLeave(.noError, now: Self.at(110))
+        late.lostCoordinator(now: Self.at(110))
+        refused.fail(ClientError(.invalidArgument, ""), now: Self.at(110))
+        let ends = [member.next(now: Self.at(110)), late.next(now: Self.at(5100)), refused.next(now: Self.at(110))]
+        #expect(ends == [.end(error), .end(error), .end(error)])
+    }
+
+    @Test("leaves the group although its last commit is refused")
+    func refusedLastCommit() {
+        var member = Self.reading()
+        member.consumed(Self.zero, upTo: 11)
+        member.leave(now: Self.at(100))
+        var steps = [member.next(now: Self.at(100)), member.next(now: Self.at(100))]
+        member.answeredCommit([Self.zero: 11], [Self.zero: .topicAuthorizationFailed], now: Self.at(110))
+        steps.append(member.next(now: Self.at(110)))
+        member.answeredLeave(.noError, now: Self.at(120))
+        steps.append(member.next(now: Self.at(120)))
+        #expect(steps == [.stopReading, .commit([Self.zero: 11]), .leave, .end(nil)])
+    }
+
     @Test("Each error has an action")
     func errorActions() {
         let expected: [(ErrorCode, GroupErrorAction)] = [
