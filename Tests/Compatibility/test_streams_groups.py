@@ -72,14 +72,14 @@ def test_an_application_shares_its_tasks_and_the_tool_deletes_it(side, release, 
 class Member:
     """A member of the group `app` that takes each assignment at once, and reports it with its next heartbeat."""
 
-    def __init__(self, side, name):
-        self.side, self.name, self.epoch = side, name, 0
+    def __init__(self, side, name, topology=TOPOLOGY):
+        self.side, self.name, self.topology, self.epoch = side, name, topology, 0
         self.tasks = {"ActiveTasks": [], "StandbyTasks": [], "WarmupTasks": []}
 
     def beat(self):
         joining = {
             "RebalanceTimeoutMs": 600_000,
-            "Topology": TOPOLOGY,
+            "Topology": self.topology,
             "ProcessId": self.name,
             "RackId": "rack",
             "UserEndpoint": {"Host": self.name, "Port": 65535},
@@ -104,6 +104,18 @@ def described(side):
         for topic in subtopology["RepartitionSourceTopics"] + subtopology["StateChangelogTopics"]:
             del topic["Partitions"]
     return group | {"Members": sorted(group["Members"], key=lambda member: member["MemberId"]), "ErrorMessage": None}
+
+
+def test_a_second_instance_gets_half_of_each_kind_of_task(apus, tmp_path):
+    stateless, stateful = TOPOLOGY["Subtopologies"]
+    stateful = stateful | {"RepartitionSourceTopics": [{"Name": "app-repartition", "Partitions": 4}]}
+    with running(apus, tmp_path) as side:
+        prepare(side, "app", 12)
+        members = []
+        for name in ("first", "second"):
+            members.append(Member(side, name, TOPOLOGY | {"Subtopologies": [stateless, stateful]}))
+            wait_until(lambda: [member.beat() for member in members] and described(side)["GroupState"] == "Stable", 30, "stable")
+        assert [[len(tasks["Partitions"]) for tasks in member.tasks["ActiveTasks"]] for member in members] == [[6, 2], [6, 2]]
 
 
 @pytest.mark.long

@@ -13,6 +13,34 @@ import Testing
         Set(partitions.map { TaskReplica(StreamsTask("0", $0), role) })
     }
 
+    private static func active(_ replicas: Set<TaskReplica>, of kind: [StickyAssignor.Subtopology]) -> Set<StreamsTask> {
+        let ids = Set(kind.map(\.id))
+        return Self.tasks(replicas, .active).filter { ids.contains($0.subtopology) }
+    }
+
+    /// The positions of the members of each process.
+    private static func threads(_ members: [Member]) -> [[Int]] {
+        Array(Dictionary(grouping: members.indices, by: { members[$0].process }).values)
+    }
+
+    /// The most tasks of `kind` that can stay with their owners in an even assignment.
+    private static func keptMax(of kind: [StickyAssignor.Subtopology], _ members: [Member]) -> Int {
+        let counts: [Int] = members.map { Self.active($0.previous, of: kind).count }
+        let total: Int = kind.map { Int($0.taskCount) }.reduce(0, +)
+        let (share, spare) = total.quotientAndRemainder(dividingBy: members.count)
+        var kept: Int = counts.map { min($0, share) }.reduce(0, +)
+        var unreserved = spare
+        var roundingUp = 0
+        for threads in Self.threads(members) {
+            let (reserved, fraction) = (spare * threads.count).quotientAndRemainder(dividingBy: members.count)
+            let wanted: Int = threads.filter { counts[$0] > share }.count
+            kept += min(wanted, reserved)
+            unreserved -= reserved
+            if wanted > reserved, fraction > 0 { roundingUp += 1 }
+        }
+        return kept + min(unreserved, roundingUp)
+    }
+
     private func active(taskCount: Int32, _ members: [Member]) -> [[Int32]] {
         StickyAssignor.assign([.init(id: "0", taskCount: taskCount, isStateful: true)], to: members, standbyCount: 0)
             .map { Self.tasks($0, .active).map(\.partition.rawValue).sorted() }
@@ -22,8 +50,16 @@ import Testing
     private func check(
         _ result: [Set<TaskReplica>], _ subtopologies: [StickyAssignor.Subtopology], _ members: [Member], standbys: Int
     ) {
-        let counts = result.map { Self.tasks($0, .active).count }
-        #expect(counts.max() ?? 0 <= (counts.min() ?? 0) + 1)
+        for kind in [subtopologies, subtopologies.filter(\.isStateful)] {
+            let counts: [Int] = result.map { Self.active($0, of: kind).count }
+            #expect(counts.max() ?? 0 <= (counts.min() ?? 0) + 1)
+            let total: Int = counts.reduce(0, +)
+            for threads in Self.threads(members) {
+                let count: Int = threads.map { counts[$0] }.reduce(0, +)
+                let excess: Int = count * members.count - total * threads.count
+                #expect(excess < members.count)
+            }
+        }
         var holders: [StreamsTask: [(process: String, role: TaskReplica.Role)]] = [:]
         for (member, replicas) in zip(members, result) {
             for replica in replicas { holders[replica.task, default: []].append((member.process, replica.role)) }
@@ -48,7 +84,8 @@ import Testing
             StickyAssignor.Subtopology(
                 id: "\($0)", taskCount: .random(in: 1...12, using: &random), isStateful: .random(using: &random))
         }
-        let taskCount = subtopologies.reduce(0) { $0 + Int($1.taskCount) }
+        let stateful = subtopologies.filter(\.isStateful)
+        let firstKind = stateful.isEmpty ? subtopologies : stateful
         let standbys = Int.random(in: 0...2, using: &random)
         var members: [Member] = []
         for _ in 0..<20 {
@@ -58,13 +95,29 @@ import Testing
             }
             let result = StickyAssignor.assign(subtopologies, to: members, standbyCount: standbys)
             self.check(result, subtopologies, members, standbys: standbys)
-            let before = members.map { Self.tasks($0.previous, .active) }
+            let before = members.map { Self.active($0.previous, of: firstKind) }
             let kept = zip(before, result).reduce(0) { $0 + $1.0.intersection(Self.tasks($1.1, .active)).count }
-            let share = taskCount / members.count
-            let spare = min(taskCount % members.count, before.count { $0.count > share })
-            #expect(kept == before.reduce(spare) { $0 + min($1.count, share) })
+            #expect(kept == Self.keptMax(of: firstKind, members))
+            for index in members.indices { members[index].previous = result[index] }
+            let again = StickyAssignor.assign(subtopologies, to: members, standbyCount: standbys)
+            #expect(again.map { Self.tasks($0, .active) } == result.map { Self.tasks($0, .active) })
+        }
+    }
+
+    @Test("A second instance gets half of the stateful and half of the stateless tasks", arguments: [1, 3, 4, 16])
+    func secondInstance(threadCount: Int) {
+        let subtopologies: [StickyAssignor.Subtopology] = [
+            .init(id: "0", taskCount: 12, isStateful: false), .init(id: "1", taskCount: 4, isStateful: true),
+        ]
+        var members: [Member] = []
+        for process in ["p", "q"] {
+            members += [Member](repeating: Member(process: process), count: threadCount)
+            let result = StickyAssignor.assign(subtopologies, to: members, standbyCount: 0)
             for index in members.indices { members[index].previous = result[index] }
         }
+        let second: [TaskReplica] = members.suffix(threadCount).flatMap { Array($0.previous) }
+        let counts: [Int] = subtopologies.map { Self.active(Set(second), of: [$0]).count }
+        #expect(counts == [6, 2])
     }
 
     @Test("A task without an owner goes to its standby, or to a process with its state")

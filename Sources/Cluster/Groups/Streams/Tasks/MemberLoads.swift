@@ -45,6 +45,8 @@ struct MemberLoads {
         }
     }
 
+    var memberCount: Int { self.replicaCounts.count }
+
     var processCount: Int { self.processes.count }
 
     subscript(member: Int) -> Int { self.replicaCounts[member] }
@@ -77,6 +79,53 @@ struct MemberLoads {
             let corrected = MemberLoad(replicaCount: self[first.member], member: first.member)
             _ = self.members[process].pop()
             self.members[process].add(corrected)
+        }
+    }
+}
+
+/// Limits the active tasks of members and processes.
+///
+/// Every member gets an equal share, and at most one of the spare tasks that do not divide evenly. The processes get the
+/// spare tasks in proportion to their members, rounded down or up. Otherwise a process with many threads would keep them all.
+struct TaskQuota {
+    private let share: Int
+    /// The spare tasks that each process can still take without rounding up.
+    private var reservedCounts: [Int]
+    private var mayRoundUp: [Bool]
+    /// How many more processes may round up. It is negative if the tasks in the initial loads have rounded up more.
+    private var unreservedCount: Int
+
+    /// - Parameter taskCount: includes the tasks in `loads`, which an earlier quota has admitted.
+    init(taskCount: Int, _ loads: MemberLoads) {
+        let spareCount = taskCount % loads.memberCount
+        let weights: [Int] = (0..<loads.processCount).map { loads.load(of: $0).memberCount * spareCount }
+        let reservedCounts: [Int] = weights.map { $0 / loads.memberCount }
+        self.share = taskCount / loads.memberCount
+        self.reservedCounts = reservedCounts
+        self.mayRoundUp = weights.map { !$0.isMultiple(of: loads.memberCount) }
+        self.unreservedCount = spareCount - reservedCounts.reduce(0, +)
+        for member in 0..<loads.memberCount where loads[member] > self.share {
+            self.countSpareTask(of: loads.process(of: member))
+        }
+    }
+
+    /// Returns whether a member has room for another task. If so, the caller must give it one.
+    mutating func admit(_ member: Int, _ loads: MemberLoads) -> Bool {
+        guard loads[member] == self.share else { return loads[member] < self.share }
+        let process = loads.process(of: member)
+        let canRoundUp = self.mayRoundUp[process] && self.unreservedCount > 0
+        guard self.reservedCounts[process] > 0 || canRoundUp else { return false }
+        self.countSpareTask(of: process)
+        return true
+    }
+
+    private mutating func countSpareTask(of process: Int) {
+        if self.reservedCounts[process] > 0 {
+            self.reservedCounts[process] -= 1
+        } else {
+            precondition(self.mayRoundUp[process], "a process rounds up once at most")
+            self.mayRoundUp[process] = false
+            self.unreservedCount -= 1
         }
     }
 }

@@ -3,7 +3,8 @@ import StateMachine
 
 /// The assignor of streams groups. Its cost is O((tasks + standbys + members) log members).
 ///
-/// - The numbers of active tasks of two members differ by at most 1. Within that limit, no task leaves its owner.
+/// - The active stateful tasks are spread evenly over the members and the processes; see `TaskQuota`. The stateless tasks
+///   then even out the totals in the same way. A task leaves its owner only if the owner has no room for it.
 /// - A task that moves goes to a member with its standby, else to a process with its state, else to the process with the
 ///   fewest tasks per member.
 /// - Only stateful tasks have standbys, and a process never has two replicas of a task.
@@ -47,12 +48,10 @@ package struct StickyAssignor {
 
     package static let name = "sticky"
 
+    /// The stateful tasks come first.
     private var placements: [Placement] = []
     private var loads: MemberLoads
     private var result: [Set<TaskReplica>]
-    /// The number of active tasks that every member gets, and how many members can still get one more.
-    private let share: Int
-    private var spareCount: Int
 
     /// - Returns: the replicas of each member, in the order of `members`. Ties are decided by that order.
     package static func assign(
@@ -60,14 +59,16 @@ package struct StickyAssignor {
     ) -> [Set<TaskReplica>] {
         guard !members.isEmpty else { return [] }
         var assignor = StickyAssignor(subtopologies, members)
-        assignor.placeActiveTasks()
+        let statefulCount = assignor.placements.filter(\.isStateful).count
+        let taskCount = assignor.placements.count
+        assignor.placeActiveTasks(0..<statefulCount)
+        assignor.placeActiveTasks(statefulCount..<taskCount)
         assignor.placeStandbys(min(standbyCount, assignor.loads.processCount - 1))
         return assignor.result
     }
 
     private init(_ subtopologies: [Subtopology], _ members: [Member]) {
         var positions: [StreamsTask: Int] = [:]
-        // Dealing the stateful tasks first spreads them evenly.
         for subtopology in subtopologies.filter(\.isStateful) + subtopologies.filter({ !$0.isStateful }) {
             for partition in 0..<subtopology.taskCount {
                 let task = StreamsTask(subtopology.id, PartitionIndex(rawValue: partition))
@@ -90,15 +91,15 @@ package struct StickyAssignor {
         }
         self.loads = MemberLoads(processes: members.map(\.process))
         self.result = members.map { _ in [] }
-        self.share = self.placements.count / members.count
-        self.spareCount = self.placements.count % members.count
     }
 
     // MARK: - Active tasks
 
-    private mutating func placeActiveTasks() {
+    /// Places the tasks at `positions`. All tasks before them must be placed.
+    private mutating func placeActiveTasks(_ positions: Range<Int>) {
+        var quota = TaskQuota(taskCount: positions.upperBound, self.loads)
         // In this order, a member that has too many tasks keeps some of each subtopology.
-        let byPartition = self.placements.indices.sorted {
+        let byPartition = positions.sorted {
             (self.placements[$0].task.partition, $0) < (self.placements[$1].task.partition, $1)
         }
         for candidates in [\Placement.previousOwners, \.previousStandbys] {
@@ -106,39 +107,29 @@ package struct StickyAssignor {
                 guard let member = self.loads.least(of: self.placements[position][keyPath: candidates]) else {
                     continue
                 }
-                if self.hasRoom(member) { self.activate(position, on: member) }
+                if quota.admit(member, self.loads) { self.place(position, on: member, as: .active) }
             }
         }
         for position in byPartition where self.placements[position].processes.isEmpty {
             let placement = self.placements[position]
             guard placement.isStateful else { continue }
-            // The members of a process share its state directory. They get no spare tasks here, because those would
-            // all stay in the old processes.
+            // The members of a process share its state directory.
             let holders = placement.previousOwners + placement.previousStandbys + placement.membersWithState
             let neighbors = holders.map { self.loads.leastMember(of: self.loads.process(of: $0)) }
-            guard let member = self.loads.least(of: neighbors), self.loads[member] < self.share else { continue }
-            self.activate(position, on: member)
+            guard let member = self.loads.least(of: neighbors), quota.admit(member, self.loads) else { continue }
+            self.place(position, on: member, as: .active)
         }
         var queue = self.loads.queue()
-        for position in self.placements.indices {
+        for position in positions {
             while self.placements[position].processes.isEmpty {
                 guard let process = queue.pop()?.process else { preconditionFailure("there is room for every task") }
                 let member = self.loads.leastMember(of: process)
                 // A process without room never gets any again.
-                guard self.hasRoom(member) else { continue }
-                self.activate(position, on: member)
+                guard quota.admit(member, self.loads) else { continue }
+                self.place(position, on: member, as: .active)
                 queue.add(self.loads.load(of: process))
             }
         }
-    }
-
-    private func hasRoom(_ member: Int) -> Bool {
-        self.loads[member] < self.share || self.loads[member] == self.share && self.spareCount > 0
-    }
-
-    private mutating func activate(_ position: Int, on member: Int) {
-        if self.loads[member] == self.share { self.spareCount -= 1 }
-        self.place(position, on: member, as: .active)
     }
 
     private mutating func place(_ position: Int, on member: Int, as role: TaskReplica.Role) {
