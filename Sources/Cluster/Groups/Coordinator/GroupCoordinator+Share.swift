@@ -90,6 +90,11 @@ extension GroupCoordinator {
         }
     }
 
+    mutating func shareHeartbeatRang(_ entry: GroupTimers.Entry, of member: String, _ turn: inout Turn) {
+        guard self.environment.deadlines.rings(entry.instant, entry.timer, &turn) else { return }
+        self.groups[entry.timer.group]?.group.share?.heartbeatOverdue(of: member)
+    }
+
     mutating func shareSessionRang(_ entry: GroupTimers.Entry, of member: String, _ turn: inout Turn) {
         guard self.environment.deadlines.rings(entry.instant, entry.timer, &turn) else { return }
         self.groups[entry.timer.group]?.group.share?.sessionExpired(of: member, &self.environment, &turn)

@@ -241,6 +241,7 @@ extension GroupCoordinator {
             case .consumerSession, .revocation, .classicJoin, .classicSync, .conversion:
                 self.consumerTimerRang(entry.timer, entry.instant, &turn)
             case .shareSession(let member): self.shareSessionRang(entry, of: member, &turn)
+            case .shareHeartbeat(let member): self.shareHeartbeatRang(entry, of: member, &turn)
             case .streamsSession(let member), .taskRevocation(let member):
                 self.streamsTimerRang(entry, of: member, &turn)
             // The next heartbeat finds the deadline gone, and computes the assignment.

@@ -10,6 +10,8 @@ package enum RebalanceCause: String, CaseIterable, Sendable {
     case memberLeft = "member left"
     /// A member was silent for longer than its session timeout, or did not take part in a rebalance.
     case memberExpired = "member expired"
+    /// The heartbeat of a member of a share group is overdue, or has arrived after all.
+    case memberOverdue = "member overdue"
     /// The group changed from the consumer protocol to the classic protocol.
     case protocolChanged = "protocol changed"
     /// The number of standby replicas of a streams group was changed.

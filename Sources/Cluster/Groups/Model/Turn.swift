@@ -36,8 +36,9 @@ struct GroupTimer: Hashable, Sendable {
         case classicSync(member: String)
         /// The group was converted or may have to be converted.
         case conversion
-        /// The session timeout of a share group member.
+        /// The session timeout of a share group member, and the time at which its next heartbeat is overdue.
         case shareSession(member: String)
+        case shareHeartbeat(member: String)
         /// The session timeout of a streams group member, and its deadline to revoke tasks.
         case streamsSession(member: String)
         case taskRevocation(member: String)

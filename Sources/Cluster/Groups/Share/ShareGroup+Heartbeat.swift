@@ -22,13 +22,14 @@ extension ShareGroup {
             cause = self.members[member.id] == nil ? .memberJoined : .subscriptionChanged
         }
         if member != before { turn.records.append(self.memberRecord(member.id, member.metadata)) }
+        self.heartbeatArrived(from: member.id, &environment, &turn)
         var epoch = self.epoch
         if cause != nil || self.settledRevision != environment.topics.revision {
             epoch = self.review(subscriptions, cause, by: member.id, &environment.topics, &operations, &turn)
         }
         let image = environment.topics.image
-        let (targetEpoch, target) = self.renewTarget(epoch, member, image, &turn)
-        if member.epoch != targetEpoch || cause != nil { self.move(&member, to: target, targetEpoch, image, &turn) }
+        let (targetEpoch, targets) = self.renewTarget(epoch, member, image, &turn)
+        if member.epoch != targetEpoch || cause != nil { self.move(&member, to: targets, targetEpoch, image, &turn) }
         let timing = turn.configuration.shareTiming
         environment.deadlines.set(self.sessionTimer(member.id), after: timing.sessionTimeout(of: self.id, image), &turn)
         var response = ShareGroupHeartbeatResponse()
@@ -97,6 +98,8 @@ extension ShareGroup {
         } else if self.topics.mayHaveState(starts) {
             // With the new state epoch, the share coordinator refuses the earlier request if that arrives late.
             epoch = self.beginEpoch(.coordinator, hash: hash, &turn)
+        } else if self.hasOutdatedAssignments(image) {
+            epoch = self.beginEpoch(.memberOverdue, by: self.overdue.min(), hash: hash, &turn)
         }
         if !starts.isEmpty {
             self.begin(.initialize(starts, stateEpoch: epoch), for: nil, image, &operations, &turn)
@@ -134,41 +137,123 @@ extension ShareGroup {
     /// Computes a new target assignment if the group epoch is newer than the target, unless the last assignment is too
     /// recent.
     ///
-    /// - Returns: the epoch of the target assignment and the member's part of it.
+    /// - Returns: the epoch of the target assignment and each member's part of it.
     private func renewTarget(
         _ epoch: Int32, _ member: ShareMember, _ image: MetadataImage, _ turn: inout Turn
-    ) -> (epoch: Int32, target: PartitionsByTopic) {
-        var own = self.targets[member.id] ?? PartitionsByTopic()
+    ) -> (epoch: Int32, targets: [String: PartitionsByTopic]) {
         guard GroupEpoch.has(epoch, passed: self.targetEpoch),
             turn.configuration.shareTiming.mayAssign(self.id, after: self.targetTimestamp, image, turn)
-        else { return (self.targetEpoch, own) }
+        else { return (self.targetEpoch, self.targets) }
+        let assignees = self.assignees(with: member, image)
+        var targets: [String: PartitionsByTopic] = [:]
+        for (assignee, target) in zip(assignees, SimpleAssignment.assign(self.topics.initialized, to: assignees)) {
+            targets[assignee.id] = target
+            if target != self.targets[assignee.id] { turn.records.append(self.memberTargetRecord(assignee.id, target)) }
+        }
+        turn.records.append(self.targetRecord((epoch, turn.context.time)))
+        return (epoch, targets)
+    }
+
+    /// The members in the order of their ids.
+    ///
+    /// - Parameter changed: a member whose record may not be applied yet.
+    private func assignees(with changed: ShareMember?, _ image: MetadataImage) -> [Assignor.Member] {
         var members = self.members
-        members[member.id] = member
-        let assignees = members.values.sorted { $0.id < $1.id }.map { member in
+        if let changed { members[changed.id] = changed }
+        return members.values.sorted { $0.id < $1.id }.map { member in
             Assignor.Member(
                 id: member.id, topics: member.topicNames.compactMap { image.topicIDs[$0] }.sorted(),
                 previous: self.targets[member.id] ?? PartitionsByTopic())
         }
-        for (assignee, target) in zip(assignees, SimpleAssignment.assign(self.topics.initialized, to: assignees)) {
-            if assignee.id == member.id { own = target }
-            if target != self.targets[assignee.id] { turn.records.append(self.memberTargetRecord(assignee.id, target)) }
-        }
-        turn.records.append(self.targetRecord((epoch, turn.context.time)))
-        return (epoch, own)
     }
 
-    /// Gives a member its target. That may be older than the member's subscription, and then has too many topics.
+    /// A member's part of `targets`. These may be older than the member's subscription, and then have too many topics.
+    private static func assignment(
+        of member: ShareMember, in targets: [String: PartitionsByTopic], _ image: MetadataImage
+    ) -> PartitionsByTopic {
+        let subscribed = Set(member.topicNames.compactMap { image.topicIDs[$0] })
+        let target = targets[member.id] ?? PartitionsByTopic()
+        return PartitionsByTopic(target.sorted.filter { subscribed.contains($0.topic) })
+    }
+
+    /// Gives a member its target, and its part of the partitions of overdue members.
     private func move(
-        _ member: inout ShareMember, to target: PartitionsByTopic, _ epoch: Int32, _ image: MetadataImage,
+        _ member: inout ShareMember, to targets: [String: PartitionsByTopic], _ epoch: Int32, _ image: MetadataImage,
         _ turn: inout Turn
     ) {
-        let subscribed = Set(member.topicNames.compactMap { image.topicIDs[$0] })
-        let assigned = PartitionsByTopic(target.sorted.filter { subscribed.contains($0.topic) })
+        let assigned = Self.assignment(of: member, in: self.coveringOverdue(targets, with: member, image), image)
         guard member.epoch != epoch || member.assigned != assigned else { return }
         if member.epoch != epoch { member.previousEpoch = member.epoch }
         member.epoch = epoch
         member.assigned = assigned
         turn.records.append(self.assignmentRecord(member.id, member))
+    }
+}
+
+// MARK: - Overdue members
+
+// A member whose heartbeat is overdue has probably crashed, so the other members get its partitions too. It keeps its
+// session and its target, and so loses nothing if it is only late. A closed connection would be a worse sign: live
+// clients reconnect, and a machine that loses power closes no connection.
+extension ShareGroup {
+    /// The time after the heartbeat interval in which a client can find its coordinator and connect again.
+    private static let heartbeatGrace = Interval.seconds(1)
+
+    /// Writes nothing. The next heartbeat of another member begins an epoch if an assignment must change.
+    mutating func heartbeatOverdue(of id: String) {
+        guard self.members[id] != nil else { return }
+        self.overdue.insert(id)
+        self.settledRevision = nil
+    }
+
+    private mutating func heartbeatArrived(
+        from id: String, _ environment: inout ConsumerEnvironment, _ turn: inout Turn
+    ) {
+        var expected = [id]
+        if self.overdue.contains(id) {
+            // If all members are overdue, the coordinator was probably unreachable, and the others will return too.
+            if self.overdue.count == self.members.count { expected = self.overdue.sorted() }
+            self.overdue.subtract(expected)
+            self.settledRevision = nil
+        }
+        self.expectHeartbeats(of: expected, &environment, &turn)
+    }
+
+    private func expectHeartbeats(of ids: [String], _ environment: inout ConsumerEnvironment, _ turn: inout Turn) {
+        let interval = turn.configuration.shareTiming.heartbeatInterval(of: self.id, environment.topics.image)
+        for id in ids {
+            let timer = GroupTimer(group: self.id, purpose: .shareHeartbeat(member: id))
+            environment.deadlines.set(timer, after: interval + Self.heartbeatGrace, &turn)
+        }
+    }
+
+    /// Adds the partitions that only overdue members have to the targets of the other members.
+    private func coveringOverdue(
+        _ targets: [String: PartitionsByTopic], with changed: ShareMember?, _ image: MetadataImage
+    ) -> [String: PartitionsByTopic] {
+        guard !self.overdue.isEmpty else { return targets }
+        // Without previous targets, the result is the same before and after the records of `targets` are applied.
+        let others: [Assignor.Member] = self.assignees(with: changed, image)
+            .filter { !self.overdue.contains($0.id) }.map { Assignor.Member(id: $0.id, topics: $0.topics) }
+        var unread: Set<TopicIDPartition> = []
+        for id in self.overdue { unread.formUnion(targets[id, default: PartitionsByTopic()].all) }
+        for other in others { unread.subtract(targets[other.id, default: PartitionsByTopic()].all) }
+        var covered = targets
+        for (other, part) in zip(others, SimpleAssignment.assign(PartitionsByTopic(Array(unread)), to: others)) {
+            let own = targets[other.id] ?? PartitionsByTopic()
+            covered[other.id] = PartitionsByTopic(own.all + part.all)
+        }
+        return covered
+    }
+
+    /// Whether a member in the current epoch must take partitions of an overdue member, or give them back.
+    private func hasOutdatedAssignments(_ image: MetadataImage) -> Bool {
+        guard !GroupEpoch.has(self.epoch, passed: self.targetEpoch) else { return false }
+        let targets = self.coveringOverdue(self.targets, with: nil, image)
+        return self.members.values.contains { member in
+            guard member.epoch == self.targetEpoch, !self.overdue.contains(member.id) else { return false }
+            return member.assigned != Self.assignment(of: member, in: targets, image)
+        }
     }
 }
 
@@ -190,6 +275,7 @@ extension ShareGroup {
     /// Called when the coordinator has loaded the group. Every member gets a full session timeout to find it.
     func activated(_ environment: inout ConsumerEnvironment, _ turn: inout Turn) {
         let timeout = turn.configuration.shareTiming.sessionTimeout(of: self.id, environment.topics.image)
+        self.expectHeartbeats(of: self.members.keys.sorted(), &environment, &turn)
         for id in self.members.keys.sorted() { environment.deadlines.set(self.sessionTimer(id), after: timeout, &turn) }
     }
 

@@ -8,7 +8,7 @@ import KafkaStoredMessages
 /// The epochs work as in a consumer group. But a member takes its new target at once, because it need not wait until
 /// others have given up the partitions. Only partitions that have a state in the share coordinator are assigned.
 ///
-/// The whole state is in the log and is changed only by `apply`.
+/// Only `apply` changes the state that is in the log.
 struct ShareGroup: Sendable {
     let id: GroupID
     private(set) var epoch: Int32 = 1
@@ -27,6 +27,8 @@ struct ShareGroup: Sendable {
     /// The revision of the topic catalog at which the epoch, the target and `topics` needed no change. Heartbeats skip
     /// these checks until the catalog or the group changes. Not stored in the log.
     var settledRevision: Int64?
+    /// The ids of the members whose heartbeat is overdue. Not stored in the log.
+    var overdue: Set<String> = []
 
     init(_ id: GroupID) {
         self.id = id
@@ -121,7 +123,10 @@ extension ShareGroup {
     mutating func apply(_ value: ShareGroupMemberMetadataValue?, ofMember id: String) {
         let before = self.members.removeValue(forKey: id)
         self.subscriptions.remove(names: before?.topicNames ?? [])
-        guard let value else { return }
+        guard let value else {
+            self.overdue.remove(id)
+            return
+        }
         var member = before ?? ShareMember(id: id)
         member.metadata = value
         // Kafka stores the names in the order of a hash table.
