@@ -295,7 +295,8 @@ extension GroupConsumer {
             switch result {
             case .success(let response): take(self, response)
             case .failure(.disconnected): self.membership.lostCoordinator(now: self.loop.now)
-            case .failure(let error): self.membership.fail(ClientError(error, from: "the coordinator"), now: self.loop.now)
+            case .failure(let error):
+                self.membership.fail(ClientError(error, from: "the coordinator"), now: self.loop.now)
             }
             self.advance()
         }
@@ -348,7 +349,8 @@ extension GroupConsumer {
         self.ask(request, timeout: self.configuration.rebalanceTimeout + Self.answerMax) { member, response in
             guard let partitions = ConsumerProtocolAssignment.partitions(in: response.assignment) else {
                 return member.membership.fail(
-                    ClientError(.malformed, "the assignment of the group leader cannot be decoded"), now: member.loop.now)
+                    ClientError(.malformed, "the assignment of the group leader cannot be decoded"),
+                    now: member.loop.now)
             }
             member.membership.synced(response.errorCode, partitions, now: member.loop.now)
         }

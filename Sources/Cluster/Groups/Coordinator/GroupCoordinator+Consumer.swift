@@ -135,7 +135,8 @@ extension GroupCoordinator {
         if timer.purpose == .conversion { self.groups[timer.group]?.group.classic?.converted(&turn) }
         guard case .consumer(let group) = self.groups[timer.group]?.group else { return }
         switch timer.purpose {
-        case .session, .rebalance, .shareSession, .shareHeartbeat, .streamsSession, .taskRevocation, .initialDelay: break
+        case .session, .rebalance, .shareSession, .shareHeartbeat, .streamsSession, .taskRevocation, .initialDelay:
+            break
         case .consumerSession(let member), .revocation(let member), .classicJoin(let member), .classicSync(let member):
             group.deadlinePassed(timer, ofMember: member, &self.environment, &turn)
         case .conversion:

@@ -13,7 +13,8 @@ import Testing
         Set(partitions.map { TaskReplica(StreamsTask("0", $0), role) })
     }
 
-    private static func active(_ replicas: Set<TaskReplica>, of kind: [StickyAssignor.Subtopology]) -> Set<StreamsTask> {
+    private static func active(_ replicas: Set<TaskReplica>, of kind: [StickyAssignor.Subtopology]) -> Set<StreamsTask>
+    {
         let ids = Set(kind.map(\.id))
         return Self.tasks(replicas, .active).filter { ids.contains($0.subtopology) }
     }
