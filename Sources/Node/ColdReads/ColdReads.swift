@@ -18,8 +18,15 @@ package struct ColdPass: Sendable {
     package var signals: [ColdSignal] = []
     /// Whose share of the memory the replies take.
     package let account: Account
+    /// A share group reads in sequence, but may take only the front of a reply, so its offsets do not reveal that.
+    fileprivate let isShareGroup: Bool
+    /// The blocks that the last reply has read to their end.
+    fileprivate var finished: [SegmentBlock] = []
 
-    package init(account: Account) { self.account = account }
+    package init(account: Account, isShareGroup: Bool = false) {
+        self.account = account
+        self.isShareGroup = isShareGroup
+    }
 }
 
 /// Serves records that are only in the object store, from memory of its own. No call waits; any thread may use it.
@@ -51,6 +58,8 @@ package final class ColdReads: Sendable {
     let storageWork: StorageWork
     private let responses: ResponseMemory
     private let readers: Mutex<ReadAhead>
+    /// The bytes to read ahead of a share group.
+    private let shareGroupWindow: Int
 
     /// - Parameter loop: the loop for timers and completions.
     package init(
@@ -63,6 +72,7 @@ package final class ColdReads: Sendable {
         self.cache = ColdCache(capacity: total - total / 4, sliceBytes: sliceBytes, dependencies: dependencies)
         self.storageWork = services.storageWork
         self.responses = ResponseMemory(capacity: total / 4)
+        self.shareGroupWindow = min(configuration.readAheadBytesMax, 3 * sliceBytes)
         self.readers = Mutex(
             ReadAhead(sliceBytes: sliceBytes, windowMax: min(configuration.readAheadBytesMax, total / 2)))
     }
@@ -82,16 +92,18 @@ package final class ColdReads: Sendable {
         _ fetch: ConsumerFetch, from partition: Partition, budget: FetchBudget, pass: inout ColdPass
     ) -> FetchReply {
         var reply = partition.fetch(fetch, budget: budget)
+        pass.finished = []
         // The local start can rise again between two steps, but only with a newer manifest.
         while let read = reply.cold.take() {
             reply.error = .noError
             var allowed = budget
             allowed.bytesMax = min(budget.bytesMax, Self.responseBytesMax - pass.byteCount)
             do throws(ColdDelay) {
-                switch try self.perform(read, of: partition, for: pass.account, budget: allowed) {
+                switch try self.perform(read, of: partition, budget: allowed, pass: &pass) {
                 case .records(let region, let aborted):
                     reply.records = region.map { .file($0) } ?? .none
                     if reply.abortedTransactions != nil { reply.abortedTransactions = aborted }
+                    reply.endsWithSegment = region != nil
                     pass.byteCount += reply.byteCount
                 case .continuesLocally(let offset): reply = partition.fetch(fetch, from: offset, budget: budget)
                 }
@@ -105,10 +117,17 @@ package final class ColdReads: Sendable {
         return reply
     }
 
+    /// The reader takes all of the last reply, so the blocks that end with it are evicted first. Only a share group must
+    /// say so.
+    package func tookLastReply(of pass: ColdPass) {
+        for block in pass.finished { self.cache.spent(block) }
+    }
+
     /// Whole batches from one slice, beginning with the first that has a record at or after the offset.
     private func perform(
-        _ read: ColdRead, of partition: Partition, for account: Account, budget: FetchBudget
+        _ read: ColdRead, of partition: Partition, budget: FetchBudget, pass: inout ColdPass
     ) throws(ColdDelay) -> Outcome {
+        let account = pass.account
         guard let manifest = read.manifest else { throw .waiting(self.cache.refreshing(partition)) }
         let response = ResponseMemory.Start(partition: partition.id, offset: read.offset)
         try self.responses.checkRoom(for: account, at: response)
@@ -118,7 +137,7 @@ package final class ColdReads: Sendable {
             let placed = manifest.segmentIndex(endingAfter: place.segmentBaseOffset)
             if manifest.segments[placed...].first?.id == place.segment { (index, position) = (placed, place.position) }
         }
-        var window = place?.window ?? 0
+        var window = pass.isShareGroup ? self.shareGroupWindow : (place?.window ?? 0)
         while index < manifest.segments.count {
             let origin = ColdCache.Origin(partition: partition, segment: manifest.segments[index], account: account)
             guard origin.segment.baseOffset < read.endOffset else { return .records(nil, aborted: []) }
@@ -151,7 +170,12 @@ package final class ColdReads: Sendable {
                 first.lastOffset >= read.offset && last.lastOffset < read.endOffset,
                 "a response has only batches that the consumer may see")
             let end = start + last.range.upperBound
-            if end == slice.range.upperBound { self.cache.spent(origin.block(slice.range)) }
+            if end == slice.range.upperBound {
+                pass.finished = [origin.block(slice.range)]
+                // The indexes of many small segments would fill the cache, and leave no room to read ahead.
+                if self.isOneSlice(origin.segment) { pass.finished.append(origin.indexes) }
+            }
+            if !pass.isShareGroup { self.tookLastReply(of: pass) }
             let hasRoom = self.readAhead(
                 window, in: manifest.segments[index...], from: slice.range.upperBound, of: partition, for: account)
             self.readers.withLock { readers in

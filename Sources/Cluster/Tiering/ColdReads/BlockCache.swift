@@ -189,14 +189,19 @@ package struct BlockCache<Content: Sendable>: Sendable {
     /// Evicts blocks, first the spent ones and then the least recently used, or none if that would not be enough.
     private mutating func makeRoom(for bytes: Int, evicting isAllowed: (SegmentBlock, Entry) -> Bool) -> Bool {
         guard self.byteCount + bytes > self.capacity else { return true }
-        let candidates = self.entries.filter { $1.content != nil && $1.pins == 0 && isAllowed($0, $1) }
-        guard self.byteCount + bytes - candidates.keys.reduce(0, { $0 + self.cost(of: $1) }) <= self.capacity else {
-            return false
+        var candidates: [(block: SegmentBlock, rank: (Int, UInt64))] = []
+        var evictableBytes = 0
+        for (block, entry) in self.entries where entry.content != nil && entry.pins == 0 && isAllowed(block, entry) {
+            candidates.append((block: block, rank: (entry.isSpent ? 0 : 1, entry.use)))
+            evictableBytes += self.cost(of: block)
         }
-        let order = candidates.sorted {
-            ($0.value.isSpent ? 0 : 1, $0.value.use) < ($1.value.isSpent ? 0 : 1, $1.value.use)
+        guard self.byteCount + bytes - evictableBytes <= self.capacity else { return false }
+        // One block is usually enough, and a loop does this for each small segment, so the candidates are not sorted.
+        while self.byteCount + bytes > self.capacity,
+            let first = candidates.indices.min(by: { candidates[$0].rank < candidates[$1].rank })
+        {
+            self.remove(candidates.remove(at: first).block)
         }
-        for (block, _) in order where self.byteCount + bytes > self.capacity { self.remove(block) }
         return true
     }
 

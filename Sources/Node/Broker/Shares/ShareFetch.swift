@@ -36,10 +36,15 @@ struct ShareFetch {
     private var left: (records: Int64, bytes: Int) = (0, 0)
     /// The memory of logs that the pass may still hold without a reservation.
     private var allowance = 0
+    /// The further segments that the pass has read, in all partitions.
+    private var joinCount = 0
     private var throttleTime = Interval.zero
 
     /// The acknowledgements that a gate waits for may be behind this fetch in its connection.
     private static let heldBackWaitMax = Interval.milliseconds(50)
+    /// Limit the time of a pass, and the copy of a further segment from its file.
+    private static let joinCountMax = 64
+    private static let joinBytesMax = 1 << 20
 
     init(
         _ request: Request, _ call: ShareCall, session: ShareSessions.Key, _ turn: ShareSessions.Turn, waiter: UInt64,
@@ -51,7 +56,7 @@ struct ShareFetch {
         self.waiter = waiter
         self.leader = leader
         self.settings = leader.settings(of: session.group)
-        self.cold = ColdPass(account: request.caller.account)
+        self.cold = ColdPass(account: request.caller.account, isShareGroup: true)
         self.deadline = request.loop.now + (call.limits?.maxWait ?? .zero)
         self.parts = call.partitions.map { SharePart(id: $0.id, isNamed: true) }
         guard var limits = call.limits, limits.demand.recordCount > 0, !turn.partitions.isEmpty else { return }
@@ -140,7 +145,8 @@ struct ShareFetch {
         self.unread = self.order[...]
         self.left = (self.limits?.demand.recordCount ?? 0, self.limits?.maxBytes ?? 0)
         self.allowance = self.request.connection.hasUnsentOutput ? 0 : FetchReply.uncountedBytesMax
-        self.cold = ColdPass(account: self.cold.account)
+        self.cold = ColdPass(account: self.cold.account, isShareGroup: true)
+        self.joinCount = 0
         for index in self.order { (self.parts[index].read, self.parts[index].watched) = (nil, nil) }
         self.isHeldBack = false
         self.access = self.leader.gates.withGate(of: self.session) { [waiter = self.waiter] in $0.access(for: waiter) }
@@ -183,7 +189,9 @@ struct ShareFetch {
 
     /// Continues the pass. Returns a read that a thread of its disk must scan for `add`; nil when the pass is complete.
     mutating func read() -> (read: ShareRead, disk: ReadQueue)? {
-        while let index = self.unread.first, self.left.records > 0, self.left.bytes > 0 || self.isEmpty {
+        while let index = self.unread.first, self.left.records > 0 || self.parts[index].read != nil,
+            self.left.bytes > 0 || self.isEmpty
+        {
             guard var read = self.look(at: index), let replica = self.parts[index].queue?.replica else {
                 self.unread.removeFirst()
                 continue
@@ -205,6 +213,12 @@ struct ShareFetch {
 
     private mutating func look(at index: Int) -> ShareRead? {
         guard let queue = self.parts[index].queue, self.parts[index].fetchError == nil else { return nil }
+        if let earlier = self.parts[index].read {
+            guard let offset = earlier.nextOffset, self.joinCount < Self.joinCountMax else { return nil }
+            self.joinCount += 1
+            let next = self.fetch(earlier.offer, from: offset, in: queue, bytesMax: Self.joinBytesMax)
+            return next.reply.records.needsDisk && self.request.loop.now >= self.deadline ? nil : next
+        }
         let log = queue.replica.leaderBounds(self.settings.isolation).map {
             ShareLog(leaderEpoch: $0.epoch, startOffset: $0.log.startOffset, visibleEnd: $0.log.endOffset)
         }
@@ -217,19 +231,44 @@ struct ShareFetch {
         case .wait(let offset): self.parts[index].watched = offset
         case .read(let offer):
             self.parts[index].watched = log?.visibleEnd
-            let fetch = ConsumerFetch(
-                fetchOffset: offer.firstOffset, currentLeaderEpoch: nil, lastFetchedEpoch: nil,
-                isolation: self.settings.isolation, mayReadFollower: false)
-            let bytesMax = min(self.left.bytes, queue.bytesToRead(for: offer))
-            let budget = FetchBudget(bytesMax: bytesMax, minOneBatch: self.isEmpty)
-            return ShareRead(offer, self.source.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
+            return self.fetch(offer, from: offer.firstOffset, in: queue, bytesMax: .max)
         }
         return nil
     }
 
-    /// Takes the scanned read of the next partition.
+    private mutating func fetch(_ offer: ShareOffer, from offset: Offset, in queue: ShareQueue, bytesMax: Int)
+        -> ShareRead
+    {
+        let fetch = ConsumerFetch(
+            fetchOffset: offset, currentLeaderEpoch: nil, lastFetchedEpoch: nil,
+            isolation: self.settings.isolation, mayReadFollower: false)
+        let budget = FetchBudget(
+            bytesMax: min(bytesMax, self.left.bytes, queue.bytesToRead(for: offer)), minOneBatch: self.isEmpty)
+        return ShareRead(offer, self.source.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
+    }
+
+    /// Takes the scanned read of the next partition, or of a further segment of the same one.
     mutating func add(_ read: ShareRead) {
-        guard let index = self.unread.popFirst() else { return }
+        guard let index = self.unread.first else { return }
+        let countBefore = self.parts[index].read?.offer.recordCount ?? 0
+        let isTaken = self.parts[index].read == nil ? self.addFirst(read, at: index) : self.addFurther(read, at: index)
+        if !isTaken || read.nextOffset == nil { self.unread.removeFirst() }
+        guard isTaken else { return }
+        self.left.records -= read.offer.recordCount - countBefore
+        self.left.bytes -= read.byteCount
+        if read.takesWholeReply { self.source.coldReads?.tookLastReply(of: self.cold) }
+    }
+
+    /// A further segment that fails or has no room is left to the next fetch, which begins there.
+    private mutating func addFurther(_ read: ShareRead, at index: Int) -> Bool {
+        var read = read
+        let share = self.memoryShare
+        guard read.countHeldRecords(allowance: &self.allowance, share: share) else { return false }
+        return self.parts[index].read?.join(read) ?? false
+    }
+
+    /// Returns whether the part has batches now.
+    private mutating func addFirst(_ read: ShareRead, at index: Int) -> Bool {
         switch read.reply.error {
         case .noError:
             var read = read
@@ -237,17 +276,16 @@ struct ShareFetch {
             guard read.countHeldRecords(allowance: &self.allowance, share: share) else {
                 self.isHeldBack = true
                 self.deadline = min(self.deadline, self.request.loop.now + FetchReply.roomPatience)
-                return
+                return false
             }
             self.parts[index].read = read.offer.batches.isEmpty ? nil : read
             // A read that waits for the object store says nothing about the size of the batches.
             if read.byteCount > 0 || self.cold.signals.isEmpty { self.parts[index].queue?.learn(from: read) }
-            self.left.records -= read.offer.recordCount
-            self.left.bytes -= read.byteCount
         // The log start offset has just passed the offer, which the next pass sees.
         case .offsetOutOfRange: self.parts[index].watched = .unknown
         case let error: self.parts[index].fetchError = ShareRefusal(error)
         }
+        return self.parts[index].read != nil
     }
 
     /// Whether the response is sent even without records. A partition that is unknown or forbidden does not end the wait for the
@@ -313,11 +351,14 @@ struct ShareFetch {
         for part in self.parts {
             guard let queue = part.queue else { continue }
             queue.change { $0.leave(self.waiter, effects: &$1) }
-            guard !part.acquired.isEmpty, let reply = part.read?.reply else { continue }
-            charge.add(reply.byteCount, of: queue.replica)
-            self.source.replication.storageWork.pageCache.sent(
-                reply, of: queue.replica, to: .consumer(connection: self.request.connection.id, self.cold.account),
-                now: self.request.loop.now)
+            guard !part.acquired.isEmpty, let read = part.read else { continue }
+            charge.add(read.reply.byteCount, of: queue.replica)
+            for index in 0..<max(read.joined.count, 1) {
+                self.source.replication.storageWork.pageCache.sent(
+                    read.joined.isEmpty ? read.reply : read.joined[index], of: queue.replica,
+                    to: .consumer(connection: self.request.connection.id, self.cold.account), now: self.request.loop.now
+                )
+            }
         }
         self.request.respond(
             with: self.parts, lockDuration: self.settings.policy.lockDuration,
