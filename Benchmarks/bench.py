@@ -59,7 +59,7 @@ GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.M
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
 ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
-         "overload", "watch-idle", "share-growth", *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS,
+         "overload", "watch-idle", *shares.MEASUREMENTS, *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS,
          *mirror.MEASUREMENTS, "builds"]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
@@ -78,7 +78,26 @@ def say(text):
     print(f"[{datetime.datetime.now():%H:%M:%S}] {text}", file=sys.stderr, flush=True)
 
 
+#: The signals that have asked the run to end.
+interruptions: list[int] = []
+
+
+def interrupt(number: int, _frame: object) -> None:
+    """Within a call of librdkafka, the exception can become a SystemError, which looks like any failure. So the signal is
+    remembered, and the alarm of the step comes early, in case the step catches the error and goes on."""
+    interruptions.append(number)
+    if signal.getitimer(signal.ITIMER_REAL)[0]:
+        signal.setitimer(signal.ITIMER_REAL, 10, 10)
+    raise KeyboardInterrupt
+
+
+def end_if_interrupted() -> None:
+    if interruptions:
+        raise KeyboardInterrupt
+
+
 def give_up(*_):
+    end_if_interrupted()
     raise TimeoutError("the step hangs")
 
 
@@ -88,6 +107,7 @@ def measure_all(clusters, plan, pending, publish):
     For each kind, `clusters` has the maker of a cluster and the results, and `pending` has the names to measure. When a
     measurement succeeds, its name leaves `pending` and `publish` is called."""
     def finish(kind, names):
+        end_if_interrupted()
         pending[kind] -= names
         publish()
 
@@ -107,6 +127,7 @@ def measure_all(clusters, plan, pending, publish):
                 measure(kind, make, plan, wanted, found)
                 finish(kind, wanted)
         except Exception:
+            end_if_interrupted()
             traceback.print_exc()
         finally:
             signal.setitimer(signal.ITIMER_REAL, 0)
@@ -123,6 +144,7 @@ def measure_shared(series, kind, make, plan, wanted, found, finish):
                     clear(cluster)
                     found |= run(cluster, plan, lambda text: say(f"{kind}: {text}"))
                 except Exception:
+                    end_if_interrupted()
                     traceback.print_exc()
                     break
                 finish(kind, names)
@@ -248,7 +270,8 @@ def main():
         sys.exit(f"{apus} does not exist; run 'make release' first")
     silence.TOOL[0] = apus
     # The nodes have their own sessions, and would outlive this process.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, interrupt)
+    signal.signal(signal.SIGINT, interrupt)
     release = None if options.no_kafka else kafka_version(parser)
     if not release and not options.no_kafka:
         say("KAFKA_HOME is not set, so only Apus is measured")

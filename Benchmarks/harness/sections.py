@@ -188,6 +188,12 @@ SECTIONS = [
         Figure("share-members", "200 share consumers: CPU compared with 20", "x", 1, 15),
         Figure("share-in-flight", "4,000 records in flight: CPU compared with 400", "x", 1, 15),
     ]),
+    Section("Backlogs and poison jobs", {"share-backlog", "share-poison"}, "A share group reads 3 partitions.", [
+        Figure("share-backlog", "a tiered backlog in segments of one second: rate of a worker compared with a consumer",
+               "x", 2, None, least=0.5),
+        Figure("share-poison", "1 % of the jobs become dead letters: rate of healthy jobs compared with no poison jobs",
+               "x", 2, None, least=0.9),
+    ]),
     Section("Transactions", {"commit", "transaction-cpu", "read-committed", "transaction-pause", "transaction-load"},
             "Kafka has a heap of 2 GB to load the transactional ids.", [
         Figure("commit-median", "commit of a transaction over 5 partitions, median", "ms", 2, None, 0.5),

@@ -1,22 +1,26 @@
-"""Share groups: the cost and the rate of a queue, its latency, the loss of a leader, and growth."""
+"""Share groups: the cost and the rate of a queue, its latency, the loss of a leader, growth, a backlog and poison jobs."""
 
 import contextlib
+import functools
 import itertools
 import statistics
 import struct
+import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from confluent_kafka import Producer, ShareConsumer
+from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
-from . import traffic
+from . import traffic, wire
 from .cluster import Cluster
 from .figures import p99
 from .groups import started
 from .plan import Plan
+from .slow_store import stored
+from .storage import end_offset, wait_for
 
 Make = Callable[..., Cluster]
 Say = Callable[[str], None]
@@ -24,15 +28,22 @@ Say = Callable[[str], None]
 TOPIC, PARTITIONS, MEMBERS, RECORD = "queue", 3, 20, 100
 # Those of Kafka's Java clients; see `failover.SteadyProducer`.
 RECONNECTS = {"reconnect.backoff.ms": 50, "reconnect.backoff.max.ms": 1000, "log_level": 0}
+EARLIEST = {"share.auto.offset.reset": "earliest"}
+EXPLICIT = {"share.acknowledgement.mode": "explicit"}
+DEAD_LETTERS, SEGMENT_JOBS = "dlq.queue", 10
 
 
 class Worker(threading.Thread):
-    """A share consumer that accepts all records. It notes when it gets those that have a time in their value."""
+    """A share consumer that counts the records that it accepts. It notes when it gets those that have a time in their value.
 
-    def __init__(self, cluster: Cluster, group: str, settings: dict[str, Any], pause: float) -> None:
+    With explicit acknowledgements, it rejects `poison` records in a hundred."""
+
+    def __init__(self, cluster: Cluster, group: str, settings: dict[str, Any], pause: float, poison: int) -> None:
         super().__init__(daemon=True)
         self.consumer = ShareConsumer({**cluster.client, **RECONNECTS, "group.id": group, **settings})
         self.pause, self.count, self.must_end = pause, 0, False
+        self.poison = poison
+        self.is_explicit = EXPLICIT.items() <= settings.items()
         #: The partition, and when the record was sent and received.
         self.arrivals: list[tuple[int, float, float]] = []
 
@@ -40,7 +51,13 @@ class Worker(threading.Thread):
         self.consumer.subscribe([TOPIC])
         while not self.must_end:
             messages, now = [each for each in self.consumer.poll(1) if each.error() is None], time.monotonic()
-            self.count += len(messages)
+            if self.is_explicit:
+                for each in messages:
+                    is_healthy = (each.offset() or 0) % 100 >= self.poison
+                    self.consumer.acknowledge(each, AcknowledgeType.ACCEPT if is_healthy else AcknowledgeType.REJECT)
+                    self.count += is_healthy
+            else:
+                self.count += len(messages)
             if messages and len(messages[0].value() or b"") < RECORD:
                 self.arrivals += [(each.partition() or 0, struct.unpack("d", each.value() or b"")[0], now)
                                   for each in messages]
@@ -51,13 +68,13 @@ class Worker(threading.Thread):
 
 @contextlib.contextmanager
 def working(cluster: Cluster, group: str, count: int = MEMBERS, configs: dict[str, str] | None = None,
-            settings: dict[str, Any] | None = None, pause: float = 0) -> Iterator[list[Worker]]:
+            settings: dict[str, Any] | None = None, pause: float = 0, poison: int = 0) -> Iterator[list[Worker]]:
     entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in (configs or {}).items()]
     if entries:
         client, resource = traffic.admin(cluster), ConfigResource(ResourceType.GROUP, group, incremental_configs=entries)
         client.incremental_alter_configs([resource])[resource].result(30)
         time.sleep(1)
-    workers = [Worker(cluster, group, settings or {}, pause) for _ in range(count)]
+    workers = [Worker(cluster, group, settings or {}, pause, poison) for _ in range(count)]
     for worker in workers:
         worker.start()
     try:
@@ -121,7 +138,7 @@ def throughput(cluster: Cluster, plan: Plan, say: Say) -> dict[str, float]:
     traffic.create_topic(cluster, TOPIC, PARTITIONS)
     fill(cluster, plan.queued, 100)
     for group in ("warm-up", "measured"):
-        with working(cluster, group, configs={"share.auto.offset.reset": "earliest"}) as workers:
+        with working(cluster, group, configs=EARLIEST) as workers:
             first = await_count(workers, plan.queued * 0.1)
             before, begin = cluster.cpu_seconds(), time.monotonic()
             count = await_count(workers, plan.queued * 0.7) - first
@@ -175,7 +192,7 @@ def growth(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         fill(cluster, 30_000 * (plan.latency_seconds + 10), 10)
         for count in (20, 200):
-            configs = {"share.auto.offset.reset": "earliest", "share.partition.max.record.locks": str(count * 20)}
+            configs = EARLIEST | {"share.partition.max.record.locks": str(count * 20)}
             with working(cluster, f"holding-{count}", configs=configs, settings={"max.poll.records": count}, pause=0.2) as workers:
                 await_count(workers, count * MEMBERS * 20)
                 in_flight.append(cpu_share(cluster, plan.latency_seconds))
@@ -188,5 +205,71 @@ def growth(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     return {"share-members": members[1] / members[0], "share-in-flight": in_flight[1] / in_flight[0]}
 
 
+def middle_rate(count_up_to: Callable[[float], int], total: int) -> float:
+    """Records a second from 10 % to 70 % of them, which leaves out the join and the partition that ends last."""
+    first, begin = count_up_to(total * 0.1), time.monotonic()
+    return (count_up_to(total * 0.7) - first) / (time.monotonic() - begin)
+
+
+def fill_store(cluster: Cluster, topics: list[str], segments: int) -> None:
+    """Each partition gets so many segments that are only in the store. Their timestamps roll them without a wait."""
+    for topic in topics:
+        traffic.create_topic(cluster, topic, PARTITIONS, config={
+            "remote.storage.enable": "true", "segment.ms": "1000", "local.retention.ms": "1", "retention.ms": "-1"})
+    producer = Producer({**cluster.client, "enable.idempotence": True, "log_level": 0})
+    for segment in range(segments + 1):
+        for topic, partition, _ in itertools.product(topics, range(PARTITIONS), range(SEGMENT_JOBS)):
+            producer.produce(topic, bytes(RECORD), partition=partition, timestamp=1 + segment * 1001)
+        producer.flush()
+    wait_for(lambda: all(int(path.stem) >= segments * SEGMENT_JOBS
+                         for topic in topics for path in cluster.directory.glob(f"*/data/{topic}-*/*.log")),
+             "the backlog is only in the store", 1)
+
+
+def backlog(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """One worker against one consumer. Each has its own topic, so that neither finds records in the cache."""
+    segments = 60 * plan.latency_seconds
+    total, consumed = segments * PARTITIONS * SEGMENT_JOBS, 0
+
+    def consume(count: float) -> int:
+        nonlocal consumed
+        while consumed < count:
+            consumed += sum(each.error() is None for each in consumer.consume(500, 0.02))
+        return consumed
+
+    with stored(make) as store:
+        fill_store(store.cluster, [TOPIC, "stream"], segments)
+        with contextlib.closing(traffic.volume_consumer(store.cluster, "stream", PARTITIONS, "read_uncommitted")) as consumer:
+            read = middle_rate(consume, total)
+        with working(store.cluster, "backlog", 1, EARLIEST) as workers:
+            drained = middle_rate(functools.partial(await_count, workers), total)
+    say(f"{kind}: a share group drains {drained:.0f} jobs/s from the store, and a consumer reads {read:.0f}")
+    return {"share-backlog": drained / read}
+
+
+def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """Groups without poison jobs take turns with groups that reject 1 % into a dead-letter topic."""
+    total = plan.queued // 4
+    rates: list[list[float]] = [[], []]
+    with started(make) as cluster:
+        traffic.create_topic(cluster, TOPIC, PARTITIONS)
+        upgrade = ["features", "upgrade", "-b", cluster.bootstrap, "--feature", "share.version=2"]
+        subprocess.run([*cluster.program, *upgrade], stdout=subprocess.DEVNULL, check=True)
+        traffic.create_topic(cluster, DEAD_LETTERS, 1, config={"errors.deadletterqueue.group.enable": "true"})
+        fill(cluster, total, 100)
+        letters = {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "errors.deadletterqueue.copy.record.enable": "true"}
+        for turn, poison in itertools.product(range(plan.reads), (0, 1)):
+            configs = EARLIEST | (letters if poison else {})
+            with working(cluster, f"poison-{poison}-{turn}", configs=configs, settings=EXPLICIT, poison=poison) as workers:
+                rates[poison].append(middle_rate(functools.partial(await_count, workers), total))
+        dead = end_offset(wire.leaders(cluster, DEAD_LETTERS)[0][1], DEAD_LETTERS)
+    # Each group has passed 70 % of the jobs, of which some were still in flight.
+    if dead < plan.reads * total * 0.006:
+        raise RuntimeError(f"{kind}: only {dead} of the rejected jobs are in {DEAD_LETTERS}")
+    clean, poisoned = map(statistics.median, rates)
+    say(f"{kind}: {clean:.0f} healthy jobs/s without poison jobs, {poisoned:.0f} with 1 %; {dead} dead letters")
+    return {"share-poison": poisoned / clean}
+
+
 SERIES = [({"share-rate"}, throughput), ({"share-latency"}, latency), ({"share-pause"}, failover)]
-MEASUREMENTS = {"share-growth": growth}
+MEASUREMENTS = {"share-growth": growth, "share-backlog": backlog, "share-poison": poison_jobs}

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import signal
 import socket
 import sys
 from xml.etree import ElementTree
@@ -75,6 +76,28 @@ def test_a_measurement_is_published_at_once_and_a_failure_spares_the_others(monk
                       lambda: published.append(wanted.difference(*pending.values())))
     assert published == [set(), *[{"start"}] * 3, {"start", "gzip"}, {"start", "gzip", "growth"}]
     assert pending == {"apus": set(), "kafka": {"latency"}}
+
+
+@pytest.mark.parametrize("is_swallowed", [False, True])
+@pytest.mark.parametrize("wanted", [{"start", "growth"}, {"latency", "gzip"}])
+def test_a_signal_ends_the_run_although_a_client_hides_its_exception(monkeypatch, wanted, is_swallowed):
+    def client(*_):
+        with contextlib.suppress(KeyboardInterrupt):
+            bench.interrupt(signal.SIGTERM, None)
+        if not is_swallowed:
+            raise SystemError
+        return {}
+
+    monkeypatch.setattr(bench, "interruptions", [])
+    monkeypatch.setattr(bench, "measure", client)
+    monkeypatch.setattr(bench, "warmed", lambda *_, **__: contextlib.nullcontext())
+    monkeypatch.setitem(bench.SERIES, bench.names_of(bench.shared.SERIES), [({"latency"}, client), ({"gzip"}, client)])
+    for name in ("clear", "os.sync", "signal.signal", "signal.setitimer"):
+        monkeypatch.setattr(f"bench.{name}", lambda *_: None)
+    pending = {"apus": set(wanted)}
+    with pytest.raises(KeyboardInterrupt):
+        bench.measure_all({"apus": (None, {})}, PLAN, pending, lambda: None)
+    assert (bench.interruptions, pending) == ([signal.SIGTERM], {"apus": wanted})
 
 
 def test_the_published_page_survives_a_run_that_measured_nothing(tmp_path):
