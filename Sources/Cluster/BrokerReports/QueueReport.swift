@@ -10,6 +10,7 @@ package struct QueueReport: Hashable, Sendable {
     package var deliveries: [ReportedQueue<QueueDelivery>]
     /// 0.3.0 neither sends nor reads it.
     package var givenUp: [ReportedQueue<GivenUp>] = []
+    package var jobs: [ReportedQueue<QueueJobs>] = []
 
     package init(
         coordinated: [PartitionIndex], positions: [ReportedQueue<QueuePosition>],
@@ -69,8 +70,43 @@ package struct QueueDelivery: Hashable, Sendable {
     package var stalledFor: Int64?
     /// Not encoded: the receiver adds up what all brokers have given up, because leaders change.
     package var givenUp: GivenUp?
+    /// Added up in the same way; nil if all counts are 0.
+    package var jobs: QueueJobs?
 
     package init(partition: TopicIDPartition) { self.partition = partition }
+}
+
+/// What has become of the records of a partition that a share group was given.
+package struct QueueJobs: Hashable, Sendable {
+    package var partition: TopicIDPartition
+    /// Since the start of the broker, like the next three.
+    package var acceptedCount: Int64 = 0
+    /// By their consumer, or by the end of their lock or session.
+    package var releasedCount: Int64 = 0
+    package var rejectedCount: Int64 = 0
+    /// Dead letters that were acknowledged.
+    package var deadCount: Int64 = 0
+    /// The records that wait for a retry now, and those that wait for their dead letters.
+    package var delayedCount: Int64 = 0
+    package var awaitingLetterCount: Int64 = 0
+    /// For how many milliseconds the first letter has waited, why, and for which topic.
+    package var letterWait: Int64?
+    package var letterProblem: String?
+    package var letterTopic: String?
+
+    package init(partition: TopicIDPartition) { self.partition = partition }
+
+    /// The sums of what several brokers have reported for one group.
+    package static func totals(_ parts: [QueueJobs]) -> [TopicIDPartition: QueueJobs] {
+        let counts: [WritableKeyPath<QueueJobs, Int64>] = [
+            \.acceptedCount, \.releasedCount, \.rejectedCount, \.deadCount, \.delayedCount, \.awaitingLetterCount,
+        ]
+        return Dictionary(parts.map { ($0.partition, $0) }) { one, other in
+            var sum = (one.letterWait ?? -1) > (other.letterWait ?? -1) ? one : other
+            for count in counts { sum[keyPath: count] = one[keyPath: count].addingClamped(other[keyPath: count]) }
+            return sum
+        }
+    }
 }
 
 /// The records of a partition that have reached a share group's limit of deliveries.
@@ -102,12 +138,15 @@ struct QueueTable {
     private var omitted: Set<ExactText> = []
     private let hasAllCoordinators: Bool
     private let givenUp: [ExactText: [TopicIDPartition: GivenUp]]
+    private let jobs: [ExactText: [TopicIDPartition: QueueJobs]]
     /// By the broker that has reported. Nil for a group that it has omitted.
     private var deliveries: [NodeID: [ExactText: [TopicIDPartition: QueueDelivery]?]] = [:]
 
     init(_ reports: [NodeID: QueueReport], _ image: MetadataImage) {
         self.givenUp = Dictionary(grouping: reports.values.flatMap(\.givenUp)) { ExactText($0.id) }
             .mapValues { queues in GivenUp.totals(queues.flatMap { $0.entries ?? [] }) }
+        self.jobs = Dictionary(grouping: reports.values.flatMap(\.jobs)) { ExactText($0.id) }
+            .mapValues { queues in QueueJobs.totals(queues.flatMap { $0.entries ?? [] }) }
         let coordinated = Set(reports.values.flatMap(\.coordinated))
         self.hasAllCoordinators =
             image.topic(named: InternalTopic.shares)?.partitionIndexes.allSatisfy(coordinated.contains) ?? true
@@ -137,6 +176,7 @@ struct QueueTable {
         else { return nil }
         var delivery = partitions[partition] ?? QueueDelivery(partition: partition)
         delivery.givenUp = self.givenUp[group]?[partition]
+        delivery.jobs = self.jobs[group]?[partition]
         return delivery
     }
 }

@@ -74,7 +74,7 @@ package enum SupportedFeatures {
         FeatureName.transaction: FeatureRange(min: 0, max: 2),
         FeatureName.group: FeatureRange(min: 0, max: 1),
         FeatureName.eligibleLeaderReplicas: FeatureRange(min: 0, max: 1),
-        FeatureName.share: FeatureRange(min: 0, max: 1),
+        FeatureName.share: FeatureRange(min: 0, max: 2),
         FeatureName.streams: FeatureRange(min: 0, max: 1),
     ]
 

@@ -73,7 +73,7 @@ package struct BrokerParts: Sendable {
         self.schemaGate = SchemaGate(registry: self.coordinators.schemas, access: node.access, threads: threads)
         self.shares = ShareLeader(
             source: records.source, coordinators: self.coordinators.shareState, calls: self.calls,
-            log: logs.logger("groups"), registry: node.metrics)
+            access: access, topicCreation: self.topicCreation, log: logs.logger("groups"), registry: node.metrics)
         self.runtime = BrokerRuntime(
             replication: replication, metadata: metadata, clusterID: node.clusterID, tier: records.tier, store: store,
             platform: platform, access: access, calls: self.calls, observers: self.coordinators.observers,

@@ -76,6 +76,7 @@ struct BrokerPolling: Sendable {
         to group: String, of partitions: [TopicIDPartition], _ image: MetadataImage, among brokers: Set<NodeID>
     ) async -> [TopicIDPartition: QueueDelivery] {
         async let givenUp: [NodeID: [GivenUp]] = self.ask(.givenUp, group.payload, of: brokers.sorted())
+        async let jobs: [NodeID: [QueueJobs]] = self.ask(.jobs, group.payload, of: brokers.sorted())
         let byLeader = Dictionary(grouping: partitions) { image.partition($0)?.leader ?? .none }
         let parts = await byLeader.filter { brokers.contains($0.key) }.concurrentMap { leader, partitions in
             let result: Result<[QueueDelivery], NodeCallError> = await self.ask(.deliveries, group.payload, of: leader)
@@ -85,6 +86,9 @@ struct BrokerPolling: Sendable {
         var deliveries = Dictionary(parts.joined().map { ($0.partition, $0) }) { $1 }
         for (partition, total) in GivenUp.totals(Array(await givenUp.values.joined())) {
             deliveries[partition]?.givenUp = total
+        }
+        for (partition, total) in QueueJobs.totals(Array(await jobs.values.joined())) {
+            deliveries[partition]?.jobs = total
         }
         return deliveries
     }

@@ -24,6 +24,7 @@ extension NodeCallKind {
     static let deliveries = NodeCallKind(8, "deliveries")
     static let obstacle = NodeCallKind(9, "obstacles")
     static let givenUp = NodeCallKind(10, "given-up")
+    static let jobs = NodeCallKind(15, "jobs")
 }
 
 /// Reports on this broker when another one asks. It does nothing in between.
@@ -72,6 +73,7 @@ package final class BrokerReporter: NodeComponent {
         }
         calls.serve(.deliveries) { payload, reply in reply(Self.answer(payload, with: queues.deliveries)) }
         calls.serve(.givenUp) { payload, reply in reply(Self.answer(payload, with: queues.givenUp)) }
+        calls.serve(.jobs) { payload, reply in reply(Self.answer(payload, with: queues.jobs)) }
         calls.serve(.obstacle) { payload, reply in self.obstacle(payload, reply) }
     }
 

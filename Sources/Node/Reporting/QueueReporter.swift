@@ -36,14 +36,49 @@ struct QueueReporter: Sendable {
             let start = LogPlace(partition: key.partition, offset: state.startOffset)
             return (group: key.group, entry: QueuePosition(start: start, finishedCount: state.finishedCount))
         }
-        let deliveries = self.leader.figures.map { (group: $0.group, entry: self.delivery($0.partition, $1)) }
+        let figures = self.leader.figures
+        let deliveries = figures.map { (group: $0.group, entry: self.delivery($0.partition, $1)) }
         var report = QueueReport(
             coordinated: coordinators.map(\.0),
             positions: ReportedQueue.list(positions, countMax: Self.entryCountMax, in: image),
             deliveries: ReportedQueue.list(deliveries, countMax: Self.entryCountMax, in: image))
         let givenUp = self.leader.givenUp.all.map { (group: $0.key.group, entry: self.reported($0)) }
         report.givenUp = ReportedQueue.list(givenUp, countMax: Self.entryCountMax, in: image)
+        let jobs = self.joined(self.leader.jobTotals.entries, figures)
+        report.jobs = ReportedQueue.list(jobs, countMax: Self.entryCountMax, in: image)
         return report
+    }
+
+    func jobs(of group: String) -> [QueueJobs] {
+        let id = ExactText(group)
+        let totals = self.leader.jobTotals.entries.filter { $0.key.group == id }
+        return self.joined(totals, self.leader.figures(of: id)).map { $0.entry }
+    }
+
+    private func joined(
+        _ totals: [SharePartitionKey: JobTotals.Entry], _ current: [(key: SharePartitionKey, figures: ShareFigures)]
+    ) -> [(group: ExactText, entry: QueueJobs)] {
+        var all: [SharePartitionKey: QueueJobs] = [:]
+        for (key, total) in totals {
+            var jobs = QueueJobs(partition: key.partition)
+            jobs.acceptedCount = total.accepted
+            jobs.releasedCount = total.released
+            jobs.rejectedCount = total.rejected
+            jobs.deadCount = total.dead
+            all[key] = jobs
+        }
+        for (key, figures) in current where figures.delayedCount > 0 || figures.archivingCount > 0 {
+            var jobs = all[key] ?? QueueJobs(partition: key.partition)
+            jobs.delayedCount = figures.delayedCount
+            jobs.awaitingLetterCount = figures.archivingCount
+            if let since = figures.archivingSince {
+                jobs.letterWait = (self.clock.monotonic - since).milliseconds
+                jobs.letterProblem = figures.letterProblem
+                jobs.letterTopic = self.metadata.current.image.deadLetterTopic(ofGroup: key.group.text)
+            }
+            all[key] = jobs
+        }
+        return all.sorted { $0.key < $1.key }.map { (group: $0.key.group, entry: $0.value) }
     }
 
     func givenUp(by group: String) -> [GivenUp] { self.leader.givenUp.all(of: ExactText(group)).map(self.reported) }

@@ -212,6 +212,7 @@ struct AlertRoutes: Sendable {
     private static func checkSubject(of silence: Silence) throws(APIError) {
         let kinds = [
             AlertRule.check: "group", "group": "group", "queue": "group", "given-up": "group", "broker": "broker",
+            "dead-letters": "group",
         ]
         guard let subject = silence.subject, let kind = kinds[silence.check],
             !subject.utf8.starts(with: "\(kind) ".utf8)

@@ -549,7 +549,8 @@ def overflowing_cursor(difference):
 
 @known()
 def own_configs(difference):
-    return difference.field.endswith("Configs") and difference.keys[-1].startswith(("apus.", "confluent.")) and not difference.kafka
+    prefixes = ("apus.", "confluent.", "errors.deadletterqueue.")
+    return difference.field.endswith("Configs") and difference.keys[-1].startswith(prefixes) and not difference.kafka
 
 
 @known(ends_run=True)

@@ -107,7 +107,10 @@ struct ConfigResolverTests {
     func topicGolden() throws {
         let overrides = ["retention.ms": "5000", "cleanup.policy": "compact,delete"]
         let described = ConfigResolver(layers: try Self.describedNode()).topic(overrides: overrides)
-        let found = described.filter { !$0.name.hasPrefix("apus.") && !$0.name.hasPrefix("confluent.") }.map(Self.line)
+        let found = described.filter {
+            !$0.name.hasPrefix("apus.") && !$0.name.hasPrefix("confluent.")
+                && !$0.name.hasPrefix("errors.deadletterqueue.")
+        }.map(Self.line)
         #expect(found == (try Fixture.lines("describe-topic-kafka-4.3.1").map { $0[0] }))
     }
 
@@ -128,7 +131,10 @@ struct ConfigResolverTests {
     @Test("the description of a broker equals Kafka's, plus the settings of Apus")
     func brokerGolden() throws {
         let described = ConfigResolver(layers: try Self.describedNode()).broker()
-        let found = described.filter { !$0.name.hasPrefix("apus.") && !$0.name.hasPrefix("confluent.") }.map(Self.line)
+        let found = described.filter {
+            !$0.name.hasPrefix("apus.") && !$0.name.hasPrefix("confluent.")
+                && !$0.name.hasPrefix("errors.deadletterqueue.")
+        }.map(Self.line)
         let expected = try Fixture.lines("describe-broker-kafka-4.3.1").map { $0[0] }
         #expect(found == expected)
     }

@@ -16,10 +16,14 @@ struct ConfigTableTests {
         #expect(found == expected)
         let ownOfTopics = ConfigTable.topic.keys.filter {
             $0.name.hasPrefix("apus.") || $0.name.hasPrefix("confluent.")
+                || $0.name.hasPrefix("errors.deadletterqueue.")
         }
         #expect(
             ConfigTable.topic.keys.count - ownOfTopics.count == expected.filter { $0.hasPrefix("topic") }.count)
-        let added = Set(ConfigTable.broker.keys.map(\.name).filter { $0.hasPrefix("apus.") })
+        let added = Set(
+            ConfigTable.broker.keys.map(\.name).filter {
+                $0.hasPrefix("apus.") || $0.hasPrefix("errors.deadletterqueue.")
+            })
         #expect(ConfigTable.broker.keys.count - added.count == expected.filter { $0.hasPrefix("broker") }.count)
     }
 

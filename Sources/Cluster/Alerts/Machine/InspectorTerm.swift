@@ -37,7 +37,9 @@ package struct InspectorTerm: Sendable {
         view.resumedAt = self.resumedAt
         var results = ClusterChecks(view, pace: self.pace).results
         guard let groups else {
-            results.unknownChecks.formUnion(["group", QueueCheck.name, GivenUpCheck.name, AlertRule.check])
+            results.unknownChecks.formUnion([
+                "group", QueueCheck.name, GivenUpCheck.name, DeadLetterCheck.name, AlertRule.check,
+            ])
             results.isExtra = true
             return results
         }
@@ -45,6 +47,7 @@ package struct InspectorTerm: Sendable {
         results.add(ClusterChecks.results(of: groups))
         results.add(QueueCheck.results(of: groups, pace: self.pace, at: view.time))
         results.add(GivenUpCheck.results(of: groups, pace: self.pace))
+        results.add(DeadLetterCheck.results(of: groups, pace: self.pace))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         return results
     }

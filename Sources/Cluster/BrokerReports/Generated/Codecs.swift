@@ -314,12 +314,14 @@ extension QueueReport: ReportPart {
         if !reader.isAtEnd {
             self.givenUp = try [ReportedQueue<GivenUp>](from: &reader)
         }
+        self.jobs = try reader.tagged("QueueReport.0", or: [] as [ReportedQueue<QueueJobs>])
     }
     package func encode(into writer: inout PartWriter) {
         (self.coordinated as [PartitionIndex]).encode(into: &writer)
         (self.positions as [ReportedQueue<QueuePosition>]).encode(into: &writer)
         (self.deliveries as [ReportedQueue<QueueDelivery>]).encode(into: &writer)
         (self.givenUp as [ReportedQueue<GivenUp>]).encode(into: &writer)
+        writer.put(self.jobs as [ReportedQueue<QueueJobs>], tagged: "QueueReport.0")
     }
 }
 
@@ -359,6 +361,33 @@ extension QueueDelivery: ReportPart {
         (self.finishedCount as Int64).encode(into: &writer)
         (self.redeliveredCount as Int64).encode(into: &writer)
         (self.stalledFor as Int64?).encode(into: &writer)
+    }
+}
+
+extension QueueJobs: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.partition = try TopicIDPartition(from: &reader)
+        self.acceptedCount = try Int64(from: &reader)
+        self.releasedCount = try Int64(from: &reader)
+        self.rejectedCount = try Int64(from: &reader)
+        self.deadCount = try Int64(from: &reader)
+        self.delayedCount = try Int64(from: &reader)
+        self.awaitingLetterCount = try Int64(from: &reader)
+        self.letterWait = try Int64?(from: &reader)
+        self.letterProblem = try String?(from: &reader)
+        self.letterTopic = try String?(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.partition as TopicIDPartition).encode(into: &writer)
+        (self.acceptedCount as Int64).encode(into: &writer)
+        (self.releasedCount as Int64).encode(into: &writer)
+        (self.rejectedCount as Int64).encode(into: &writer)
+        (self.deadCount as Int64).encode(into: &writer)
+        (self.delayedCount as Int64).encode(into: &writer)
+        (self.awaitingLetterCount as Int64).encode(into: &writer)
+        (self.letterWait as Int64?).encode(into: &writer)
+        (self.letterProblem as String?).encode(into: &writer)
+        (self.letterTopic as String?).encode(into: &writer)
     }
 }
 

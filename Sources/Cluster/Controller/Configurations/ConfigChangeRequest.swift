@@ -14,6 +14,9 @@ package protocol ConfigChangeRequest: KafkaRequest {
     /// Whether only the throttles of a reassignment change.
     static func changesOnlyThrottles(_ target: Target) -> Bool
 
+    /// The configs to which the entry gives a value.
+    static func values(in target: Target) -> [String: String]
+
     /// Throws what the controller responds to a malformed entry.
     static func change(
         _ target: Target, in image: MetadataImage, rules: any ConfigurationRules
@@ -26,6 +29,10 @@ package protocol ConfigChangeRequest: KafkaRequest {
 extension AlterConfigsRequest: ConfigChangeRequest {
     package static func resource(of target: AlterConfigsResource) -> ConfigResource {
         ConfigResource(kind: .init(rawValue: target.resourceType), name: target.resourceName)
+    }
+
+    package static func values(in target: AlterConfigsResource) -> [String: String] {
+        target.configs.reduce(into: [:]) { $0[$1.name] = $1.value }
     }
 
     /// The request also deletes every config that it does not name.
@@ -56,6 +63,10 @@ extension IncrementalAlterConfigsRequest: ConfigChangeRequest {
 
     package static func changesOnlyThrottles(_ target: AlterConfigsResource) -> Bool {
         target.configs.allSatisfy { $0.name.hasSuffix(".replication.throttled.replicas") }
+    }
+
+    package static func values(in target: AlterConfigsResource) -> [String: String] {
+        target.configs.reduce(into: [:]) { $0[$1.name] = $1.value }
     }
 
     package static func change(

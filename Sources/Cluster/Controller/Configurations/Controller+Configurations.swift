@@ -62,6 +62,7 @@ extension Controller {
         let defaults = DynamicNodeConfigs(of: self.configuration.nodeID, in: draft.image)
         if let problem = self.rules.problem(in: whole, defaults: defaults) { throw problem }
         for change in whole.entries { try Self.checkAllowed(change, of: resource, in: draft.image) }
+        if resource.kind == .group { try Self.checkDeadLetterTopic(among: whole.assigned, in: draft.image) }
         if resource.kind == .topic { try self.checkExists(resource, in: draft.image) }
         if resource.kind == .topic, let topic = draft.image.topic(named: resource.name) {
             try Self.checkStorage(of: topic, changingFrom: current, to: configuration, in: draft.image)
@@ -70,6 +71,24 @@ extension Controller {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
         }
         for record in records { draft.append(.config(record)) }
+    }
+
+    /// As in Kafka, the topic need not exist yet.
+    private static func checkDeadLetterTopic(among configs: [String: String], in image: MetadataImage)
+        throws(ControllerError)
+    {
+        guard let name = DeadLetterConfigKey.topicName(in: configs) else { return }
+        guard TopicName.isValid(name), !name.hasPrefix("__") else {
+            throw ControllerError(
+                .invalidConfig, "\(DeadLetterConfigKey.topic) must be a valid topic name, and must not start with '__'."
+            )
+        }
+        guard (image.features[FeatureName.share] ?? 0) >= 2 else {
+            throw ControllerError(
+                .invalidConfig,
+                "Dead letters are off in this cluster. Turn them on with `apus features upgrade --feature share.version=2`."
+            )
+        }
     }
 
     private func checkExists(_ resource: ConfigResource, in image: MetadataImage) throws(ControllerError) {

@@ -110,10 +110,20 @@ extension Controller {
             self.appendELRSafety(to: &draft)
         }
         guard level != current else { return }
+        if name == FeatureName.share, level == 1, let group = Self.groupWithDeadLetters(in: draft.image) {
+            throw refuse(
+                "The group '\(group.excerpt)' has a dead-letter topic. Choose level 2, or delete the group's config "
+                    + "\(DeadLetterConfigKey.topic).")
+        }
         var record = FeatureLevelRecord()
         record.name = name
         record.featureLevel = level
         draft.append(.featureLevel(record))
+    }
+
+    private static func groupWithDeadLetters(in image: MetadataImage) -> String? {
+        image.configurations.sortedKeys().first { $0.kind == .group && image.deadLetterTopic(ofGroup: $0.name) != nil }?
+            .name
     }
 
     /// The levels of `metadata.version` with new records or fields, which lower levels cannot read.

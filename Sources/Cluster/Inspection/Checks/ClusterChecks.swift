@@ -12,7 +12,7 @@ package struct ClusterChecks {
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
         "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name, LossCheck.name,
-        QueueCheck.name, GivenUpCheck.name,
+        QueueCheck.name, GivenUpCheck.name, DeadLetterCheck.name,
     ]
 
     /// The checks that see a node which is down, or its effects.

@@ -39,7 +39,8 @@ package enum QueueCheck {
                 + Wording.duration(milliseconds: time)
                 + (count > 1 ? ", and others stall \(Wording.count(count - 1, "more partition"))" : ""),
             cause: "No member finishes the record at offset \(position.committed). The leader has delivered "
-                + "share.partition.max.record.locks records from there on, and newer ones wait.",
+                + "share.partition.max.record.locks records from there on, and newer ones wait. With retry pauses or "
+                + "dead letters, the limit is 10,000 unfinished records instead.",
             remedy: "Find the consumer that holds or renews the record, and make it accept or reject it; apus consume "
                 + "--offset shows the record. If such jobs are normal, raise share.partition.max.record.locks.")
         seen.group = group.id

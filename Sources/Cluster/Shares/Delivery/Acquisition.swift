@@ -58,8 +58,8 @@ struct Acquisition {
             let run = window.runs[index]
             let first = max(run.first, position)
             guard first <= min(last, self.stop ?? last) else { return }
-            let suspicion = self.policy.suspicion(after: run.deliveryCount)
-            if let countMax = self.policy.redeliveryMax(after: run.deliveryCount, width: run.width) {
+            let suspicion = self.policy.suspicion(after: run.suspectCount)
+            if let countMax = self.policy.redeliveryMax(after: run.suspectCount, width: run.width) {
                 // Suspect records come alone.
                 guard self.ranges.isEmpty, suspicion <= self.demand.suspicionMax else {
                     self.stop = first - 1
@@ -90,7 +90,7 @@ struct Acquisition {
     private mutating func deliver(through last: Offset, _ window: inout DeliveryWindow) {
         var first = window.endOffset
         guard first <= min(last, self.stop ?? last) else { return }
-        let room = self.policy.lockCountMax - window.span
+        let room = window.room(self.policy)
         guard room > 0 else {
             self.stop = first - 1
             return

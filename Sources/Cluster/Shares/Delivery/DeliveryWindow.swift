@@ -9,6 +9,19 @@ struct DeliveryWindow: Sendable {
         case available, acquired, acknowledged, archived
         /// The log has nothing to deliver here. This is not stored, because the next leader sees it too.
         case void
+        /// Released, and available after a pause. It is stored as available.
+        case delayed
+        /// Never delivered again, and finished when its dead letter is written.
+        case archiving
+
+        var stored: DeliveryRange.State {
+            switch self {
+            case .available, .acquired, .delayed: .available
+            case .acknowledged: .acknowledged
+            case .archiving: .archiving
+            case .archived, .void: .archived
+            }
+        }
     }
 
     /// Consecutive offsets in the same state.
@@ -21,15 +34,46 @@ struct DeliveryWindow: Sendable {
         var deliveryCount: Int16 = 0
         /// The length of the run in which the offsets were first delivered.
         var width: Int32 = 1
-        /// The lock, while the offsets are acquired.
+        /// The last lock. While the offsets are delayed, `lockEnd` is the end of their pause.
         var holder = ShareHolder(rawValue: 0)
         var lockEnd = Instant.distantFuture
         /// The number of the write with their last change.
         var write: UInt64 = 0
+        /// Whether a consumer has released these records while it accepted others, and none has lost them since. Such
+        /// records do not make others fail.
+        var isSingledOut = false
+        /// Why the offsets are archiving. It is not stored.
+        var cause: DeadLetter.Cause?
+
+        /// The failed deliveries by which the records are kept from others.
+        var suspectCount: Int16 { self.isSingledOut ? 0 : self.deliveryCount }
 
         var length: Int64 { (self.last - self.first).addingClamped(1) }
 
-        var isFinished: Bool { self.state != .available && self.state != .acquired }
+        var isFinished: Bool { self.state == .acknowledged || self.state == .archived || self.state == .void }
+    }
+
+    /// The number of offsets in some states.
+    struct Counts: Sendable {
+        var available: Int64 = 0
+        var acquired: Int64 = 0
+        var delayed: Int64 = 0
+        var archiving: Int64 = 0
+        var void: Int64 = 0
+
+        var waiting: Int64 { self.delayed + self.archiving }
+        var unfinished: Int64 { self.available + self.acquired + self.waiting }
+
+        fileprivate mutating func add(_ count: Int64, _ state: State) {
+            switch state {
+            case .available: self.available += count
+            case .acquired: self.acquired += count
+            case .delayed: self.delayed += count
+            case .archiving: self.archiving += count
+            case .void: self.void += count
+            case .acknowledged, .archived: break
+            }
+        }
     }
 
     private(set) var startOffset: Offset
@@ -37,10 +81,10 @@ struct DeliveryWindow: Sendable {
     private(set) var endOffset: Offset
     /// From `startOffset` to `endOffset`, without holes.
     private(set) var runs: [Run] = []
-    private var voidCount: Int64 = 0
+    private(set) var counts = Counts()
     /// No earlier offset is available; nil if none is.
     private(set) var availableFrom: Offset?
-    /// No lock ends earlier.
+    /// No lock or pause ends earlier.
     private(set) var nextExpiry = Instant.distantFuture
     /// The numbers of the last write that has changes, that was begun, and that was confirmed.
     private(set) var changedWrite: UInt64 = 0
@@ -49,6 +93,8 @@ struct DeliveryWindow: Sendable {
 
     /// Locks that end shortly after each other are collected in one pass.
     private static let expiryStep = Interval.milliseconds(10)
+    /// Each unfinished offset can add two stored ranges of 20 bytes, and all ranges must fit into one record.
+    private static let unfinishedMax: Int64 = 10_000
 
     /// - Parameter ranges: as the coordinator has returned them.
     init(startOffset: Offset, ranges: [DeliveryRange] = []) {
@@ -58,16 +104,33 @@ struct DeliveryWindow: Sendable {
         stored.merge(ranges, from: startOffset)
         for range in stored {
             if range.firstOffset > self.endOffset { self.append(through: range.firstOffset - 1, .available) }
-            let state: State =
-                range.state == .acknowledged ? .acknowledged : range.state.isFinished ? .archived : .available
+            var state: State = range.state.isFinished ? .archived : .available
+            if range.state == .acknowledged { state = .acknowledged }
+            if range.state == .archiving { state = .archiving }
             self.append(through: range.lastOffset, state) { $0.deliveryCount = max(range.deliveryCount, 0) }
         }
         self.availableFrom = self.runs.first { $0.state == .available }?.first
         self.advance()
     }
 
-    /// The number of offsets that count towards the limit of locks.
-    var span: Int64 { self.endOffset - self.startOffset - self.voidCount }
+    /// The number of new offsets that may be acquired. It is negative after a batch was completed beyond the limit.
+    func room(_ policy: SharePolicy) -> Int64 {
+        guard policy.letsRecordsWait else {
+            let span: Int64 = self.endOffset - self.startOffset
+            return policy.lockCountMax - (span - self.counts.void)
+        }
+        return min(policy.lockCountMax - self.counts.acquired, Self.unfinishedMax - self.counts.unfinished)
+    }
+
+    /// Whether new offsets wait until old ones are finished.
+    func isFull(_ policy: SharePolicy) -> Bool {
+        policy.letsRecordsWait ? self.counts.unfinished >= Self.unfinishedMax : self.room(policy) <= 0
+    }
+
+    /// Whether the coordinator must have a range for a record that is delayed or archiving.
+    var hasStoredWaiting: Bool {
+        self.runs.contains { ($0.state == .delayed || $0.state == .archiving) && $0.write <= self.confirmedWrite }
+    }
 
     /// The index of the run with `offset`, or of the first run after it.
     func index(of offset: Offset) -> Int { self.runs.partitioningIndex { $0.last >= offset } }
@@ -88,7 +151,7 @@ struct DeliveryWindow: Sendable {
         prepare(&run)
         self.endOffset = last + 1
         self.nextExpiry = min(self.nextExpiry, run.lockEnd)
-        if state == .void { self.voidCount += run.length }
+        self.counts.add(run.length, state)
         if state == .void, self.runs.last?.state == .void {
             self.runs[self.runs.count - 1].last = last
         } else {
@@ -108,6 +171,7 @@ struct DeliveryWindow: Sendable {
             }
             if self.runs[index].last > last { self.split(index, before: last + 1) }
             let write = self.runs[index].write
+            self.counts.add(-self.runs[index].length, state)
             body(&self.runs[index])
             self.note(self.runs[index], isToStore: self.runs[index].write != write)
         }
@@ -122,11 +186,11 @@ struct DeliveryWindow: Sendable {
 
     private mutating func note(_ run: Run, isToStore: Bool) {
         if isToStore { self.changedWrite = run.write }
+        self.counts.add(run.length, run.state)
         switch run.state {
         case .available: self.availableFrom = min(self.availableFrom ?? run.first, run.first)
-        case .acquired: self.nextExpiry = min(self.nextExpiry, run.lockEnd)
-        case .void: self.voidCount += run.length
-        case .acknowledged, .archived: break
+        case .acquired, .delayed: self.nextExpiry = min(self.nextExpiry, run.lockEnd)
+        case .acknowledged, .archiving, .archived, .void: break
         }
     }
 
@@ -139,15 +203,35 @@ struct DeliveryWindow: Sendable {
         self.drop(before: open?.first ?? self.endOffset)
     }
 
+    /// The log has lost the offsets below `offset`. Those that may need a dead letter stay. Returns whether others were
+    /// unfinished.
+    mutating func skip(to offset: Offset, _ policy: SharePolicy) -> Bool {
+        guard offset > self.startOffset else { return false }
+        if policy.hasDeadLetters || self.counts.archiving > 0 {
+            let voidCount = self.counts.void
+            self.change(self.startOffset, offset - 1, in: .available) { $0.state = .void }
+            self.change(self.startOffset, offset - 1, in: .delayed) { $0.state = .void }
+            if offset > self.endOffset { self.append(through: offset - 1, .void) }
+            guard self.counts.void > voidCount else { return false }
+        } else {
+            self.drop(before: offset)
+        }
+        self.advance()
+        return true
+    }
+
     /// Forgets all offsets below `offset`.
-    mutating func drop(before offset: Offset) {
+    private mutating func drop(before offset: Offset) {
         guard offset > self.startOffset else { return }
         var count = self.index(of: offset)
         if count < self.runs.count, self.runs[count].first < offset {
             self.split(count, before: offset)
             count += 1
         }
-        for run in self.runs[..<count] where run.state == .void { self.voidCount -= run.length }
+        for run in self.runs[..<count] {
+            precondition(run.state != .archiving, "the start offset must not pass a record before its dead letter")
+            self.counts.add(-run.length, run.state)
+        }
         self.runs.removeFirst(count)
         self.startOffset = offset
         self.endOffset = max(self.endOffset, offset)
@@ -165,6 +249,11 @@ struct DeliveryWindow: Sendable {
         let current = acknowledgements.drop { [start = self.startOffset] in $0.lastOffset < start }
         for acknowledgement in current { try self.check(acknowledgement, by: holder, policy) }
         let write = self.begunWrite + 1
+        // A consumer that stops at a failure releases all later records, which says nothing about them.
+        var judgedThrough = Offset.unknown
+        if policy.hasDeadLetters, let accepted = current.last(where: { $0.kind == .accept }) {
+            judgedThrough = accepted.lastOffset + 1
+        }
         for acknowledgement in current {
             self.change(acknowledgement.firstOffset, acknowledgement.lastOffset, in: .acquired) { run in
                 switch acknowledgement.kind {
@@ -176,11 +265,17 @@ struct DeliveryWindow: Sendable {
                     run.state = .acknowledged
                     tally.accepted += run.length
                 case .reject:
-                    run.state = .archived
+                    run.state = policy.hasDeadLetters ? .archiving : .archived
+                    run.cause = .rejected
                     tally.rejected += run.length
                 case .release:
                     tally.released += run.length
+                    if acknowledgement.lastOffset <= judgedThrough { run.isSingledOut = true }
                     run.giveBack(policy, &tally)
+                    if run.state == .available, policy.backoff > .zero {
+                        run.state = .delayed
+                        run.lockEnd = policy.retryTime(after: run.deliveryCount, now: now)
+                    }
                 }
                 run.write = write
             }
@@ -196,7 +291,7 @@ struct DeliveryWindow: Sendable {
         }
         guard acknowledgement.lastOffset < self.endOffset else {
             throw ShareRefusal(
-                acknowledgement.firstOffset >= self.endOffset ? .invalidRecordState : .invalidRequest,
+                self.runs.isEmpty ? .invalidRecordState : .invalidRequest,
                 "offset \(acknowledgement.lastOffset) was not acquired")
         }
         for run in self.runs[self.index(of: acknowledgement.firstOffset)...] {
@@ -225,11 +320,16 @@ struct DeliveryWindow: Sendable {
         }
     }
 
-    /// Gives back the records whose lock has ended.
+    /// Gives back the records whose lock or pause has ended.
     mutating func expire(now: Instant, _ policy: SharePolicy, _ tally: inout ShareTally) {
         guard self.nextExpiry <= now else { return }
         self.nextExpiry = .distantFuture
         tally.expired += self.unlock(policy, &tally) { $0.lockEnd <= now }
+        if self.counts.delayed > 0 {
+            self.change(self.startOffset, self.endOffset, in: .delayed) { run in
+                if run.lockEnd <= now { run.state = .available }
+            }
+        }
         self.nextExpiry = max(self.nextExpiry, now + Self.expiryStep)
     }
 
@@ -240,28 +340,87 @@ struct DeliveryWindow: Sendable {
         self.change(self.startOffset, self.endOffset, in: .acquired) { run in
             guard isDue(run) else { return }
             count += run.length
+            run.isSingledOut = false
             run.giveBack(policy, &tally)
             run.write = write
         }
         return count
     }
 
+    // MARK: - Dead letters
+
+    /// The letters of the records that are stored as archiving. An earlier letter could be for a record that the next leader
+    /// delivers again.
+    func dueLetters(_ policy: SharePolicy) -> [DeadLetter] {
+        var letters: [DeadLetter] = []
+        for run in self.runs where run.state == .archiving && run.write <= self.confirmedWrite {
+            let likely: DeadLetter.Cause = run.deliveryCount >= policy.deliveryCountMax ? .exhausted : .rejected
+            let count: Int64 = min(run.length, Self.unfinishedMax - Int64(letters.count))
+            for index in 0..<count {
+                letters.append(
+                    DeadLetter(
+                        offset: run.first + index, deliveryCount: run.deliveryCount, cause: run.cause ?? likely,
+                        holder: run.holder))
+            }
+        }
+        return letters
+    }
+
+    /// Finishes those of the ascending offsets that are archiving.
+    mutating func archive(_ offsets: [Offset]) {
+        let write = self.begunWrite + 1
+        var from = 0
+        for (index, last) in offsets.enumerated() {
+            let next: Offset = last + 1
+            if index + 1 < offsets.count, offsets[index + 1] == next { continue }
+            self.change(offsets[from], last, in: .archiving) { run in
+                run.state = .archived
+                run.write = write
+            }
+            from = index + 1
+        }
+    }
+
     // MARK: - Writes
 
     /// Begins the next write. It has all changes that are not confirmed, so it also replaces one that has failed.
-    mutating func beginWrite() -> ShareState {
+    mutating func beginWrite(_ policy: SharePolicy) -> ShareState {
         self.begunWrite += 1
+        if policy.letsRecordsWait { self.joinFinishedRuns() }
         let open = self.runs.drop(while: \.isFinished)
         var state = ShareState(startOffset: open.first?.first ?? self.endOffset)
         for run in open where run.write > self.confirmedWrite && run.state != .void {
-            let stored: DeliveryRange.State =
-                run.state == .acknowledged ? .acknowledged : run.state == .archived ? .archived : .available
             state.ranges.extend(
                 DeliveryRange(
-                    firstOffset: run.first, lastOffset: run.last, state: stored, deliveryCount: run.deliveryCount))
+                    firstOffset: run.first, lastOffset: run.last, state: run.state.stored,
+                    deliveryCount: run.deliveryCount))
         }
         state.finishedCount = Int32(clamping: open.reduce(0) { $0 + ($1.isFinished ? $1.length : 0) })
         return state
+    }
+
+    /// Keeps the state small, however many records are finished behind one that waits. A joined run has at least the rank of
+    /// its parts, so it replaces them in the coordinator too.
+    private mutating func joinFinishedRuns() {
+        var count = 0
+        for index in 0..<self.runs.count {
+            var run = self.runs[index]
+            if count > 0, run.isFinished, self.runs[count - 1].isFinished {
+                count -= 1
+                let previous = self.runs[count]
+                if previous.state != run.state {
+                    self.counts.add(-previous.length, previous.state)
+                    self.counts.add(-run.length, run.state)
+                    run.state = .archived
+                }
+                run.first = previous.first
+                run.deliveryCount = max(run.deliveryCount, previous.deliveryCount)
+                run.write = self.begunWrite
+            }
+            self.runs[count] = run
+            count += 1
+        }
+        self.runs.removeLast(self.runs.count - count)
     }
 
     /// The last write that was begun is committed.
@@ -273,6 +432,13 @@ struct DeliveryWindow: Sendable {
 
 extension DeliveryWindow.Run {
     fileprivate mutating func giveBack(_ policy: SharePolicy, _ tally: inout ShareTally) {
+        if policy.hasDeadLetters, self.isLastAttempt || self.isSingledOut, self.deliveryCount >= policy.deliveryCountMax
+        {
+            self.state = .archiving
+            self.cause = .exhausted
+            return
+        }
+        if !policy.hasDeadLetters { self.isSingledOut = false }
         // If the limit was lowered during a delivery with other records, one more follows.
         let isExhausted = self.isLastAttempt && self.deliveryCount >= policy.deliveryCountMax
         self.state = isExhausted ? .archived : .available

@@ -31,9 +31,13 @@ package struct ShareEffects: Equatable, Sendable {
         case stateless
         /// A call has failed for a cause that is new since the last success.
         case coordinatorFailed(ErrorCode, String?)
+        /// Dead letters cannot be written, for a new reason.
+        case lettersWait(String)
     }
 
     package var call: Call?
+    /// The dead letters to write, in ascending order. Unless there are none, answered with `lettersAnswered`.
+    package var letters: [DeadLetter] = []
     /// Fetches that must look again.
     package var woken: [UInt64] = []
     package var completions: [Completion] = []
@@ -72,4 +76,12 @@ package struct ShareFigures: Hashable, Sendable {
     package var redeliveredCount: Int64
     /// Since when new records wait for the one at the start offset, because of the limit of locks; nil if they do not.
     package var stalledSince: Instant?
+    /// Released records in the pause before their next delivery.
+    package var delayedCount: Int64 = 0
+    /// Records that wait for their dead letters.
+    package var archivingCount: Int64 = 0
+    /// Since when the first of those has been the first.
+    package var archivingSince: Instant?
+    /// Why the last write of dead letters has failed.
+    package var letterProblem: String?
 }

@@ -72,10 +72,10 @@ package struct ShareOffer: Sendable {
         var next = window.availableFrom.flatMap { window.availableRun(from: window.index(of: $0)) }
         var recordCount = recordCount
         let head = next.map { window.runs[$0] }
-        if let head, let countMax = policy.redeliveryMax(after: head.deliveryCount, width: head.width) {
+        if let head, let countMax = policy.redeliveryMax(after: head.suspectCount, width: head.width) {
             recordCount = min(recordCount, countMax, head.length)
         }
-        self.suspicion = head.map { policy.suspicion(after: $0.deliveryCount) } ?? .unsuspected
+        self.suspicion = head.map { policy.suspicion(after: $0.suspectCount) } ?? .unsuspected
         // A response has all batches between its records, so records that are far apart go into separate ones.
         func isNear(_ offset: Offset) -> Bool { count == 0 || offset - last <= max(recordCount, Self.gapMin) }
         while let index = next, count < recordCount, isNear(window.runs[index].first) {
@@ -86,7 +86,7 @@ package struct ShareOffer: Sendable {
             count += length
             next = window.availableRun(from: index + 1)
         }
-        let room = isNear(window.endOffset) ? max(0, min(recordCount - count, policy.lockCountMax - window.span)) : 0
+        let room = isNear(window.endOffset) ? max(0, min(recordCount - count, window.room(policy))) : 0
         guard first < visibleEnd, count > 0 || room > 0 else { return nil }
         self.firstOffset = first
         self.redelivery = (last, count)

@@ -10,7 +10,7 @@ package import ApusCore
 /// | choosing | active | the start offset is chosen; records are offered when it is stored |
 /// | rewinding | loading | the state is initialized anew |
 /// | active | loading | the group's offsets were altered or deleted |
-/// | any | ended | another leader, no stored state, or no session and nothing left to store |
+/// | any | ended | another leader, no stored state, or no session and nothing left to store or to wait for |
 ///
 /// Acknowledgements, releases and expiries are stored before they are answered or take effect. They are never undone: a write
 /// that has failed may be stored, so it is repeated. Acquisitions are not stored, and a new leader offers their records again.
@@ -55,9 +55,12 @@ package struct SharePartition: Sendable {
     private var timer = Instant.distantFuture
     private var stall: (start: Offset, since: Instant)?
     private var redeliveredCount: Int64 = 0
+    private var letters = LetterSchedule()
 
     private static let retryPause = Interval.milliseconds(50)
     private static let failuresMax = 16
+    /// Timers are not cancelled, so those for long pauses would pile up.
+    private static let pauseTimerMax = Interval.seconds(30)
 
     package init(leaderEpoch: LeaderEpoch, policy: SharePolicy) {
         self.leaderEpoch = leaderEpoch
@@ -70,13 +73,15 @@ package struct SharePartition: Sendable {
         guard self.phase == .active else { return nil }
         let runs = self.window.runs
         // The limit of locks may have been raised since.
-        let isStalled = self.stall?.start == self.window.startOffset && self.window.span >= self.policy.lockCountMax
+        let isStalled = self.stall?.start == self.window.startOffset && self.window.isFull(self.policy)
         return ShareFigures(
             startOffset: self.window.startOffset,
             finishedCount: runs.reduce(0) { $0 + ($1.isFinished ? $1.length : 0) },
-            acquiredCount: runs.reduce(0) { $0 + ($1.state == .acquired ? $1.length : 0) },
+            acquiredCount: self.window.counts.acquired,
             redeliveredCount: self.redeliveredCount,
-            stalledSince: isStalled ? self.stall?.since : nil)
+            stalledSince: isStalled ? self.stall?.since : nil, delayedCount: self.window.counts.delayed,
+            archivingCount: self.window.counts.archiving, archivingSince: self.letters.first?.since,
+            letterProblem: self.letters.problem)
     }
 
     private var refusal: ShareRefusal? {
@@ -160,17 +165,16 @@ package struct SharePartition: Sendable {
         // It must not stay at the head of the line.
         guard self.holders[holder] != nil else { return .refuse(.notLeader) }
         guard self.isOpen(to: holder) else { return .wait(watching: nil) }
-        if log.startOffset > self.window.startOffset {
-            effects.notice = .skipped(from: self.window.startOffset, to: log.startOffset)
-            self.window.drop(before: log.startOffset)
-            self.window.advance()
+        let start = self.window.startOffset
+        if self.window.skip(to: log.startOffset, self.policy) {
+            effects.notice = .skipped(from: start, to: log.startOffset)
             effects.woken += self.line.watching.filter { $0 != waiter }
             self.proceed(now, &effects)
         }
         if let offer = ShareOffer(self.window, recordCount: recordCount, visibleEnd: log.visibleEnd, self.policy) {
             return .read(offer)
         }
-        let isStalled = self.window.span >= self.policy.lockCountMax && log.visibleEnd > self.window.endOffset
+        let isStalled = self.window.isFull(self.policy) && log.visibleEnd > self.window.endOffset
         if isStalled, self.stall?.start != self.window.startOffset { self.stall = (self.window.startOffset, now) }
         return .wait(watching: self.line.watching.contains(waiter) ? log.visibleEnd : nil)
     }
@@ -196,11 +200,36 @@ package struct SharePartition: Sendable {
         self.phase == .active && self.storedStart >= 0 && self.holders[holder] ?? .max <= self.line.completedRead
     }
 
+    // MARK: - Dead letters
+
+    /// The sessions that a present or future dead letter can name.
+    package var letterHolders: Set<ShareHolder> {
+        Set(self.holders.keys).union(self.window.runs.filter { $0.state == .archiving }.map(\.holder))
+    }
+
+    package mutating func lettersAnswered(_ answer: DeadLetter.Answer, now: Instant, effects: inout ShareEffects) {
+        self.letters.answered(answer, now: now, &effects)
+        switch answer {
+        case .written(let offsets):
+            self.window.archive(offsets)
+            effects.tally.dead += Int64(offsets.count)
+        case .unwanted(let offsets):
+            self.window.archive(offsets)
+            effects.tally.givenUp += offsets
+        case .postponed: break
+        // Without sessions, only a read shows that the group was deleted or reset.
+        case .failed: if self.holders.isEmpty { self.wantedRead = self.begunRead + 1 }
+        }
+        self.proceed(now, &effects)
+    }
+
     // MARK: - Time
 
     package mutating func tick(now: Instant, effects: inout ShareEffects) {
         if self.timer <= now { self.timer = .distantFuture }
+        let delayedCount = self.window.counts.delayed
         self.window.expire(now: now, self.policy, &effects.tally)
+        if self.window.counts.delayed < delayedCount { effects.woken += self.line.watching }
         self.proceed(now, &effects)
     }
 
@@ -209,10 +238,14 @@ package struct SharePartition: Sendable {
         guard self.refusal == nil else { return }
         if let retryAt = self.retryAt, retryAt <= now { self.retryAt = nil }
         if self.call == nil {
-            guard !self.holders.isEmpty || self.mustWrite else { return self.end(.notLeader, &effects) }
+            guard !self.holders.isEmpty || self.mustWrite || self.window.counts.waiting > 0 else {
+                return self.end(.notLeader, &effects)
+            }
             if self.retryAt == nil, let call = self.nextCall() { (self.call, effects.call) = (call, call) }
         }
-        let deadline = min(self.window.nextExpiry, self.retryAt ?? .distantFuture)
+        let nextLetters = self.letters.proceed(self.window, self.policy, now: now, &effects)
+        var deadline = min(self.window.nextExpiry, self.retryAt ?? .distantFuture, nextLetters)
+        if self.window.counts.delayed > 0 { deadline = min(deadline, now + Self.pauseTimerMax) }
         if deadline < self.timer { (self.timer, effects.timer) = (deadline, deadline) }
     }
 
@@ -230,6 +263,7 @@ package struct SharePartition: Sendable {
         self.acknowledgers = []
         self.window = DeliveryWindow(startOffset: 0)
         self.stall = nil
+        self.letters.forgetFirst()
         self.phase = .loading
     }
 }
@@ -258,7 +292,7 @@ extension SharePartition {
             return .coordinator(.read, ShareState(leaderEpoch: self.leaderEpoch))
         }
         guard self.mustWrite else { return nil }
-        var state = self.window.beginWrite()
+        var state = self.window.beginWrite(self.policy)
         state.stateEpoch = self.stateEpoch
         state.leaderEpoch = self.leaderEpoch
         return .coordinator(.write, state)
@@ -277,7 +311,7 @@ extension SharePartition {
         case .invalidRequest:
             let message =
                 "the share group has no state for the partition; subscribe to the topic, or reset the group's offsets"
-            effects.notice = .stateless
+            if !self.holders.isEmpty { effects.notice = .stateless }
             self.end(ShareRefusal(.unknownTopicOrPartition, message), &effects)
         default:
             if self.failures.count < Self.failuresMax, self.failures.insert(answer).inserted {
@@ -308,7 +342,8 @@ extension SharePartition {
         let isKnown =
             stored.stateEpoch == self.stateEpoch && stored.startOffset >= self.storedStart
             && stored.startOffset <= self.window.endOffset
-        guard self.phase != .active || !isKnown else { return }
+        let lacksRanges = stored.ranges.isEmpty && self.window.hasStoredWaiting
+        guard self.phase != .active || !isKnown || lacksRanges else { return }
         self.unload(&effects)
         self.stateEpoch = stored.stateEpoch
         self.storedStart = stored.startOffset
@@ -329,7 +364,7 @@ extension SharePartition {
     }
 
     private mutating func confirm(_ written: ShareState, _ effects: inout ShareEffects) {
-        let wasHeldUp = self.storedStart < 0 || self.window.span >= self.policy.lockCountMax
+        let wasHeldUp = self.storedStart < 0 || self.policy.letsRecordsWait || self.window.isFull(self.policy)
         self.storedStart = written.startOffset
         self.window.confirmWrite()
         let count = self.acknowledgers.partitioningIndex { $0.write > self.window.confirmedWrite }

@@ -10,8 +10,27 @@ package struct SharePolicy: Hashable, Sendable {
     package var lockCountMax: Int64 = 2000
     /// `share.renew.acknowledge.enable`
     package var allowsRenewal = true
+    /// Whether `errors.deadletterqueue.topic.name` is set.
+    package var hasDeadLetters = false
+    /// `apus.share.retry.backoff.ms`
+    package var backoff = Interval.zero
+    /// `apus.share.retry.backoff.max.ms`
+    package var backoffMax = Interval.seconds(300)
 
     package init() {}
+
+    /// Whether failed records can wait for long, so that the group must be able to run far ahead of them.
+    var letsRecordsWait: Bool { self.hasDeadLetters || self.backoff > .zero }
+
+    /// When a record that is released now may be delivered again. The time is rounded up to a quarter of the pause, so that
+    /// retries share their fetches.
+    func retryTime(after deliveryCount: Int16, now: Instant) -> Instant {
+        var pause = self.backoff
+        for _ in 1..<max(deliveryCount, 1) where pause < self.backoffMax { pause = min(pause + pause, self.backoffMax) }
+        let step = max(pause.nanoseconds / 4, 1)
+        let time = now + pause
+        return time + Interval(nanoseconds: (step - time.nanoseconds % step) % step)
+    }
 
     /// From this number of failed deliveries on, a record may be the cause of the failures.
     private var threshold: Int { max(2, (Int(self.deliveryCountMax) + 1) / 2) }

@@ -1,7 +1,12 @@
-/// The warnings by which a leader reports last attempts. The simulator's checks read them too.
+/// The warnings by which a leader reports failed records. The simulator's checks read them too.
 package enum ShareWarning {
     /// A record has failed its last delivery.
     package static let givenUp = "a share group gives up a record at its limit of deliveries"
+    /// Dead letters cannot be written.
+    package static let lettersWait = "records of a share group wait for their dead letters"
+    /// The group copies records, but some letters have only their headers.
+    package static let copyOmitted =
+        "dead letters lack the copy of their record; their header __dlq.errors.apus.copy has the reason"
     /// Not all brokers have promised to hold back a member's records.
     package static let unconfirmed =
         "a last attempt goes to a member that may hold other records, because a broker does not answer; check the "

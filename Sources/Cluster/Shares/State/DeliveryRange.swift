@@ -10,10 +10,12 @@ package struct DeliveryRange: Hashable, Sendable {
 
         package static let available = State(rawValue: 0)
         package static let acknowledged = State(rawValue: 2)
+        /// The record waits for its dead letter (KIP-1191).
+        package static let archiving = State(rawValue: 3)
         package static let archived = State(rawValue: 4)
 
-        /// Whether the record is never delivered again.
-        package var isFinished: Bool { self.rawValue >= Self.acknowledged.rawValue }
+        /// Whether the start offset may pass the record.
+        package var isFinished: Bool { self.rawValue >= Self.acknowledged.rawValue && self != .archiving }
     }
 
     package var firstOffset: Offset

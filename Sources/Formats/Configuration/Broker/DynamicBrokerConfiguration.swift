@@ -29,6 +29,10 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
     package var remoteFetchWaitMax: Interval
     /// `remote.log.manager.fetch.max.bytes.per.second`; nil for no limit.
     package var remoteFetchRate: Int64?
+    /// `errors.deadletterqueue.topic.name.prefix`
+    package var deadLetterPrefix: String
+    /// `errors.deadletterqueue.auto.create.topics.enable`
+    package var createsDeadLetterTopics: Bool
 
     /// Reads the configs from `layers`. Invalid dynamic values are replaced by the default, because another version may
     /// have accepted them.
@@ -49,6 +53,9 @@ package struct DynamicBrokerConfiguration: Hashable, Sendable {
         self.followerThrottledRate = Self.rate("follower.replication.throttled.rate", layers)
         self.remoteFetchWaitMax = .milliseconds(Int64(Self.int("remote.fetch.max.wait.ms", layers)))
         self.remoteFetchRate = Self.rate("remote.log.manager.fetch.max.bytes.per.second", layers)
+        self.deadLetterPrefix = Self.value("errors.deadletterqueue.topic.name.prefix", layers).text ?? ""
+        self.createsDeadLetterTopics =
+            Self.value("errors.deadletterqueue.auto.create.topics.enable", layers) == .boolean(true)
     }
 
     private static func rate(_ name: String, _ layers: ConfigLayers) -> Int64? {

@@ -2,6 +2,12 @@ extension BrokerConfigs {
     /// Share groups (KIP-932).
     static let shareGroups: [ConfigKey] = [
         ConfigKey(
+            "errors.deadletterqueue.auto.create.topics.enable", .boolean, "false", .medium, update: .clusterWide,
+            "Whether a missing dead-letter topic is created, with the permissions of the group's consumer."),
+        ConfigKey(
+            "errors.deadletterqueue.topic.name.prefix", .string, "dlq.", .medium, update: .clusterWide,
+            "The required start of the names of dead-letter topics; empty allows any name."),
+        ConfigKey(
             "group.share.session.timeout.ms", .int, "45000", valid: .atLeast(1), .medium,
             "A share group member that is silent for longer is removed."),
         ConfigKey(

@@ -1,9 +1,15 @@
 /// The configs of groups. If a group has no value, the broker config with the prefix `group.` applies, if there is
 /// one.
 ///
-/// Source: Kafka 4.3, `GroupConfig`.
+/// Source: Kafka 4.3, `GroupConfig`, and KIP-1191.
 enum GroupConfigs {
     static let all: [ConfigKey] = [
+        ConfigKey(
+            "apus.share.retry.backoff.max.ms", .int, "300000", valid: .between(0, 43_200_000), .medium,
+            "The pause of a released record stops growing at this length."),
+        ConfigKey(
+            "apus.share.retry.backoff.ms", .int, "0", valid: .between(0, 43_200_000), .medium,
+            "The pause before a released record is delivered again. It doubles with each delivery; 0 for none."),
         ConfigKey(
             "consumer.assignment.interval.ms", .int, "1000", valid: .atLeast(0), .medium,
             "The minimum time between two assignments of the group."),
@@ -13,6 +19,12 @@ enum GroupConfigs {
         ConfigKey(
             "consumer.session.timeout.ms", .int, "45000", valid: .atLeast(1), .medium,
             "A member that is silent for longer is removed."),
+        ConfigKey(
+            "errors.deadletterqueue.copy.record.enable", .boolean, "false", .medium,
+            "Whether a dead letter has the key, value and headers of its record."),
+        ConfigKey(
+            "errors.deadletterqueue.topic.name", .string, "", .medium,
+            "The topic for records that the share group rejects or fails too often; empty for none."),
         ConfigKey(
             "share.assignment.interval.ms", .int, "1000", valid: .atLeast(0), .medium,
             "The minimum time between two assignments of the share group."),

@@ -42,6 +42,9 @@ enum TopicConfigs {
             "delete.retention.ms", .long, "86400000", valid: .atLeast(0), .medium,
             "How long tombstones are kept."),
         ConfigKey(
+            "errors.deadletterqueue.group.enable", .boolean, "false", .medium,
+            "Whether share groups may use the topic for their dead letters."),
+        ConfigKey(
             "file.delete.delay.ms", .long, "60000", valid: .atLeast(0), .medium,
             "How long a deleted file stays on disk."),
         ConfigKey(

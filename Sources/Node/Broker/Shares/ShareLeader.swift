@@ -41,13 +41,14 @@ package final class ShareLeader: NodeComponent {
     let clock: NodeClock
     let gates = MemberGates()
     let metrics = ShareMetrics()
+    let letters: DeadLetterWriter
     private let defaults: ShareDefaults
     /// Its lock is acquired before that of a queue.
     private let state: Mutex<State>
 
     package init(
-        source: FetchSource, coordinators: ShareStateClient, calls: NodeCalls, log: Logger,
-        registry: MetricRegistry
+        source: FetchSource, coordinators: ShareStateClient, calls: NodeCalls, access: PeerAccess,
+        topicCreation: AutoTopicCreation, log: Logger, registry: MetricRegistry
     ) {
         let settings = source.replication.configuration.settings
         self.source = source
@@ -55,10 +56,12 @@ package final class ShareLeader: NodeComponent {
         self.calls = calls
         self.log = log
         self.clock = source.replication.clock
+        self.letters = DeadLetterWriter(source: source, access: access, topicCreation: topicCreation, log: log)
         self.defaults = ShareDefaults(settings)
         self.state = Mutex(State(sessions: ShareSessions(countMax: settings.int("group.share.max.share.sessions"))))
         self.serveClaims()
         self.metrics.register(registry)
+        self.registerJobMetrics(registry)
         registry.counters("apus_share_given_up_total", "Records of a group that have reached the limit of deliveries.")
         { [weak self] in
             guard let self else { return [] }
@@ -88,9 +91,17 @@ package final class ShareLeader: NodeComponent {
         ]
     }
 
-    package func abandon() { self.state.withLock { $0.queues = [:] } }
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        for links in self.letters.stop() { links.keep(only: []) }
+        completion()
+    }
 
-    /// The share partitions that this broker leads and that have sessions, in ascending order.
+    package func abandon() {
+        self.state.withLock { $0.queues = [:] }
+        for links in self.letters.stop() { links.abandon() }
+    }
+
+    /// The share partitions that this broker leads and that have sessions or waiting records, in ascending order.
     package var figures: [(key: SharePartitionKey, figures: ShareFigures)] {
         Self.figures(of: self.state.withLock { $0.queues.values.flatMap(\.values) })
     }
@@ -106,6 +117,8 @@ package final class ShareLeader: NodeComponent {
             return queue.withMachine { $0.figures }.map { (queue.key, $0) }
         }
     }
+
+    package var jobTotals: JobTotals { self.metrics.jobs.withLock { $0 } }
 
     package var givenUp: GivenUpRecords { self.state.withLock { $0.givenUp } }
 

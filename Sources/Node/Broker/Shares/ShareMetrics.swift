@@ -1,4 +1,8 @@
+import ApusCore
+import ClusterMetadata
+import Serving
 import Shares
+import Synchronization
 import Telemetry
 
 /// Counts what happens to the records of the share partitions that this broker leads.
@@ -10,8 +14,9 @@ final class ShareMetrics: Sendable {
     private let released = Counter()
     private let expired = Counter()
     private let exhausted = Counter()
+    let jobs = Mutex(JobTotals())
 
-    func add(_ tally: ShareTally) {
+    func add(_ tally: ShareTally, of key: SharePartitionKey, account: Account) {
         guard tally != ShareTally() else { return }
         self.delivered.increment(by: Int(tally.delivered))
         self.redelivered.increment(by: Int(tally.redelivered))
@@ -20,6 +25,8 @@ final class ShareMetrics: Sendable {
         self.released.increment(by: Int(tally.released))
         self.expired.increment(by: Int(tally.expired))
         self.exhausted.increment(by: tally.givenUp.count)
+        // An acquisition ends no delivery.
+        if tally.delivered == 0 { self.jobs.withLock { $0.add(tally, of: key, account: account) } }
     }
 
     func register(_ registry: MetricRegistry) {
@@ -40,6 +47,54 @@ final class ShareMetrics: Sendable {
         }
         registry.counter("apus_share_exhausted_total", "Records that were archived at the limit of deliveries.") {
             Double(self.exhausted.value)
+        }
+    }
+}
+
+extension ShareLeader {
+    func registerJobMetrics(_ registry: MetricRegistry) {
+        registry.counters(
+            "apus_share_jobs_total", "Records that a group has accepted, released or rejected, and its dead letters."
+        ) { [weak self] in
+            guard let self else { return [] }
+            var sums = TopicSums(image: self.source.metadata.current.image)
+            for (key, entry) in self.jobTotals.entries.sorted(by: { $0.key < $1.key }) {
+                sums.add(entry.accepted, of: key, "outcome", "accepted")
+                sums.add(entry.released, of: key, "outcome", "released")
+                sums.add(entry.rejected, of: key, "outcome", "rejected")
+                sums.add(entry.dead, of: key, "outcome", "dead")
+            }
+            return sums.samples
+        }
+        registry.gauges("apus_share_jobs_waiting", "Records of a group that wait for a retry or a dead letter.") {
+            [weak self] in
+            guard let self else { return [] }
+            var sums = TopicSums(image: self.source.metadata.current.image)
+            for (key, figures) in self.figures {
+                if figures.delayedCount > 0 { sums.add(figures.delayedCount, of: key, "reason", "retry") }
+                if figures.archivingCount > 0 { sums.add(figures.archivingCount, of: key, "reason", "dead-letter") }
+            }
+            return sums.samples
+        }
+    }
+}
+
+/// Adds up the counts of share partitions by group and topic.
+private struct TopicSums {
+    private let image: MetadataImage
+    private var indexes: [MetricLabels: Int] = [:]
+    private(set) var samples: [MetricRegistry.Sample] = []
+
+    init(image: MetadataImage) { self.image = image }
+
+    mutating func add(_ count: Int64, of key: SharePartitionKey, _ label: String, _ value: String) {
+        guard let topic = self.image.topic(id: key.partition.topicID)?.name else { return }
+        let labels: MetricLabels = ["group": key.group.text, "topic": topic, label: value]
+        if let index = self.indexes[labels] {
+            self.samples[index].value += Double(count)
+        } else {
+            self.indexes[labels] = self.samples.count
+            self.samples.append((labels, Double(count)))
         }
     }
 }

@@ -5,6 +5,7 @@ import Configuration
 import Coordinators
 import EventLoop
 import LogStorage
+import Networking
 import Replicas
 import Replication
 import Serving
@@ -22,6 +23,8 @@ final class ShareQueue: Sendable {
     private let account: Account
     /// The stored bytes for each offset in the last read, and of its largest batch.
     private let density = Mutex<(offsetBytes: Int, batchBytes: Int)?>(nil)
+    /// Empty unless the group has a dead-letter topic. Its lock is acquired before that of the machine.
+    private let workers = Mutex(ShareWorkers())
 
     /// How long one call looks for the coordinator. The leadership is checked between calls.
     private static let patience = Interval.milliseconds(500)
@@ -32,7 +35,7 @@ final class ShareQueue: Sendable {
         self.replica = replica
         self.leader = leader
         self.account = account
-        self.machine = Mutex(SharePartition(leaderEpoch: epoch, policy: SharePolicy()))
+        self.machine = Mutex(SharePartition(leaderEpoch: epoch, policy: leader.settings(of: key.group).policy))
     }
 
     private var source: FetchSource { self.leader.source }
@@ -52,7 +55,7 @@ final class ShareQueue: Sendable {
 
     func execute(_ effects: ShareEffects) {
         if effects.hasEnded { self.leader.forget(self) }
-        self.leader.metrics.add(effects.tally)
+        self.leader.metrics.add(effects.tally, of: self.key, account: self.account)
         for offset in effects.tally.givenUp { self.leader.gaveUp(offset, in: self, account: self.account) }
         if !effects.woken.isEmpty || !effects.completions.isEmpty {
             self.source.loops.wake(
@@ -63,6 +66,7 @@ final class ShareQueue: Sendable {
         }
         if let notice = effects.notice { self.log(notice) }
         if let instant = effects.timer { self.setTimer(instant) }
+        if !effects.letters.isEmpty { self.write(effects.letters) }
         switch effects.call {
         case nil: break
         case .chooseStart: self.source.replication.storageWork.perform(on: self.replica) { self.chooseStart() }
@@ -107,6 +111,32 @@ final class ShareQueue: Sendable {
                 self?.resume { machine, _, now, effects in machine.tick(now: now, effects: &effects) }
             }
         }
+    }
+
+    // MARK: - Dead letters
+
+    /// Takes the client of a session that may read the partition.
+    func note(_ caller: Caller, as holder: ShareHolder) {
+        self.workers.withLock { workers in
+            if workers.callers[holder] == nil {
+                let needed = self.withMachine { $0.letterHolders }
+                workers.callers = workers.callers.filter { needed.contains($0.key) }
+            }
+            workers.callers[holder] = caller
+            workers.latest = caller
+        }
+    }
+
+    private func write(_ letters: [DeadLetter]) {
+        let finish: DeadLetterWriter.Completion = { answer in
+            self.resume { machine, _, now, effects in machine.lettersAnswered(answer, now: now, effects: &effects) }
+        }
+        let isAccepted = self.source.disks.queue(of: self.replica).submit {
+            let workers = self.workers.withLock { $0 }
+            self.leader.letters.write(
+                letters, of: self.key.group.text, from: self.replica, by: workers, completion: finish)
+        }
+        if !isAccepted { finish(.postponed) }
     }
 
     // MARK: - The start offset
@@ -159,6 +189,9 @@ final class ShareQueue: Sendable {
             log.warn(
                 "a share group has no state for a partition that it fetches; if that lasts, reset its offsets",
                 ["group": group, "partition": partition])
+        case .lettersWait(let problem):
+            guard self.leader.mayWarn(of: self.key.group) else { return }
+            log.warn(ShareWarning.lettersWait, ["group": group, "partition": partition, "reason": LogValue(problem)])
         case .coordinatorFailed(let error, let message):
             log.warn(
                 "a share partition waits for its share coordinator",

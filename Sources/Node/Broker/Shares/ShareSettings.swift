@@ -54,8 +54,20 @@ struct ShareDefaults: Sendable {
         settings.policy.deliveryCountMax = Int16(clamping: self.deliveryCountMax.value(in: configs))
         settings.policy.lockCountMax = self.lockCountMax.value(in: configs)
         settings.policy.allowsRenewal = configs["share.renew.acknowledge.enable"]?.trimmed.lowercased() != "false"
+        settings.policy.hasDeadLetters = DeadLetterConfigKey.topicName(in: configs) != nil
+        if let backoff = Self.interval(configs["apus.share.retry.backoff.ms"]) {
+            settings.policy.backoff = backoff
+            if let most = Self.interval(configs["apus.share.retry.backoff.max.ms"]) {
+                settings.policy.backoffMax = most
+            }
+        }
         if configs["share.isolation.level"]?.trimmed == "read_committed" { settings.isolation = .lastStable }
         settings.reset = configs["share.auto.offset.reset"].flatMap { ShareOffsetReset($0.trimmed) } ?? .latest
         return settings
+    }
+
+    private static func interval(_ text: String?) -> Interval? {
+        guard let text, let milliseconds = Int32(text.trimmed) else { return nil }
+        return .milliseconds(Int64(max(0, milliseconds)))
     }
 }

@@ -150,15 +150,32 @@ struct PermittedCommands {
 
     // MARK: - Configs
 
+    /// Why the caller may not direct a group's dead letters, or copies of its records, to a topic; nil if it may.
+    private func refusal(ofDeadLetters values: [String: String], of resource: ConfigResource, in image: MetadataImage)
+        -> (code: ErrorCode, message: String)?
+    {
+        guard resource.kind == .group,
+            values[DeadLetterConfigKey.topic] != nil || values[DeadLetterConfigKey.copiesRecord] != nil
+        else { return nil }
+        let configs = image.configuration(of: resource).merging(values) { $1 }
+        guard let topic = DeadLetterConfigKey.topicName(in: configs), !self.request.allows(.write, on: .topic, topic)
+        else { return nil }
+        return (.topicAuthorizationFailed, "This config requires the permission to write to the dead-letter topic.")
+    }
+
     func alterConfigs<Message: ConfigChangeRequest>(
         _ controller: inout Controller, _ given: Message, _ context: ControllerContext
     ) -> CommandResult<MetadataRecord, Message.Response> {
         var message = given
         var refused: [(ConfigResource, ErrorCode, String)] = []
+        let image = controller.image
         message.resources.removeAll { target in
             let resource = Message.resource(of: target)
             let onlyThrottles = Message.changesOnlyThrottles(target)
-            guard let refusal = self.refusal(ofConfigs: resource, onlyThrottles: onlyThrottles) else { return false }
+            let found =
+                self.refusal(ofConfigs: resource, onlyThrottles: onlyThrottles)
+                ?? self.refusal(ofDeadLetters: Message.values(in: target), of: resource, in: image)
+            guard let refusal = found else { return false }
             refused.append((resource, refusal.code, refusal.message))
             return true
         }

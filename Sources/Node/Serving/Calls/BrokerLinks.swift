@@ -20,9 +20,12 @@ package final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
     private let loop: EventLoop
     private let access: PeerAccess
     private let clientID: String
+    private let sender: EnvelopeSender?
     private var links: [NodeID: Link] = [:]
 
-    package init(access: PeerAccess, clientID: String) {
+    /// - Parameter sender: the client on whose behalf the requests are sent; nil for this broker's own.
+    package init(access: PeerAccess, clientID: String, sender: EnvelopeSender? = nil) {
+        self.sender = sender
         self.loop = access.network.loops.loops[0]
         self.access = access
         self.clientID = clientID
@@ -78,7 +81,7 @@ package final class BrokerLinks: RequestChannelObserver, @unchecked Sendable {
         configuration.login = self.access.login
         let channel = RequestChannel(
             to: id, configuration, network: self.access.network, loop: self.loop, clientID: self.clientID,
-            backoff: ReconnectBackoff(initial: .milliseconds(100), maximum: .seconds(1)),
+            sender: self.sender, backoff: ReconnectBackoff(initial: .milliseconds(100), maximum: .seconds(1)),
             seed: UInt64(bitPattern: Int64(id.rawValue)), observer: self)
         self.links[id] = Link(endpoint: endpoint, channel: channel, waiting: [use])
         channel.open()

@@ -82,8 +82,8 @@ package enum ClusterFeature: String, Hashable, Sendable, CaseIterable {
     /// The latest level.
     package var newest: Int16 {
         switch self {
-        case .transaction: 2
-        case .kraft, .group, .eligibleLeaderReplicas, .share, .streams: 1
+        case .transaction, .share: 2
+        case .kraft, .group, .eligibleLeaderReplicas, .streams: 1
         }
     }
 }

@@ -18,7 +18,7 @@ import Testing
         #expect(try member.fetch { $0.maxRecords = 4 } == "0-3x1 [0, 1, 2, 3]")
         #expect(try member.acknowledge(.init(0, 1, .accept), .init(3, 3, .renew)) == .noError)
         #expect(try member.fetch([.init(2, 2, .release)]) { $0.maxRecords = 2 } == "2-2x2 4-4x1 [2, 3, 4]")
-        #expect(try member.fetch([.init(5, 5, .accept)]) { $0.maxBytes = 1 } == "ack 121 5-5x1 [5]")
+        #expect(try member.fetch([.init(5, 5, .accept)]) { $0.maxBytes = 1 } == "ack 42 5-5x1 [5]")
         member.epoch += 1
         #expect(try member.fetch() == "refused 123")
     }

@@ -1,0 +1,35 @@
+import ApusCore
+
+/// Finds share groups whose dead letters cannot be written.
+package enum DeadLetterCheck {
+    package static let name = "dead-letters"
+
+    package static func results(of view: GroupsView, pace: Pace) -> CheckResults {
+        var results = CheckResults()
+        for group in view.groups where group.isQueue {
+            if let seen = self.observation(of: group, after: pace.minutes(1)) {
+                results.observations.append(seen)
+            } else if !group.hasAllPositions || group.positions.contains(where: { $0.delivery == nil }) {
+                results.unknownKeys.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
+            }
+        }
+        if !view.isComplete { results.unknownChecks = [self.name] }
+        return results
+    }
+
+    private static func observation(of group: GroupsView.Group, after time: Interval) -> Observation? {
+        let all = group.positions.compactMap { $0.delivery?.letters }
+        guard let longest = all.max(by: { $0.wait < $1.wait }), longest.wait >= time.milliseconds else { return nil }
+        let count = all.reduce(Int64(0)) { $0.addingClamped($1.count) }
+        let problem = longest.problem ?? "the leader waits for the workers' quota, or for the records to copy"
+        var seen = Observation(
+            check: self.name, subject: "group \(group.id)", severity: .warning,
+            value: "it cannot write \(Wording.count(count, "dead letter"))",
+            cause: "The letters for \(Wording.topic(longest.topic)) wait: \(problem).",
+            remedy: "Remove the cause, and the letters are written. To finish the records without letters, delete the "
+                + "group's config errors.deadletterqueue.topic.name.")
+        seen.group = group.id
+        seen.topics = [longest.topic]
+        return seen
+    }
+}

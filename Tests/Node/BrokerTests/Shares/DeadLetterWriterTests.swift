@@ -1,0 +1,117 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import Serving
+import Shares
+import Testing
+
+@testable import Broker
+@testable import NodeAssembly
+
+extension TestNode {
+    fileprivate func setShareLevel(_ level: Int16) throws -> ErrorCode {
+        var update = UpdateFeaturesRequest.FeatureUpdateKey()
+        update.feature = FeatureName.share
+        update.maxVersionLevel = level
+        update.upgradeType = level == 2 ? 1 : 2
+        var request = UpdateFeaturesRequest()
+        request.featureUpdates = [update]
+        return try self.ask(request).errorCode
+    }
+
+    fileprivate func directLetters(to topic: String) throws -> ErrorCode {
+        try self.alter(resourceType: 32, "queue", DeadLetterConfigKey.topic, to: topic)
+    }
+
+    /// After two seconds of virtual time.
+    fileprivate func letterProblem() -> String {
+        _ = self.machine.run(for: .seconds(2)) { false }
+        return self.node?.parts.broker?.shares.figures.first?.figures.letterProblem ?? ""
+    }
+
+    /// For each record of `dlq.jobs`, its key, its value, and the values of its headers.
+    fileprivate func writtenLetters() throws -> [String] {
+        let id = try #require(self.node?.metadata.image.topic(named: "dlq.jobs")?.id)
+        let request = FetchRequest(TopicPartition(topic: "dlq.jobs", partition: 0), id: id, from: 0, bytesMax: 1 << 20)
+        guard case .bytes(let bytes)? = try self.ask(request).responses.first?.partitions.first?.records else {
+            return []
+        }
+        var letters: [String] = []
+        for batch in RecordBatchSequence(bytes) {
+            var records = try EntryRecordIterator(.batch(batch), scratch: CompressionScratch())
+            while let record = try records.next() {
+                var fields: [ByteSlice?] = [record.key, record.value]
+                for header in record.headers { fields.append(header.value) }
+                letters.append(
+                    fields.map { String(decoding: ($0 ?? ByteSlice.empty).array, as: UTF8.self) }.joined(separator: "|")
+                )
+            }
+        }
+        return letters
+    }
+}
+
+@Suite struct DeadLetterWriterTests {
+    @Test("A group has a dead-letter topic only at level 2, and never an internal one")
+    func configs() throws {
+        let test = try TestNode.sharing(seed: 1)
+        #expect(try test.directLetters(to: "dlq.jobs") == .invalidConfig)
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.directLetters(to: "__consumer_offsets") == .invalidConfig)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        #expect(try test.setShareLevel(1) == .invalidUpdateVersion)
+    }
+
+    @Test("Letters wait for their topic through kill -9, and have a copy of each record that fits")
+    func copies() throws {
+        let test = try TestNode.sharing(seed: 2)
+        let id = try test.queue("jobs", records: 1)
+        try test.put([("k", String(repeating: "x", count: 2000))], to: "jobs")
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        #expect(try test.alter(resourceType: 32, "queue", DeadLetterConfigKey.copiesRecord, to: "true") == .noError)
+        let member = ShareTestMember("a", test, reading: id)
+        #expect(try member.fetch() == "0-1x1 [0, 1]")
+        #expect(try member.acknowledge(.init(0, 1, .reject)) == .noError)
+        #expect(test.letterProblem().hasPrefix("the topic does not exist"))
+        test.kill()
+        try test.start()
+        #expect(test.runUntilServing())
+        #expect(try test.createTopic("dlq.jobs", ["max.message.bytes": "1000"]) == .noError)
+        #expect(try ShareTestMember("a", test, reading: id).fetch { $0.maxWaitMs = 5000 } == "")
+        #expect(test.letterProblem().hasPrefix("the topic takes no dead letters"))
+        #expect(try test.alter(resourceType: 2, "dlq.jobs", DeadLetterConfigKey.isEnabled, to: "true") == .noError)
+        #expect(test.letterProblem() == "")
+        let expected = [
+            "k|0|jobs|0|0|queue|1|Offset rejected by client.|whole",
+            "||jobs|0|1|queue|1|Offset rejected by client.|too-large",
+        ]
+        #expect(try test.writtenLetters() == expected)
+    }
+
+    @Test("Both the worker and the caller that names the topic need Write on it")
+    func forbidden() throws {
+        let test = try TestNode.sharing(
+            seed: 3,
+            [
+                "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "allow.everyone.if.no.acl.found": "true",
+            ])
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 1))
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        try test.permit(.read, on: .topic, "dlq.jobs", from: "*")
+        #expect(try member.fetch() == "0-0x1 [0]")
+        #expect(try member.acknowledge(.init(0, 0, .reject)) == .noError)
+        #expect(test.letterProblem().hasPrefix("the worker User:ANONYMOUS may not write"))
+        #expect(try test.directLetters(to: "dlq.jobs") == .topicAuthorizationFailed)
+        #expect(try test.writtenLetters() == [])
+        try test.permit(.write, on: .topic, "dlq.jobs", from: "*")
+        #expect(test.letterProblem() == "")
+        #expect(try test.writtenLetters() == ["||jobs|0|0|queue|1|Offset rejected by client."])
+    }
+}
