@@ -172,7 +172,7 @@ package struct Admin: Sendable {
             guard self.cluster.now < deadline else {
                 throw ClientError(.timedOut, "could not list the offsets of \(missing): no leader")
             }
-            await self.pause()
+            try await self.cluster.pause(for: Self.retryPause)
         }
     }
 
