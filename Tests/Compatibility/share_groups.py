@@ -48,6 +48,11 @@ def new_group(cluster, **configs):
     return name
 
 
+def topic_id(cluster, topic):
+    with Connection(cluster.port) as connection:
+        return connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
+
+
 def write(cluster, topic, values, partitions=1):
     producer = Producer({**cluster.settings(), "enable.idempotence": True})
     for index, value in enumerate(values):

@@ -11,7 +11,7 @@ from cluster import PATIENCE, Cluster, free_port, log, wait_until
 from command_line import Shell
 from confluent_kafka import ShareConsumer
 from messages import Connection
-from share_groups import ACCEPT, QUICK, RELEASE, Session, new_group, offsets, write
+from share_groups import ACCEPT, QUICK, RELEASE, Session, new_group, offsets, topic_id, write
 from topics import leader, new_topic
 
 LIMIT = "share.delivery.count.limit"
@@ -36,11 +36,6 @@ def queue(cluster, partitions, jobs, limit=5):
     write(cluster, topic, map(str, range(jobs)), partitions)
     shell(cluster).run(f"groups reset-offsets -g {group} -t {topic} --share --to-earliest --execute")
     return topic, group
-
-
-def topic_id(cluster, topic):
-    with Connection(cluster.port) as connection:
-        return connection.ask("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
 
 
 def is_drained(cluster, group):

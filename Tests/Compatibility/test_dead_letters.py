@@ -1,0 +1,249 @@
+"""A failed job is finished only when its dead letter is written, and a job that waits holds up no other."""
+
+import collections
+import contextlib
+import json
+import re
+import uuid
+
+import pytest
+from cluster import Cluster, alter_broker, create_topic, free_port, log, wait_until
+from command_line import Shell
+from confluent_kafka import AcknowledgeType, ShareConsumer
+from confluent_kafka.admin import AdminClient, NewTopic
+from messages import Connection
+from records import produce, read_to_end
+from secured import AUTHORIZER
+from share_groups import ACCEPT, QUICK, REJECT, RELEASE, Session, new_group, offsets, topic_id, write
+from topics import leader, new_topic
+
+TOPIC, COPY, ENABLE = (f"errors.deadletterqueue.{name}" for name in ("topic.name", "copy.record.enable", "group.enable"))
+LIMIT, BACKOFF = "share.delivery.count.limit", "apus.share.retry.backoff.ms"
+REJECTED, EXHAUSTED = "Offset rejected by client.", "Offset delivery count exceeded the threshold."
+UPGRADE = "features upgrade -f share.version=2"
+INVALID_REQUEST, INVALID_RECORD_STATE = 42, 121
+quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, tmp_path_factory):
+    extra = [*QUICK, AUTHORIZER, "allow.everyone.if.no.acl.found=true", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
+             "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0"]
+    with Cluster(apus, tmp_path_factory.mktemp("letters") / "cluster", free_port(), extra=extra, serves_metrics=True).running() as running:
+        upgrade(running)
+        yield running
+        running.check_file_calls()
+
+
+def shell(cluster):
+    return Shell(cluster.program, "-b", cluster.plain)
+
+
+def upgrade(cluster):
+    wait_until(lambda: shell(cluster).run(UPGRADE, code=None).returncode == 0, 20, "all nodes have registered their features", 0.2)
+
+
+class Queue:
+    """A topic with one partition, its group, and the name of its dead-letter topic."""
+
+    def __init__(self, cluster, jobs, configs=None):
+        self.cluster, self.shell, self.topic = cluster, shell(cluster), new_topic(cluster, 1)
+        self.dead = f"dlq.{self.topic}"
+        self.group = new_group(cluster, **{TOPIC: self.dead} | (configs or {}))
+        produce(cluster.settings(), self.topic, jobs)
+        self.shell.run(f"groups reset-offsets -g {self.group} -t {self.topic} --share --to-earliest --execute")
+
+    def create_dead_topic(self, configs=None):
+        create_topic(AdminClient(self.cluster.settings()), NewTopic(self.dead, 1, 3, config={ENABLE: "true"} | (configs or {})))
+
+    def is_at(self, start, lag=0):
+        return offsets(self.cluster, self.group) == [(start, lag)]
+
+    def work(self, until):
+        """Runs a worker that does what the first word of each job says. Returns the delivery counts of each offset."""
+        seen = collections.defaultdict(list)
+        with ShareConsumer({**self.cluster.settings(), "group.id": self.group, "share.acknowledgement.mode": "explicit"}) as consumer:
+            consumer.subscribe([self.topic])
+
+            def step():
+                for job in consumer.poll(0.2):
+                    assert job.error() is None
+                    seen[job.offset()].append(job.delivery_count())
+                    consumer.acknowledge(job, getattr(AcknowledgeType, job.value().decode().split()[0].upper()))
+                return until()
+            wait_until(step, 60, "the worker is done")
+        return seen
+
+    @contextlib.contextmanager
+    def holding(self, count):
+        """A session that has acquired the first jobs."""
+        port = self.cluster.port + leader(self.cluster, self.topic).leader_id
+        session = Session(port, self.group, topic_id(self.cluster, self.topic), uuid.uuid4().hex)
+        with session.connection:
+            assert wait_until(lambda: session.fetch(count, True, 500)[1], 30, "the jobs come") == dict.fromkeys(range(count), 1)
+            yield session
+
+    def letters(self):
+        """The key, the value and the headers of a letter for each dead offset."""
+        found = [(one.key(), one.value(), {name: value.decode() for name, value in one.headers()})
+                 for one in read_to_end(self.cluster.settings(), self.dead)[0]]
+        return {int(one[2]["__dlq.errors.offset"]): one for one in found}
+
+    def headers(self, offset, count, message, copy=None):
+        fields = {"topic": self.topic, "partition": 0, "offset": offset, "group": self.group, "delivery.count": count, "message": message,
+                  "apus.copy": copy}
+        return {f"__dlq.errors.{name}": str(value) for name, value in fields.items() if value is not None}
+
+    def metric(self, name, label):
+        """The group's values other than 0, by one label."""
+        found = collections.Counter()
+        for node in self.cluster.processes:
+            for line in self.cluster.scrape(node).splitlines():
+                if line.startswith(f"apus_share_{name}{{") and f'group="{self.group}"' in line:
+                    found[re.search(f'{label}="(.*?)"', line)[1]] += float(line.split()[-1])
+        return dict(+found)
+
+    def cause(self):
+        """The cause in the group's finding: empty without a finding, and None without an inspection."""
+        found = json.loads(self.shell.run("inspect --json", code=None).stdout or "{}").get("data")
+        if found is None:
+            return None
+        return "".join(one["cause"] for one in found if (one["check"], one["subject"]) == ("dead-letters", f"group {self.group}"))
+
+    def await_cause(self, words):
+        wait_until(lambda: words in (cause := self.cause() or "") and self.dead in cause, 30, f"a finding says '{words}'", 0.5)
+
+
+@pytest.mark.parametrize("copies", [True, False], ids=["copy", "plain"])
+def test_rejected_and_exhausted_jobs_become_letters(cluster, copies):
+    headers = [("trace", b"7"), ("__dlq.errors.stale", b"of an earlier letter")]
+    jobs = [{"key": f"k{index}", "value": value, "headers": headers} for index, value in enumerate(["accept", "reject", "release", "accept"])]
+    queue = Queue(cluster, jobs, {LIMIT: "3", COPY: str(copies).lower(), BACKOFF: "50"})
+    queue.create_dead_topic()
+    assert queue.work(lambda: queue.is_at(4)) == {0: [1], 1: [1], 2: [1, 2, 3], 3: [1]}
+    if copies:
+        assert queue.letters() == {1: (b"k1", b"reject", {"trace": "7"} | queue.headers(1, 1, REJECTED, "whole")),
+                                   2: (b"k2", b"release", {"trace": "7"} | queue.headers(2, 3, EXHAUSTED, "whole"))}
+    else:
+        assert queue.letters() == {1: (None, None, queue.headers(1, 1, REJECTED)), 2: (None, None, queue.headers(2, 3, EXHAUSTED))}
+    assert queue.metric("jobs_total", "outcome") == {"accepted": 2, "released": 3, "rejected": 1, "dead": 2}
+    assert queue.metric("jobs_waiting", "reason") == queue.metric("given_up_total", "topic") == {}
+
+
+def test_jobs_that_wait_for_a_retry_hold_up_no_others(cluster):
+    # More jobs wait than the partition has locks.
+    queue = Queue(cluster, [], {TOPIC: "", BACKOFF: "3600000", "share.partition.max.record.locks": "100"})
+    produce(cluster.settings() | {"batch.num.messages": 20}, queue.topic, ["release", "accept"] * 150)
+    assert queue.work(lambda: queue.is_at(0, 150)) == {offset: [1] for offset in range(300)}
+    write(cluster, queue.topic, ["accept"])
+    assert queue.work(lambda: queue.metric("jobs_total", "outcome")["accepted"] == 151) == {300: [1]}
+    assert queue.metric("jobs_waiting", "reason") == {"retry": 150}
+
+
+def test_a_job_waits_for_a_usable_topic_and_a_finding_says_why(cluster):
+    queue = Queue(cluster, ["reject", "accept"])
+    assert queue.work(lambda: queue.is_at(0, 1)) == {0: [1], 1: [1]}
+    queue.await_cause("does not exist")
+    queue.create_dead_topic({ENABLE: "false", "max.message.bytes": "100"})
+    queue.await_cause(ENABLE)
+    queue.shell.run(f"configs set --topic {queue.dead} {ENABLE}=true")
+    queue.await_cause("MESSAGE_TOO_LARGE")
+    assert queue.is_at(0, 1)
+    assert queue.metric("jobs_waiting", "reason") == {"dead-letter": 1}
+
+    queue.shell.run(f"configs set --topic {queue.dead} max.message.bytes=10000")
+    wait_until(lambda: queue.is_at(2), 30, "the job is finished without a worker")
+    assert queue.letters() == {0: (None, None, queue.headers(0, 1, REJECTED))}
+    wait_until(lambda: queue.cause() == "", 60, "the finding is resolved", 0.5)
+
+
+def test_the_broker_writes_no_letter_that_the_worker_may_not_write(cluster):
+    queue = Queue(cluster, ["reject"])
+    queue.create_dead_topic()
+    grant = f"acls add --allow-principal User:ANONYMOUS --topic {queue.dead} --operation"
+    queue.shell.run(grant, "Read")
+    for node in cluster.processes:
+        with Connection(cluster.port + node) as connection:
+            def is_forbidden(connection=connection):
+                [topic] = connection.ask("Metadata", 12, Topics=[{"Name": queue.dead}], IncludeTopicAuthorizedOperations=True)["Topics"]
+                return not topic["TopicAuthorizedOperations"] & 1 << 4
+            wait_until(is_forbidden, 20, "the broker denies Write")
+    assert "permission to write" in queue.shell.error(f"configs set --group other {TOPIC}={queue.dead}")
+    with queue.holding(1) as session:
+        assert session.ask("ShareAcknowledge", [(0, 0, [REJECT])])[0] == ()
+    queue.await_cause("may not write")
+    assert (queue.letters(), queue.is_at(0, 1)) == ({}, True)
+
+    queue.shell.run(grant, "Write")
+    wait_until(lambda: queue.is_at(1), 30, "the job is finished")
+    assert list(queue.letters()) == [0]
+
+
+def test_a_redrive_sends_a_dead_job_back_once(cluster):
+    queue = Queue(cluster, [{"key": "k", "value": "accept next time", "headers": [("trace", b"7")]}])
+    queue.create_dead_topic()
+    with queue.holding(1) as session:
+        session.ask("ShareAcknowledge", [(0, 0, [REJECT])])
+    wait_until(lambda: queue.is_at(1), 30, "the job is finished")
+    assert [queue.shell.json(f"groups redrive -g {queue.group} --all")["done"] for _ in range(2)] == [1, 0]
+    assert queue.work(lambda: queue.is_at(2)) == {1: [1]}
+    first, second = ((one.key(), one.value(), one.headers()) for one in read_to_end(cluster.settings(), queue.topic)[0])
+    assert second == first
+
+
+def test_a_job_that_is_too_large_gets_a_letter_without_its_copy(cluster):
+    queue = Queue(cluster, [], {COPY: "true"})
+    produce(cluster.settings() | {"compression.type": "gzip", "linger.ms": 100}, queue.topic, ["reject " + "x" * 5000, "reject"])
+    queue.create_dead_topic({"max.message.bytes": "2000"})
+    queue.work(lambda: queue.is_at(2))
+    assert queue.letters() == {0: (None, None, queue.headers(0, 1, REJECTED, "too-large")),
+                               1: (None, b"reject", queue.headers(1, 1, REJECTED, "whole"))}
+
+
+def test_a_waiting_job_is_reported_as_given_up_when_dead_letters_are_turned_off(cluster):
+    queue = Queue(cluster, ["reject", "accept"])
+    queue.work(lambda: queue.is_at(0, 1))
+    queue.shell.run(f"configs set --group {queue.group} {TOPIC}=")
+    wait_until(lambda: queue.is_at(2), 30, "the job is finished")
+    assert queue.metric("given_up_total", "topic") == {queue.topic: 1}
+    line = f"group={queue.group} partition={queue.topic}-0 offset=0"
+    wait_until(lambda: line in log(cluster, leader(cluster, queue.topic).leader_id), 10, "the log names the job")
+
+
+def test_an_acknowledgement_beyond_the_acquired_jobs_is_an_invalid_request(cluster):
+    with Queue(cluster, ["a", "b"]).holding(1) as session:
+        errors = [session.ask("ShareAcknowledge", [(first, last, [ACCEPT])])[0] for first, last in [(1, 1), (0, 1), (0, 0), (1, 1)]]
+    assert errors == [(INVALID_REQUEST,), (INVALID_REQUEST,), (), (INVALID_RECORD_STATE,)]
+
+
+@quick_cluster
+def test_the_next_leader_writes_the_letters_of_a_killed_one(own_cluster):
+    upgrade(own_cluster)
+    queue = Queue(own_cluster, [], {COPY: "true", BACKOFF: "3600000"})
+    produce(own_cluster.settings() | {"linger.ms": 100}, queue.topic, ["reject", "accept", "accept later"])
+    queue.create_dead_topic({ENABLE: "false"})
+    with queue.holding(3) as session:
+        assert session.ask("ShareAcknowledge", [(0, 2, [REJECT, ACCEPT, RELEASE])])[0] == ()
+        own_cluster.kill(leader(own_cluster, queue.topic).leader_id)
+    leader(own_cluster, queue.topic)
+    # A change of leader ends the pause, but not the wait for a letter.
+    assert queue.work(lambda: queue.is_at(0, 1)) == {2: [2]}
+    queue.shell.run(f"configs set --topic {queue.dead} {ENABLE}=true")
+    wait_until(lambda: queue.is_at(3), 30, "the job is finished")
+    assert queue.letters() == {0: (None, b"reject", queue.headers(0, 1, REJECTED, "whole"))}
+
+
+@quick_cluster
+def test_dead_letters_need_their_feature_level_and_can_create_their_topic(own_cluster):
+    commands, downgrade = shell(own_cluster), "features downgrade -f share.version=1"
+    assert "share.version" in commands.error(f"configs set --group early {TOPIC}=dlq.early")
+    commands.run(f"configs set --group early {BACKOFF}=1000")
+    upgrade(own_cluster)
+    assert TOPIC in commands.error(f"configs set --group early {TOPIC}=__consumer_offsets")
+    alter_broker(own_cluster, "errors.deadletterqueue.auto.create.topics.enable", "true")
+    queue = Queue(own_cluster, ["reject"])
+    queue.work(lambda: queue.is_at(1))
+    assert list(queue.letters()) == [0]
+    assert queue.group in commands.error(downgrade)
+    commands.run(f"configs set --group {queue.group} {TOPIC}=")
+    commands.run(downgrade)
