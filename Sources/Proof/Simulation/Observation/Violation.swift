@@ -82,6 +82,14 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptAcknowledgements = "kept-acknowledgements"
     /// No record of a share group is given up for another one: a member with a last attempt holds nothing else.
     case onlyPoison = "only-poison"
+    /// In a group with dead letters, no job is finished without an acceptance or a committed letter.
+    case keptJobs = "kept-jobs"
+    /// A dead letter names a job that was rejected or has reached its limit, and its copy equals the job.
+    case trueLetters = "true-letters"
+    /// A leader does not deliver a released job before the end of its pause.
+    case keptPause = "kept-pause"
+    /// Redrives send a job back unchanged, and at most once for each letter.
+    case oneRedrive = "one-redrive"
     /// An id of the schema registry never means two schemas.
     case oneSchema = "one-schema"
     /// A read of the registry finds each id that was acknowledged before.

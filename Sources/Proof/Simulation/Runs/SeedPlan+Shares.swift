@@ -5,6 +5,28 @@ extension SeedPlan {
     mutating func drawShares(_ tree: RandomTree) {
         var random = tree.generator
         guard self.has(oneIn: 5, &random) else { return }
+        self.addShareGroup(&random)
+    }
+
+    /// One in four of the seeds without that group or a long procedure has a job queue with dead letters.
+    mutating func drawDeadLetters(_ tree: RandomTree) {
+        var random = tree.generator
+        guard Int.random(in: 0..<4, using: &random) == 0, self.shareMembers == 0, !self.shape.inspects,
+            !self.shape.hasOnlyCloudTopics, !self.isMirrored, !self.rolls, !self.electsUncleanly,
+            self.storageOperator == nil, self.obstaclePause == nil, self.balancerPause == nil
+        else { return }
+        self.hasDeadLetters = true
+        self.addShareGroup(&random)
+        self.durationMin = max(self.durationMin, .seconds(10))
+        // A redrive stores its progress in transactions.
+        let properties = [
+            "transaction.state.log.num.partitions": 1, "transaction.state.log.min.isr": self.shape.minInsyncReplicas,
+            "transaction.state.log.replication.factor": min(3, self.shape.brokers.count),
+        ]
+        self.shape.properties.merge(properties.mapValues { "\($0)" }) { old, _ in old }
+    }
+
+    private mutating func addShareGroup(_ random: inout SeededRandom) {
         self.takeTime()
         self.shareMembers = Int.random(in: 1...4, using: &random)
         let replication = min(3, self.shape.brokers.count)

@@ -52,6 +52,8 @@ package struct SeedPlan: Sendable {
     package var hasQuotas = false
     /// The number of members in the share group.
     package var shareMembers = 0
+    /// Whether the share group has its own jobs and dead letters, instead of reading the topics of others.
+    package var hasDeadLetters = false
     package var hasSchemas = false
     /// Whether a second cluster mirrors this one.
     package var isMirrored = false
@@ -143,6 +145,7 @@ package struct SeedPlan: Sendable {
         self.drawFailover(RandomTree(seed: seed).branch("failover"))
         self.drawMirror(RandomTree(seed: seed).branch("mirror"))
         self.drawUncleanElections(RandomTree(seed: seed).branch("unclean"))
+        self.drawDeadLetters(RandomTree(seed: seed).branch("dead letters"))
         self.drawTogether(RandomTree(seed: seed).branch("together"))
     }
 

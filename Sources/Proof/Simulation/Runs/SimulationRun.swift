@@ -87,7 +87,9 @@ package final class SimulationRun {
         if let topic = scenario.compactedTopics.first {
             self.workloads.append(CompactionWorkload(self.context, topic: topic))
         }
-        if scenario.shareMembers > 0 {
+        if scenario.shareMembers > 0, scenario.hasDeadLetters {
+            self.workloads.append(DeadLetterWorkload(self.context, memberCount: scenario.shareMembers))
+        } else if scenario.shareMembers > 0 {
             self.workloads.append(
                 ShareWorkload(self.context, topics: scenario.sharedTopics, memberCount: scenario.shareMembers))
         }
@@ -154,20 +156,24 @@ package final class SimulationRun {
 
     /// Runs the simulation to its end.
     package func run() -> Outcome {
-        guard self.mirror != nil else { return self.run(playing: nil) }
+        self.run(hasTasks: self.mirror != nil || self.scenario.hasDeadLetters, playing: nil)
+    }
+
+    private func run(hasTasks: Bool, playing script: ((Scenario) -> Void)?) -> Outcome {
+        guard hasTasks else { return self.run(playing: script) }
         return CapturedTasks.with { [unowned self] job in
             self.jobs.append(job)
             self.world.schedule(outsideOfHosts: { [unowned self] in self.jobs.removeFirst()() }, after: .zero)
         } body: {
             // Tasks end by themselves once their processes have ended.
             defer { while !self.jobs.isEmpty { self.jobs.removeFirst()() } }
-            return self.run(playing: nil)
+            return self.run(playing: script)
         }
     }
 
     /// Runs the simulation with a script at the start of its faulty phase.
-    func run(script: (Scenario) -> Void) -> Outcome {
-        withoutActuallyEscaping(script) { self.run(playing: $0) }
+    func run(hasTasks: Bool, script: (Scenario) -> Void) -> Outcome {
+        withoutActuallyEscaping(script) { self.run(hasTasks: hasTasks, playing: $0) }
     }
 
     private func run(playing script: ((Scenario) -> Void)?) -> Outcome {

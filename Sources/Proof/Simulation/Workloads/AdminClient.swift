@@ -41,6 +41,15 @@ struct AdminClient {
         self.ask(request, completion) { $0.errorCode }
     }
 
+    func upgrade(_ feature: String, to level: Int16, _ completion: @escaping Completion) {
+        var update = UpdateFeaturesRequest.FeatureUpdateKey()
+        update.feature = feature
+        update.maxVersionLevel = level
+        var request = UpdateFeaturesRequest()
+        request.featureUpdates = [update]
+        self.ask(request, completion) { $0.errorCode }
+    }
+
     func grow(_ name: String, to count: Int32, _ completion: @escaping Completion) {
         var topic = CreatePartitionsRequest.CreatePartitionsTopic()
         topic.name = name

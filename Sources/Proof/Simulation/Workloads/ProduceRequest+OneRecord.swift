@@ -21,6 +21,11 @@ extension ProduceRequest {
         builder.append(
             timestamp: time, key: key.map { ByteSlice(Array($0.utf8)) },
             value: value.map { StoredRecord.withBytes(of: $0, filling: padding) { ByteSlice(copying: $0) } })
+        self.init(builder, to: partition)
+    }
+
+    /// A request with `acks=all` for the records of a builder.
+    init(_ builder: consuming RecordBatchBuilder, to partition: TopicPartition) {
         var entry = PartitionProduceData()
         entry.index = partition.partition
         do throws(RecordError) {

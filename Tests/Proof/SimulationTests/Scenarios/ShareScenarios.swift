@@ -27,4 +27,29 @@ struct ShareScenarios {
             #expect(queue.healthyGivenUpCount == 0)
         }
     }
+
+    @Test("Failed jobs wait for their letters through a refusing topic and a killed leader, and are sent back once")
+    func deadLetters() throws {
+        let shape = Self.shape.with("transaction.state.log.num.partitions", "1")
+            .with("group.share.record.lock.duration.ms", "1000").with("group.share.min.record.lock.duration.ms", "1000")
+        try Scenario.run(shape, times: isThorough ? 4 : 1, hasTasks: true) { s in
+            let queue = s.start { DeadLetterWorkload($0, memberCount: 2, isScripted: true) }
+            queue.obstacle = .tooSmall
+            queue.jobCountLeft = 25
+            try s.wait(until: "a job waits for its letter") { queue.hasStoredWait && queue.jobCountLeft == 0 }
+            let jobs = TopicPartition(topic: "jobs", partition: 0)
+            try s.strike(.kill(s.leader(of: jobs)))
+            try s.leader(of: jobs)
+            try s.pass(.seconds(2))
+            #expect(queue.deadCount == 0)
+
+            queue.obstacle = nil
+            try s.wait(until: "the dead jobs are sent back and finished") { queue.deadCount > 0 && queue.isQuiet }
+            // The next redrive finds letters that it must not send again.
+            let count = queue.deadCount
+            queue.jobCountLeft = 25
+            try s.wait(until: "more jobs are dead") { queue.deadCount > count && queue.jobCountLeft == 0 }
+            #expect(queue.blindSpots.isEmpty)
+        }
+    }
 }

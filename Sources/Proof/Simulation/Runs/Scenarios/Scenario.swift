@@ -44,11 +44,14 @@ package final class Scenario {
     ///
     /// - Parameter times: how often, each time with other latencies and other results of power losses. Use more than one
     ///   if the script cannot force the dangerous outcome.
-    package static func run(_ shape: ClusterShape, times: UInt64 = 1, _ script: (Scenario) throws -> Void) throws {
+    /// - Parameter hasTasks: whether a workload of the script starts tasks.
+    package static func run(
+        _ shape: ClusterShape, times: UInt64 = 1, hasTasks: Bool = false, _ script: (Scenario) throws -> Void
+    ) throws {
         for seed in 1...times {
             var lines: [Trace.Entry] = []
             var failure: (any Error)?
-            let outcome = SimulationRun(SeedPlan(scripted: shape, seed: seed)).run { scenario in
+            let outcome = SimulationRun(SeedPlan(scripted: shape, seed: seed)).run(hasTasks: hasTasks) { scenario in
                 scenario.context.world.trace.sink = {
                     if let text = $0.text, text != FaultInjector.watchLabel { lines.append($0) }
                 }

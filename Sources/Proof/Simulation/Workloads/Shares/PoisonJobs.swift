@@ -157,10 +157,17 @@ struct HeldJobs {
         }
     }
 
+    /// In a group with dead letters, a job that a worker has released may reach the limit among others. If that delivery
+    /// ends without an answer, the next one is alone.
+    private func mustBeAlone(_ job: Job) -> Bool {
+        let isReleased = self.group.jobs?.wasSent(.release, for: job.lock.offset, of: job.partition.partition) == true
+        let limit = self.group.deliveryCountMax
+        return isReleased ? job.lock.deliveryCount > limit : job.lock.deliveryCount == limit
+    }
+
     private func check(_ jobs: [Job], beside others: [Job]) {
         let count = jobs.count + others.count
-        guard count > 1, let last = jobs.first(where: { $0.lock.deliveryCount == self.group.deliveryCountMax })
-        else { return }
+        guard count > 1, let last = jobs.first(where: { self.mustBeAlone($0) }) else { return }
         self.group.context.watch.report(
             Violation(
                 .onlyPoison,

@@ -29,17 +29,23 @@ struct ShareLedger {
         var isHandled = false
         /// When the acknowledgement of a member that still had the lock was answered.
         var finished: (at: Instant, epoch: LeaderEpoch)?
+        /// The last delivery that its holder has released, and the earliest time for the next one.
+        var pause: (lock: Lock, end: Instant)?
     }
 
     static let lockDuration = Interval.seconds(1)
     /// A lock lasts this long also on a clock that runs at another speed.
     static let lockDurationMin = Interval(nanoseconds: Self.lockDuration.nanoseconds / 2)
+    /// The pauses of a released record grow up to this length.
+    static let pauseMax = Interval.milliseconds(500)
 
     private let name: String
+    private let backoff: Interval
     private var records: [Record: History] = [:]
 
-    init(_ name: String) {
+    init(_ name: String, backoff: Interval = .zero) {
         self.name = name
+        self.backoff = backoff
     }
 
     /// Whether a member has sent an acknowledgement that finishes a record.
@@ -54,6 +60,11 @@ struct ShareLedger {
         guard let epoch = lock.epoch, let history = self.records[lock.record] else { return }
         if let finished = history.finished, finished.at < lock.requestedAt, !isMovedBack(finished.epoch) {
             throw Violation(.keptAcknowledgements, "\(self.name) delivers \(lock.offset) after its acknowledgement")
+        }
+        if let pause = history.pause, pause.lock.epoch == epoch, lock.deliveryCount > pause.lock.deliveryCount,
+            lock.receivedAt < pause.end
+        {
+            throw Violation(.keptPause, "\(self.name) delivers \(lock.offset) before the end of its pause")
         }
         if history.locks.contains(where: { $0.epoch == epoch && $0.deliveryCount == lock.deliveryCount }) {
             throw Violation(
@@ -72,6 +83,13 @@ struct ShareLedger {
         guard let epoch = lock.epoch, let history = self.records[lock.record] else { return }
         if error == .noError, kind != .release, kind != .renew, epoch > history.finished?.epoch ?? LeaderEpoch.unknown {
             self.records[lock.record]?.finished = (now, epoch)
+        }
+        if error == .noError, kind == .release, now - lock.requestedAt < Self.lockDurationMin {
+            let doublings = min(max(Int(lock.deliveryCount) - 1, 0), 8)
+            let length: Int64 = min(self.backoff.milliseconds << doublings, Self.pauseMax.milliseconds)
+            // The clock of the leader may be fast.
+            let end: Instant = sentAt + Interval.milliseconds(length * 8 / 10)
+            self.records[lock.record]?.pause = (lock, end)
         }
         let heldUntil = min(sentAt, lock.requestedAt + Self.lockDurationMin)
         let rival = history.locks.first {

@@ -129,6 +129,8 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
     }
 
     private func chooseKind(for lock: ShareLedger.Lock) -> ShareAcknowledgement.Kind? {
+        // These jobs fail at each delivery.
+        if self.group.jobs != nil, !self.isWinding, lock.offset.rawValue % 7 == 3 { return .release }
         if self.isWinding || lock.deliveryCount == self.group.deliveryCountMax { return .accept }
         return switch Int.random(in: 0..<40, using: &self.random) {
         case 0 where !self.group.failsOnlyOfPoison: nil
@@ -143,6 +145,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
         // A request cannot acknowledge two deliveries of an offset.
         guard self.sent[delivery.partition]?.contains(where: { $0.lock.offset == lock.offset }) != true else { return }
         self.group.note(lock.record, of: delivery.partition) { $0.sent(kind, for: lock) }
+        self.group.jobs?.noteSent(kind, for: lock.offset, of: delivery.partition.partition)
         let isAlone = self.sent[delivery.partition]?.isEmpty ?? true
         self.sent[delivery.partition, default: []].append(
             Sent(lock: lock, delivery: delivery, sentAt: self.group.context.world.now, isAlone: isAlone))
@@ -161,7 +164,7 @@ final class ShareWorker: ShareConsumerHandler, @unchecked Sendable {
                     now: self.group.context.world.now)
             }
             if sent.isAlone, sent.lock.deliveryCount == self.group.deliveryCountMax,
-                error == .noError || error == .invalidRecordState,
+                [ErrorCode.noError, .invalidRecordState, .invalidRequest].contains(error),
                 sent.sentAt - sent.lock.requestedAt < ShareLedger.lockDurationMin
             {
                 self.group.poison.noteLastAttempt(sent.lock, of: partition, isAcceptedInTime: true)

@@ -17,18 +17,25 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     private let admin: SimulatedClient
     private let workers: [ShareWorker]
     private var random: SeededRandom
-    private var hasBegun = false
+    private(set) var hasBegun = false
     private var isWinding = false
 
     private static let resetKey = "share.auto.offset.reset"
 
     /// - Parameter forcesPoison: true makes poison the only cause of death; false lets the seed decide whether there is any.
-    package init(_ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int, forcesPoison: Bool = false) {
+    package convenience init(
+        _ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int, forcesPoison: Bool = false
+    ) {
+        self.init(context, topics: topics, memberCount: memberCount, forcesPoison: forcesPoison, jobs: nil)
+    }
+
+    /// - Parameter jobs: nil for a group without dead letters.
+    init(_ context: WorkloadContext, topics: [WorkloadTopic], memberCount: Int, forcesPoison: Bool, jobs: JobLedger?) {
         self.context = context
         self.random = context.random("shares")
         let group = SharingGroup(
             topics: topics, readsCommitted: Bool.random(using: &self.random), forcesPoison: forcesPoison,
-            context: context)
+            jobs: jobs, context: context)
         self.group = group
         self.admin = context.makeClient("share-configs")
         self.workers = (0..<memberCount).map {
@@ -37,12 +44,21 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     }
 
     package func begin() {
-        self.configure([
+        var changes = [
             SettingChange(.set, Self.resetKey, "earliest"),
             SettingChange(
                 .set, "share.isolation.level", self.group.readsCommitted ? "read_committed" : "read_uncommitted"),
             SettingChange(.set, "share.delivery.count.limit", "\(self.group.deliveryCountMax)"),
-        ])
+        ]
+        if let jobs = self.group.jobs {
+            changes += [
+                SettingChange(.set, DeadLetterConfigKey.topic, JobLedger.letterTopic),
+                SettingChange(.set, DeadLetterConfigKey.copiesRecord, "\(jobs.copiesRecords)"),
+                SettingChange(.set, "apus.share.retry.backoff.ms", "\(jobs.backoff.milliseconds)"),
+                SettingChange(.set, "apus.share.retry.backoff.max.ms", "\(ShareLedger.pauseMax.milliseconds)"),
+            ]
+        }
+        self.configure(changes)
         self.beginWhenConfigured()
     }
 

@@ -8,7 +8,7 @@ import Shares
 
 /// A share group with the ledgers of its partitions, shared by its members.
 final class SharingGroup {
-    let id = "queue"
+    let id = JobLedger.group
     let topics: [WorkloadTopic]
     let readsCommitted: Bool
     let hasPoison: Bool
@@ -16,6 +16,8 @@ final class SharingGroup {
     let failsOnlyOfPoison: Bool
     let deliveryCountMax: Int16
     let poison: PoisonJobs
+    /// Nil if the group has no dead letters.
+    let jobs: JobLedger?
     let context: WorkloadContext
     private var ledgers: [TopicPartition: ShareLedger] = [:]
     /// For each partition, all earlier records were handled. A further loss ends that.
@@ -28,7 +30,9 @@ final class SharingGroup {
     /// Members have moved to a new leader within this time.
     private static let handover = Interval.seconds(6)
 
-    init(topics: [WorkloadTopic], readsCommitted: Bool, forcesPoison: Bool, context: WorkloadContext) {
+    init(topics: [WorkloadTopic], readsCommitted: Bool, forcesPoison: Bool, jobs: JobLedger?, context: WorkloadContext)
+    {
+        self.jobs = jobs
         self.topics = topics
         self.readsCommitted = readsCommitted
         self.context = context
@@ -36,7 +40,8 @@ final class SharingGroup {
         var random = context.random("poison jobs")
         // A ceiling charges a whole batch for each last attempt, and the group would not finish in time.
         self.hasPoison = forcesPoison || Bool.random(using: &random) && !context.cluster.shape.hasCeilings
-        self.deliveryCountMax = self.hasPoison ? Int16.random(in: 2...5, using: &random) : 25
+        let limit: Int16 = self.hasPoison ? Int16.random(in: 2...5, using: &random) : 25
+        self.deliveryCountMax = jobs?.deliveryCountMax ?? limit
         self.poison = PoisonJobs(countMax: self.hasPoison ? 4 : 0, random: random)
         context.cluster.logReaders.append { [weak self] line in
             if let self { self.poison.read(line, now: self.context.world.now, isDisturbed: { self.isDisturbed }) }
@@ -101,8 +106,9 @@ final class SharingGroup {
         _ record: ShareLedger.Record, of partition: TopicPartition,
         _ change: (inout ShareLedger) throws(Violation) -> Void
     ) {
+        let backoff = self.jobs?.backoff ?? Interval.zero
         do throws(Violation) {
-            try change(&self.ledgers[partition, default: ShareLedger("\(partition)")])
+            try change(&self.ledgers[partition, default: ShareLedger("\(partition)", backoff: backoff)])
         } catch {
             if !self.hasLostState(of: partition), !self.isLost(record, of: partition) {
                 self.context.watch.report(error)

@@ -13,12 +13,7 @@ struct VoterRequests {
     let requests: RandomRequests
 
     func upgrade(_ admin: AdminClient) {
-        var update = UpdateFeaturesRequest.FeatureUpdateKey()
-        update.feature = "kraft.version"
-        update.maxVersionLevel = 1
-        var request = UpdateFeaturesRequest()
-        request.featureUpdates = [update]
-        admin.ask(request, self.requests.start("upgrading kraft.version")) { $0.errorCode }
+        admin.upgrade("kraft.version", to: 1, self.requests.start("upgrading kraft.version"))
     }
 
     func add(_ key: ReplicaKey, _ admin: AdminClient) {
