@@ -83,6 +83,7 @@ EXAMPLES = {operation: examples for operations, *examples in [
     ("commitOffsets proxyCommit proxySeek", WIDE | {"offsets": ..., "metadata": "a"}),
     ("proxyGetCommitted", WIDE),
     ("resetOffsets", WIDE | {"to": "latest", "topics": ..., "execute": True}),
+    ("redriveLetters", {"letters": "0:0"}),
     ("changeBalancer", {"mode": "off"}),
     ("changeFeatures", {"levels": {"group.version": 1}, "dry_run": True}),
     ("addVoter removeVoter", {"id": 2}),
@@ -109,7 +110,8 @@ EXAMPLES = {operation: examples for operations, *examples in [
 ] for operation in operations.split()}
 
 # The routes that need more nodes, or look up what the test's node lacks, with their status for a caller who has the right.
-OBSTACLES = dict.fromkeys(["addVoter", "removeVoter", "drainZone", "emptyLogDir", "decommissionBrokers", "unregisterBroker"], 400) \
+OBSTACLES = dict.fromkeys(["addVoter", "removeVoter", "drainZone", "emptyLogDir", "decommissionBrokers", "unregisterBroker",
+                           "redriveLetters"], 400) \
     | dict.fromkeys(["getClientMetrics", "getDecommission", "getKafkaReassignment", "getTransaction", "abortTransaction",
                      "getKafkaConsumer", "listKafkaConsumerAssignment", "getKafkaConsumerAssignment", "getVersionWithMetadata"], 404)
 

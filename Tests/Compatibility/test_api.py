@@ -367,7 +367,7 @@ COMMANDS = {
     "consume": "readRecords", "produce": "produceRecord", "usage": "getUsage", "top": "getOverview", "inspect": "listFindings", "report": "getReport",
     "features": {"describe": "listFeatures", "disable": "changeFeatures", "downgrade": "changeFeatures", "upgrade": "changeFeatures"},
     "groups": {"delete": "deleteGroup", "delete-offsets": "deleteOffsets", "describe": "describeGroup", "list": "listGroupSummaries",
-               "reset-offsets": "resetOffsets"},
+               "reset-offsets": "resetOffsets", "dead-letters": "listDeadLetters", "redrive": "redriveLetters"},
     "leaders": {"elect": "electLeaders", "losses": "listLosses"},
     "log-dirs": {"cordon": "cordonLogDir", "describe": "listLogDirs", "empty": "emptyLogDir", "move": "moveReplicas",
                  "uncordon": "uncordonLogDir"},

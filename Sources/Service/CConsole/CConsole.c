@@ -133,6 +133,9 @@ static const unsigned char pages_groups_kinds_js[] = {
 static const unsigned char pages_groups_lag_js[] = {
 #embed "../Console/Site/pages/groups/lag.js"
 };
+static const unsigned char pages_groups_letters_js[] = {
+#embed "../Console/Site/pages/groups/letters.js"
+};
 static const unsigned char pages_groups_list_js[] = {
 #embed "../Console/Site/pages/groups/list.js"
 };
@@ -331,6 +334,7 @@ static const apus_console_file files[] = {
     {"pages/groups/group.js", pages_groups_group_js, sizeof pages_groups_group_js},
     {"pages/groups/kinds.js", pages_groups_kinds_js, sizeof pages_groups_kinds_js},
     {"pages/groups/lag.js", pages_groups_lag_js, sizeof pages_groups_lag_js},
+    {"pages/groups/letters.js", pages_groups_letters_js, sizeof pages_groups_letters_js},
     {"pages/groups/list.js", pages_groups_list_js, sizeof pages_groups_list_js},
     {"pages/groups/progress.js", pages_groups_progress_js, sizeof pages_groups_progress_js},
     {"pages/mirrors/actions.js", pages_mirrors_actions_js, sizeof pages_mirrors_actions_js},

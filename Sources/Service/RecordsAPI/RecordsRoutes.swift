@@ -24,7 +24,8 @@ package struct RecordsRoutes {
             ProduceRoutes(schemas: self.schemas, pauses: pauses).all,
             [ReadRoute.route(threads: threads, schemas: self.schemas)], GroupRoutes(reports: self.reports).all,
             OffsetRoutes(reports: self.reports).all, [ClientsRoute.route(reports: self.reports)],
-            ClientMetricsRoutes(reports: self.reports).all, ProxyMetadataRoutes.all,
+            ClientMetricsRoutes(reports: self.reports).all, RedriveRoutes(threads: threads).all,
+            ProxyMetadataRoutes.all,
             ProxyProduceRoutes(schemas: self.schemas, pauses: pauses).all,
             ConsumerRoutes(instances: instances, threads: threads, schemas: self.schemas).all,
         ].flatMap(\.self)

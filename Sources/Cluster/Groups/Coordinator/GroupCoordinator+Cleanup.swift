@@ -84,7 +84,7 @@ extension GroupCoordinator {
     ) -> [GroupOffsets.Partition] {
         guard !entry.offsets.isEmpty else { return [] }
         var outdated: [GroupOffsets.Partition] = []
-        let expiry = round.expires ? entry.group.offsetExpiry : .never
+        let expiry = round.expires && !RedriveGroup.matches(entry.id.text) ? entry.group.offsetExpiry : .never
         // A tombstone deletes the pending offsets, too. If one of them is newer than the deletion of the topic, the old
         // committed offset stays until the transaction replaces it.
         let renewed = entry.offsets.pendingPartitions { topic, offset in

@@ -14,7 +14,12 @@ extension GroupReport {
         var lastGivenUp: Int64?
         /// For how many milliseconds newer records have waited for the one at the start offset.
         var stalledFor: Int64?
+        /// The counts of the route's `jobs`, by their names there.
+        var jobs: [String: Int64] = [:]
+        var letterProblem: String?
     }
+
+    private static let outcomes = ["accepted", "released", "rejected", "dead"]
 
     /// Adds what no Kafka API tells, from the JSON of the route `GET group`.
     package mutating func add(details: JSONValue) {
@@ -22,14 +27,39 @@ extension GroupReport {
         var deliveries: [TopicPartition: Delivery] = [:]
         for entry in details["offsets"]?.array ?? [] {
             guard let topic = entry.text("topic"), let index = entry.count("partition") else { continue }
+            var jobs: [String: Int64] = [:]
+            for name in Self.outcomes + ["delayed", "awaiting_letter"] {
+                if let count = entry["jobs"]?.text(name) { jobs[name] = Int64(count) }
+            }
             deliveries[TopicPartition(topic: topic, partition: PartitionIndex(Int32(clamping: index)))] = Delivery(
                 inFlight: entry.text("in_flight").flatMap { Int64($0) },
                 redelivered: entry.text("redelivered").flatMap { Int64($0) },
                 givenUp: entry.text("given_up").flatMap { Int64($0) },
                 lastGivenUp: entry.text("last_given_up").flatMap { Int64($0) },
-                stalledFor: entry["stalled_seconds"]?.number.flatMap { Int64(exactly: ($0 * 1000).rounded()) })
+                stalledFor: entry["stalled_seconds"]?.number.flatMap { Int64(exactly: ($0 * 1000).rounded()) },
+                jobs: jobs, letterProblem: entry["jobs"]?.text("letter_problem"))
         }
         for index in self.rows.indices { self.rows[index].delivery = deliveries[self.rows[index].partition] }
+    }
+
+    /// The line with the outcomes of a share group's jobs; empty if the brokers do not tell them.
+    var jobsText: String {
+        let parts = Self.outcomes.compactMap { name -> String? in
+            let counts: [Int64] = self.rows.compactMap { $0.delivery?.jobs[name] }
+            let sum: Int64 = counts.reduce(0) { $0.addingClamped($1) }
+            return counts.isEmpty ? nil : "\(name) \(sum)"
+        }
+        return parts.isEmpty ? "" : "Jobs \(parts.joined(separator: ", "))\n"
+    }
+
+    static func json(jobsOf delivery: Delivery?) -> JSONValue {
+        guard let delivery, !delivery.jobs.isEmpty else { return .null }
+        func count(_ name: String) -> JSONValue { AdminOutput.json(count: delivery.jobs[name]) }
+        return .object([
+            "accepted": count("accepted"), "released": count("released"), "rejected": count("rejected"),
+            "dead": count("dead"), "delayed": count("delayed"), "awaitingLetter": count("awaiting_letter"),
+            "letterProblem": AdminOutput.json(text: delivery.letterProblem),
+        ])
     }
 
     /// The line that says why a streams group has no tasks; empty if it has them.

@@ -49,7 +49,7 @@ extension GroupReport {
             table.add(cells + reading + [self.note(row)])
         }
         if !self.rows.isEmpty { text += table.text }
-        return text + self.total + self.topologyText
+        return text + self.total + self.jobsText + self.topologyText
     }
 
     private var total: String {
@@ -73,6 +73,11 @@ extension GroupReport {
         if let time = row.delivery?.stalledFor { notes.append("at the limit of locks for \(Self.duration(time))") }
         if let count = row.delivery?.givenUp, let last = row.delivery?.lastGivenUp {
             notes.append("\(count) given up (the last at offset \(last))")
+        }
+        if let count = row.delivery?.jobs["delayed"], count > 0 { notes.append("\(count) awaiting a retry") }
+        if let count = row.delivery?.jobs["awaiting_letter"], count > 0 {
+            let cause: String = row.delivery?.letterProblem.map { " (\($0))" } ?? ""
+            notes.append("\(count) awaiting a dead letter\(cause)")
         }
         if row.lag == 0 {
             let time = row.idleSince.flatMap { PartitionLag.age(of: $0, now: self.now) }
@@ -115,7 +120,7 @@ extension GroupReport {
                 "member": AdminOutput.json(text: self.group.kind == .share ? nil : row.owner?.id),
                 "inFlight": Self.number(row.delivery?.inFlight), "redelivered": Self.number(row.delivery?.redelivered),
                 "givenUp": Self.number(row.delivery?.givenUp), "lastGivenUp": Self.number(row.delivery?.lastGivenUp),
-                "stalledSeconds": Self.seconds(row.delivery?.stalledFor),
+                "stalledSeconds": Self.seconds(row.delivery?.stalledFor), "jobs": Self.json(jobsOf: row.delivery),
             ])
         }
         let members = self.group.members.map { member in

@@ -19,10 +19,12 @@ enum GroupsCommand {
                 Command(OffsetReset.declaration) { try OffsetReset.run($0, $1) },
                 Command(self.deleteOffsetsDeclaration) { try self.deleteOffsets($0, $1) },
                 Command(self.deleteDeclaration) { try self.delete($0, $1) },
+                Command(DeadLetterCommands.listDeclaration) { try DeadLetterCommands.list($0, $1) },
+                Command(DeadLetterCommands.redriveDeclaration) { try DeadLetterCommands.redrive($0, $1) },
             ])
     }
 
-    private static let groupOption = OptionDeclaration(
+    static let groupOption = OptionDeclaration(
         "--group", short: "-g", value: "NAME", required: true, "The group id.")
 
     /// The options that `selectedGroups` reads.

@@ -103,7 +103,7 @@ interface Change<Result, Preview> {
   /** Several requests are sent in order, until one fails. The result is that of the last. */
   call(values: Values, preview?: Preview): Call | Call[];
   /** Returns the message of success. It throws an `ApiError` if the result reports a failure. */
-  done(result: Result, values: Values): string;
+  done(result: Result, values: Values): string | Promise<string>;
 }
 
 interface Series {

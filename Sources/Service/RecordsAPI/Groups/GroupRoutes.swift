@@ -200,6 +200,18 @@ extension GroupRoutes {
         o.field("changelogs", .string.list) { $0.changelogs }
     }
 
+    private static let jobs = Output<QueueDelivery>.object("QueueJobs") { o in
+        o.field("accepted", .int64) { $0.jobs?.acceptedCount ?? 0 }
+        o.field("released", .int64, "Includes expired locks and ended sessions.") { $0.jobs?.releasedCount ?? 0 }
+        o.field("rejected", .int64) { $0.jobs?.rejectedCount ?? 0 }
+        o.field("dead", .int64, "The dead letters that were written.") { $0.jobs?.deadCount ?? 0 }
+        o.field("delayed", .int64, "The jobs that wait for a retry now.") { $0.jobs?.delayedCount ?? 0 }
+        o.field("awaiting_letter", .int64, "The jobs that wait for their dead letter now.") {
+            $0.jobs?.awaitingLetterCount ?? 0
+        }
+        o.field("letter_problem", .string.orNull, "Why the letters cannot be written.") { $0.jobs?.letterProblem }
+    }
+
     private static let position = Output<Position>.object("GroupOffset") { o in
         o.include(.groupPartition) { $0.partition }
         o.field("committed", .offset.orNull, "For a share group, its start offset.") { $0.committed }
@@ -231,6 +243,7 @@ extension GroupRoutes {
         {
             $0.delivery?.stalledFor.map { Double($0) / 1000 }
         }
+        o.field("jobs", Self.jobs.orNull, "Of a share group, since the brokers started.") { $0.delivery }
         o.field("problem", .string.orNull, "Why the state of a share group is unknown here.") { $0.problem }
     }
 

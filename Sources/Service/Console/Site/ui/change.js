@@ -101,7 +101,7 @@ export function change(spec) {
     update();
     try {
       if (!await prepare(values)) return;
-      toast(spec.done(await sendAll(nextCalls(values)), values));
+      toast(await spec.done(await sendAll(nextCalls(values)), values));
       dialog.close();
       refresh();
     } catch (error) {

@@ -27,8 +27,9 @@ import { addRule, checkRules, ruleColumns } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
 import { findingList } from "../findings.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
-import { deliveryColumns, notReady, stalledPartitions, taskColumns, topology, unknownState } from "./kinds.js";
+import { deliveryColumns, jobs, notReady, stalledPartitions, taskColumns, topology, unknownState } from "./kinds.js";
 import { lagColumns } from "./lag.js";
+import { lettersTab } from "./letters.js";
 import { groupState } from "./list.js";
 import { lagCharts, observe, stuckPartitions } from "./progress.js";
 
@@ -113,12 +114,13 @@ function content(view, group, allows) {
   ];
   /** @type {Parameters<typeof tabs>[3]} */
   const sections = [
-    ["offsets", "Offsets", () => [lagCharts(), offsets(view, group)]],
+    ["offsets", "Offsets", () => [jobs(group), lagCharts(), offsets(view, group)]],
     ["members", "Members", () => members(view, group)],
     ["topology", "Topology", () => topology(view, group)],
     ["rebalances", "Rebalances", () => rebalances(view, group)],
     ["configs", "Configs", () => null],
   ];
+  if (group.type === "share") sections.push(["letters", "Dead letters", () => null]);
   const text = ["share", "streams"].includes(group.type) && `${words(group.type)} group`;
   return [
     heading(name(id), { parent: ["groups", "Groups"], text, actions }),
@@ -175,6 +177,8 @@ export function groupPage(view) {
       "div.stack",
       view.get("tab") === "configs"
         ? configsTab(view, { type: "group", name: id })
+        : view.get("tab") === "letters"
+        ? lettersTab(view, id)
         : live(view, () => loadAlerts(id), alertsCard, { isOptional: true }),
     ),
   ];

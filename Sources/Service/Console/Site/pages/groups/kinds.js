@@ -1,11 +1,11 @@
 // What only share groups and streams groups show.
 
 import { h } from "../../core/dom.js";
-import { count, duration, MISSING } from "../../core/format.js";
+import { count, duration, MISSING, words } from "../../core/format.js";
 import { href } from "../../core/router.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable } from "../../ui/table.js";
-import { mono, muted, name, notice, topicLink } from "../../ui/widgets.js";
+import { mono, muted, name, notice, stats, topicLink } from "../../ui/widgets.js";
 
 /** A busy queue is at its limit of locks for shorter times. */
 const STALLED_SECONDS = 30;
@@ -26,6 +26,15 @@ export const deliveryColumns = [
         : h("a", { href: href("topic", { name: topic, partitions: partition, from: "offset", at }) }, count(given_up)),
   },
 ];
+
+/** @param {API.GroupDetails} group */
+export const jobs = ({ offsets }) =>
+  offsets.some((row) => row.jobs) &&
+  stats(/** @type {const} */ (["accepted", "released", "rejected", "dead", "delayed"]).map((kind) => ({
+    label: `${words(kind)} jobs`,
+    value: count(offsets.reduce((sum, row) => sum + Number(row.jobs?.[kind] ?? 0), 0)),
+    note: kind === "dead" && offsets.map((row) => row.jobs?.letter_problem).find(Boolean),
+  })));
 
 /** Names the partitions of a share group in which new records wait for an old one. @param {API.GroupDetails} group */
 export function stalledPartitions({ offsets }) {

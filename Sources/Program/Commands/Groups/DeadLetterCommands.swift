@@ -1,0 +1,116 @@
+import ApusCore
+import CommandLineArguments
+import KafkaAdmin
+import ManagementAPI
+import RecordsAPI
+
+/// `apus groups dead-letters` and `apus groups redrive`.
+enum DeadLetterCommands {
+    static let listDeclaration = CommandDeclaration(
+        "dead-letters", "List the dead letters of a share group that were not sent back.",
+        options: [
+            GroupsCommand.groupOption,
+            OptionDeclaration("--limit", value: "COUNT", "The most letters to show; default: 1000."),
+        ] + AdminOutput.options)
+
+    static let redriveDeclaration = CommandDeclaration(
+        "redrive", "Send dead letters of a share group back to their topics.",
+        discussion: """
+            Each job is appended to its partition again, so all groups that read the topic get it. After an \
+            interruption, run the same command again. Exits with 3 if only some of the letters were sent.
+            """,
+        options: [
+            GroupsCommand.groupOption,
+            OptionDeclaration("--letter", value: "PARTITION:OFFSET", repeated: true, "A letter of the list."),
+            OptionDeclaration.flag("--all", "All letters of the list."),
+            OptionDeclaration.flag("--trust-letters", "Also send jobs that their topic does not confirm."),
+            OptionDeclaration.flag("--discard", "Remove the letters from the list without sending them."),
+        ] + AdminOutput.options,
+        exclusive: [["--letter", "--all"], ["--trust-letters", "--discard"]])
+
+    static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let group = parsed.required("--group")
+        let limit: Int = try parsed.integer("--limit", least: 1, most: 100_000) ?? 1000
+        let page = try ClientSession.administer(parsed) { admin -> DeadLetterPage in
+            let queue = DeadLetterQueue(group: group, admin: admin)
+            return try await self.explained { () async throws -> DeadLetterPage in
+                var page = try await queue.list(from: nil, limit: limit)
+                while let cursor = page.next, page.letters.count < limit {
+                    let further = try await queue.list(from: cursor, limit: limit - page.letters.count)
+                    page.letters += further.letters
+                    page.next = further.next
+                }
+                return page
+            }
+        }
+        APIView(page, as: DeadLetterPage.output).print(or: self.text(of: page), parsed, terminal)
+        if page.next != nil { terminal.complain("More letters may follow; raise --limit to see them.") }
+        return 0
+    }
+
+    static func redrive(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let group = parsed.required("--group")
+        let order = try self.order(parsed)
+        let result = try ClientSession.administer(parsed) { admin -> RedriveResult in
+            try await self.explained { () async throws -> RedriveResult in
+                var step = order
+                var total = RedriveResult()
+                repeat {
+                    total.add(try await DeadLetterQueue(group: group, admin: admin).redrive(step))
+                    step.cursor = total.next
+                } while step.cursor != nil
+                return total
+            }
+        }
+        var text = "\(order.discards ? "Discarded" : "Sent back") \(AdminOutput.counted(result.doneCount, "letter"))."
+        if result.skippedCount > 0 { text += " Not in the list: \(result.skippedCount)." }
+        if result.failedCount > 0 { text += " Failed: \(result.failedCount)." }
+        APIView(result, as: RedriveResult.output).print(or: text + "\n", parsed, terminal)
+        for failure in result.failures { terminal.complain("letter \(failure.id): \(failure.reason)") }
+        guard result.failedCount > 0 else { return 0 }
+        return result.doneCount > 0 ? AdminOutput.partialStatus : 1
+    }
+
+    private static func order(_ parsed: ParsedCommand) throws -> RedriveOrder {
+        var order = RedriveOrder()
+        order.trustsLetters = parsed.has("--trust-letters")
+        order.discards = parsed.has("--discard")
+        guard !parsed.has("--all") else { return order }
+        let texts = parsed.values("--letter")
+        guard (1...RedriveOrder.lettersMax).contains(texts.count) else {
+            throw parsed.misuse("give --all, or --letter up to \(RedriveOrder.lettersMax) times")
+        }
+        order.letters = try texts.map { text throws -> LetterID in
+            guard let id = LetterID(text: text) else {
+                throw parsed.misuse("--letter needs PARTITION:OFFSET, such as 0:17, and not '\(text.excerpt)'")
+            }
+            return id
+        }
+        return order
+    }
+
+    private static func explained<Value>(_ work: () async throws -> Value) async throws -> Value {
+        do {
+            return try await work()
+        } catch let error as APIError {
+            throw CommandFailure(error.message)
+        }
+    }
+
+    private static func text(of page: DeadLetterPage) -> String {
+        guard page.topic != nil else { return "The group has no dead-letter topic.\n" }
+        guard !page.letters.isEmpty else { return "The group has no dead letters.\n" }
+        var table = TextTable([
+            .init("Letter"), .init("Time"), .init("Topic"), .init("Partition", .right), .init("Offset", .right),
+            .init("Deliveries", .right), .init("Cause"),
+        ])
+        for letter in page.letters {
+            let note = letter.isInterrupted ? " (redrive not finished)" : ""
+            table.add([
+                "\(letter.id)", UTCTime(letter.time).wholeSeconds, letter.source.topic, "\(letter.source.partition)",
+                "\(letter.sourceOffset)", letter.deliveryCount?.description ?? "-", letter.cause + note,
+            ])
+        }
+        return table.text
+    }
+}

@@ -1,0 +1,76 @@
+// The dead letters of a share group.
+
+import { ApiError, get, send } from "../../core/api.js";
+import { h } from "../../core/dom.js";
+import { dateTime, plural } from "../../core/format.js";
+import { rightsOn } from "../../core/rights.js";
+import { href, refresh } from "../../core/router.js";
+import { change } from "../../ui/change.js";
+import { live } from "../../ui/live.js";
+import { table } from "../../ui/table.js";
+import { button, card } from "../../ui/widgets.js";
+
+/** @param {string} id @param {string[]} [letters] */
+function redrive(id, letters) {
+  /** @param {Values} values @param {string} [cursor] @returns {Call} */
+  const call = ({ trust, discard }, cursor) => ({
+    method: "POST",
+    path: "group/redrive",
+    query: { id },
+    body: { letters, all: !letters, trust_letters: !!trust, discard: !!discard, cursor },
+  });
+  change({
+    title: `Send back ${letters ?? "all letters"}`,
+    text: "Each job is appended to its topic again, so all groups that read the topic get it.",
+    fields: [
+      { name: "trust", label: "Trust letters that their topic does not confirm", type: "checkbox" },
+      { name: "discard", label: "Discard instead of sending", type: "checkbox" },
+    ],
+    submit: "Confirm",
+    call: (values) => call(values),
+    async done(/** @type {API.RedriveResult} */ step, values) {
+      let { done, failed, failures: [first] } = step;
+      while (step.cursor) {
+        step = await send(call(values, step.cursor));
+        done += step.done;
+        failed += step.failed;
+        first ??= step.failures[0];
+      }
+      const text = `${values.discard ? "Discarded" : "Sent back"} ${plural(done, "letter")}.`;
+      if (!first) return text;
+      refresh();
+      throw new ApiError(409, `${text} ${failed} failed. ${first.id}: ${first.reason}`);
+    },
+  });
+}
+
+/** @param {string} name @param {number} partitions @param {string} at */
+const record = (name, partitions, at) =>
+  h("a", { href: href("topic", { name, partitions, from: "offset", at }) }, `${name} ${partitions}:${at}`);
+
+/** @param {View} view @param {string} id */
+export function lettersTab(view, id) {
+  const load = () =>
+    Promise.all([
+      get("group/dead-letters", { id, cursor: view.get("cursor") || null }),
+      rightsOn("GROUP", `${id}.apus-redrive`),
+    ]);
+  return live(view, load, ([{ topic, data, cursor }, allows]) => {
+    if (!topic) return card("No dead-letter topic", "Set errors.deadletterqueue.topic.name in the configs.");
+    return card(
+      plural(data.length, "letter"),
+      [
+        cursor && button("Next page", () => view.set({ cursor })),
+        allows("READ") && button("Send all back", () => redrive(id)),
+      ],
+      table("Dead letters", data, [
+        { title: "Letter", cell: (row) => record(topic, row.partition, row.offset) },
+        { title: "Time", minor: true, cell: (row) => dateTime(row.time) },
+        { title: "Job", cell: (row) => record(row.source_topic, row.source_partition, row.source_offset) },
+        { title: "Cause", kind: "text", cell: (row) => [row.cause, row.interrupted && " (redrive not finished)"] },
+        allows("READ") &&
+        { title: "Actions", kind: "actions", cell: (row) => button("Send back", () => redrive(id, [row.id])) },
+      ]),
+    );
+  }, { seconds: 10 });
+}

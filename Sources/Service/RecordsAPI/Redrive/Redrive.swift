@@ -1,0 +1,287 @@
+import ApusCore
+import ClusterMetadata
+import KafkaAdmin
+import KafkaClient
+import KafkaRecords
+import ManagementAPI
+
+/// Which letters to send back.
+package struct RedriveOrder: Sendable {
+    /// At most `lettersMax`; nil for all.
+    package var letters: [LetterID]?
+    /// Continues an order for all letters.
+    package var cursor: LetterCursor?
+    /// Also sends jobs that the source topic does not confirm.
+    package var trustsLetters = false
+    /// Removes the letters from the list without sending their jobs.
+    package var discards = false
+
+    /// The letters of one window. Their offsets must fit into the 4 KiB of an offset's metadata.
+    package static let lettersMax = 200
+
+    package init() {}
+}
+
+/// What a redrive has done.
+package struct RedriveResult: Sendable {
+    /// The letters that were sent back or discarded.
+    package fileprivate(set) var doneCount = 0
+    /// The chosen ids that were not in the list.
+    package fileprivate(set) var skippedCount = 0
+    /// The letters that stay in the list.
+    package private(set) var failedCount = 0
+    /// The first `RedriveOrder.lettersMax` of those.
+    package private(set) var failures: [(id: LetterID, reason: String)] = []
+    /// Nil if the order is complete.
+    package fileprivate(set) var next: LetterCursor?
+
+    package init() {}
+
+    /// Adds the result of the call that has continued at `next`.
+    package mutating func add(_ later: RedriveResult) {
+        self.doneCount += later.doneCount
+        self.skippedCount += later.skippedCount
+        self.failedCount += later.failedCount
+        self.failures.append(contentsOf: later.failures.prefix(RedriveOrder.lettersMax - self.failures.count))
+        self.next = later.next
+    }
+
+    fileprivate mutating func fail(_ letters: [ListedLetter], _ reason: String) {
+        self.failedCount += letters.count
+        for letter in letters.prefix(RedriveOrder.lettersMax - self.failures.count) {
+            self.failures.append((id: letter.id, reason: reason))
+        }
+    }
+}
+
+extension DeadLetterQueue {
+    /// Appends the jobs of letters to their partitions again. It first finishes an interrupted redrive.
+    ///
+    /// - Throws: `ClientError` or `APIError`. Some letters may have been sent, and another call does not repeat them.
+    package func redrive(_ order: RedriveOrder) async throws -> RedriveResult {
+        precondition((order.letters?.count ?? 0) <= RedriveOrder.lettersMax)
+        guard let topic = try await self.topic() else {
+            throw APIError.invalid(
+                "group '\(self.group.excerpt)' has no dead-letter topic; set its config \(DeadLetterConfigKey.topic)")
+        }
+        let sources = try await self.client.admin.shareOffsets(of: self.group, mayBePartial: true)
+        let identity = try await self.client.takeOver()
+        var redrive = Redrive(queue: self, order: order, sources: Set(sources.keys), identity: identity)
+        var logs = try await self.logs(of: topic)
+        for index in logs.indices { try await redrive.finishAttempt(in: &logs[index]) }
+        if let letters = order.letters {
+            try await redrive.settle(chosen: Set(letters), in: logs)
+        } else {
+            try await redrive.settleAll(in: logs)
+        }
+        return redrive.result
+    }
+}
+
+/// One call of `redrive`. Each batch takes three steps:
+///
+/// 1. Commit an attempt, which names the letters and a new producer epoch. This fails if another redrive has taken over.
+/// 2. Append the jobs with that epoch. Any later redrive may repeat this step, and the leader stores the batch once.
+/// 3. Commit the letters as settled, alone or together with the next attempt.
+private struct Redrive {
+    typealias Log = DeadLetterQueue.Log
+    typealias Entry = (letter: ListedLetter, job: QueueJob)
+
+    let queue: DeadLetterQueue
+    let order: RedriveOrder
+    /// The partitions that the group reads. A forged letter cannot direct a job to any other.
+    let sources: Set<TopicPartition>
+    var identity: RedriveClient.Identity
+    var result = RedriveResult()
+    /// The letters that `finishAttempt` has counted.
+    var resumed: Set<LetterID> = []
+
+    /// A batch ends with the job that brings it to this size.
+    private static let batchBytesMax = 512 << 10
+    /// Chosen letters may split the progress into this many ranges. That leaves room for a redrive of all letters.
+    private static let rangesMax = 400
+
+    mutating func settleAll(in logs: [Log]) async throws {
+        let deadline: Instant = self.queue.now + DeadLetterQueue.callTimeMax
+        for var log in logs {
+            let range = log.range(from: self.order.cursor)
+            var wanted = log.progress.settled.gaps(in: range)
+            while let start = wanted.ranges.first?.lowerBound {
+                guard self.queue.now < deadline else {
+                    self.result.next = LetterCursor(partition: log.partition.partition, rest: start..<range.upperBound)
+                    return
+                }
+                let window = try await self.read(wanted, in: log, until: deadline)
+                // Later lists skip the records of other groups, and the ranges around those records join.
+                let others = OffsetRanges(window.letters.map { $0.id.range }).gaps(in: start..<window.end)
+                for other in others.ranges { log.progress.settled.insert(other) }
+                try await self.settle(window.letters, in: &log)
+                wanted = log.progress.settled.gaps(in: window.end..<range.upperBound)
+            }
+        }
+    }
+
+    mutating func settle(chosen: Set<LetterID>, in logs: [Log]) async throws {
+        var missing = chosen.subtracting(self.resumed)
+        for var log in logs {
+            let before = log
+            var left: [LetterID] = Array(chosen).filter {
+                $0.partition == before.partition.partition && before.bounds.contains($0.offset)
+                    && !before.progress.settled.contains($0.offset)
+            }
+            var after = before.progress.settled
+            for id in left { after.insert(id.range) }
+            guard after.ranges.count <= max(Self.rangesMax, before.progress.settled.ranges.count) else {
+                throw RedriveClient.tooManyGaps
+            }
+            while !left.isEmpty {
+                let window = try await self.read(OffsetRanges(left.map { $0.range }), in: log, until: .distantFuture)
+                try await self.settle(window.letters, in: &log)
+                missing.subtract(window.letters.map { $0.id })
+                left.removeAll { $0.offset < window.end }
+            }
+        }
+        self.result.skippedCount = missing.count
+    }
+
+    /// Repeats the batch of an interrupted redrive. If that is impossible, it drops the attempt and throws.
+    mutating func finishAttempt(in log: inout Log) async throws {
+        guard let attempt = log.progress.attempt else { return }
+        let letters = try await self.sendAgain(attempt, in: log)
+        for letter in letters { log.progress.settled.insert(letter.id.range) }
+        log.progress.attempt = nil
+        try await self.commit(log)
+        guard !letters.isEmpty else {
+            let first: Offset = attempt.letters.ranges.first?.lowerBound ?? 0
+            throw APIError.conflict(
+                "cannot tell whether an interrupted redrive has sent letters from offset \(first) to before "
+                    + "\(attempt.letters.end) of \(log.partition); they stay listed, so send them again or discard them"
+            )
+        }
+        guard !self.order.discards else { return }
+        self.result.doneCount += letters.count
+        self.resumed.formUnion(letters.map { $0.id })
+    }
+
+    /// - Returns: the letters of the attempt if their batch is stored now, and otherwise none.
+    private mutating func sendAgain(_ attempt: RedriveProgress.Attempt, in log: Log) async throws -> [ListedLetter] {
+        let now = self.queue.client.admin.cluster.wallTime
+        guard attempt.isRepeatable(by: self.identity.id, epoch: self.identity.epoch, at: now),
+            attempt.letters.end <= log.bounds.upperBound
+        else { return [] }
+        let letters = try await self.read(attempt.letters, in: log, until: .distantFuture).letters
+        guard let source = letters.first?.source, self.sources.contains(source) else { return [] }
+        var left = Self.letters(of: source, among: letters)
+        do {
+            let entries = try await self.takeBatch(from: &left)
+            guard OffsetRanges(entries.map { $0.letter.id.range }) == attempt.letters else { return [] }
+            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
+            return letters
+        } catch {
+            // A caller with more rights can still finish the attempt.
+            guard let code = Self.refusal(error), code != .topicAuthorizationFailed else { throw error }
+            return []
+        }
+    }
+
+    private mutating func settle(_ letters: [ListedLetter], in log: inout Log) async throws {
+        for source in Set(letters.map { $0.source }).sorted() {
+            var left = Self.letters(of: source, among: letters)
+            if self.order.discards {
+                self.noteDone(left, in: &log)
+            } else if self.sources.contains(source) {
+                while !left.isEmpty {
+                    let entries = try await self.takeBatch(from: &left)
+                    try await self.send(entries, in: &log)
+                }
+            } else {
+                self.result.fail(left, "the group does not read \(source), or you may not describe that topic")
+            }
+        }
+        try await self.commit(log)
+    }
+
+    /// Removes the first letters, and returns their jobs. The letters have one source, and are sorted by its offsets.
+    private mutating func takeBatch(from letters: inout [ListedLetter]) async throws -> [Entry] {
+        typealias Originals = (jobs: [Offset: QueueJob], size: Int)
+        let wanted = Set(letters.map { $0.sourceOffset })
+        let take: @Sendable (inout Originals, Record, CompressionCodec) -> Bool = { found, record, codec in
+            if wanted.contains(record.offset), let job = QueueJob(record, codec: codec, isLetter: false) {
+                found.jobs[record.offset] = job
+                found.size += job.size
+            }
+            return found.size < Redrive.batchBytesMax
+        }
+        var found: Originals = (jobs: [:], size: 0)
+        var entries: [Entry] = []
+        while found.size < Self.batchBytesMax, let first = letters.first, let last = letters.last {
+            let range: Range<Offset> = first.sourceOffset..<(last.sourceOffset + 1)
+            let scan = try await self.queue.client.scan(first.source, range, into: found, take: take)
+            found = scan.state
+            var end: Offset = first.sourceOffset + 1
+            if case .reached(let offset) = scan.end { end = offset }
+            while let letter = letters.first, letter.sourceOffset < end {
+                letters.removeFirst()
+                switch letter.choose(original: found.jobs[letter.sourceOffset], isTrusted: self.order.trustsLetters) {
+                case .send(let job): entries.append((letter: letter, job: job))
+                case .refuse(let reason): self.result.fail([letter], reason)
+                }
+            }
+        }
+        return entries
+    }
+
+    private mutating func send(_ entries: [Entry], in log: inout Log) async throws {
+        let letters: [ListedLetter] = entries.map { $0.letter }
+        guard let source = letters.first?.source else { return }
+        precondition(log.progress.attempt == nil, "a new attempt would hide an open one")
+        let attempt = RedriveProgress.Attempt(
+            producer: self.identity.id, epoch: self.identity.epoch, time: self.queue.client.admin.cluster.wallTime,
+            letters: OffsetRanges(letters.map { $0.id.range }))
+        log.progress.attempt = attempt
+        try await self.commit(log)
+        log.progress.attempt = nil
+        do {
+            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
+            self.noteDone(letters, in: &log)
+        } catch {
+            guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
+            let causedByOneJob: [ErrorCode] = [.messageTooLarge, .recordListTooLarge, .invalidRecord, .corruptMessage]
+            guard entries.count > 1, causedByOneJob.contains(code) else { return self.result.fail(letters, "\(error)") }
+            try await self.send(Array(entries.prefix(entries.count / 2)), in: &log)
+            try await self.send(Array(entries.dropFirst(entries.count / 2)), in: &log)
+        }
+    }
+
+    private mutating func noteDone(_ letters: [ListedLetter], in log: inout Log) {
+        for letter in letters { log.progress.settled.insert(letter.id.range) }
+        self.result.doneCount += letters.count
+    }
+
+    private mutating func commit(_ log: Log) async throws {
+        self.identity = try await self.queue.client.commit(log.progress, of: log.partition, as: self.identity)
+    }
+
+    private func read(_ wanted: OffsetRanges, in log: Log, until deadline: Instant) async throws
+        -> DeadLetterQueue.Window
+    {
+        try await self.queue.read(
+            wanted, of: log.partition, limit: RedriveOrder.lettersMax, loadsCopies: true, until: deadline)
+    }
+
+    private static func letters(of source: TopicPartition, among letters: [ListedLetter]) -> [ListedLetter] {
+        letters.filter { $0.source == source }.sorted { $0.sourceOffset < $1.sourceOffset }
+    }
+
+    /// A change of leader can give a job two letters. They yield one record.
+    private static func jobs(of entries: [Entry]) -> [QueueJob] {
+        var seen: [Offset: Set<QueueJob>] = [:]
+        return entries.filter { seen[$0.letter.sourceOffset, default: []].insert($0.job).inserted }.map { $0.job }
+    }
+
+    /// The code of a broker's permanent refusal.
+    private static func refusal(_ error: any Error) -> ErrorCode? {
+        guard let failure = error as? ClientError, case .refused(let code) = failure.code else { return nil }
+        return RedriveClient.isTemporary(code) ? nil : code
+    }
+}

@@ -1,0 +1,268 @@
+import ApusCore
+import KafkaAdmin
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import ManagementAPI
+
+/// The Kafka requests of a redrive. Each is idempotent, and is repeated while its leader or coordinator moves.
+struct RedriveClient: Sendable {
+    let admin: Admin
+    /// The group and the transactional id under which the progress is stored.
+    let progressID: String
+    /// Where a broker decompresses and compresses. A command has none.
+    var pool: (threads: SearchThreads, account: Account)?
+
+    /// The holder of the transactional id. Each commit raises the epoch.
+    struct Identity: Sendable {
+        var id: ProducerID
+        var epoch: ProducerEpoch
+    }
+
+    /// How far a scan has come.
+    enum ScanEnd: Sendable {
+        case reached(Offset)
+        /// The log has no committed record at the first offset or after it.
+        case beyondLog
+        case unreadableBatch
+    }
+
+    private enum Recipient {
+        case leader(TopicPartition)
+        case groupCoordinator, transactionCoordinator
+    }
+
+    /// After this time without a response, the broker is looked up again. An interrupted commit is aborted as soon.
+    private static let attemptTimeout = Interval.seconds(10)
+    private static let fetchBytes: Int32 = 1 << 20
+    /// The latest version of Fetch and of Produce with topic names.
+    private static let newestByName: Int16 = 12
+
+    /// Whether a request with this error is worth repeating.
+    static func isTemporary(_ code: ErrorCode) -> Bool { code.isRetriable && code != .corruptMessage }
+
+    // MARK: Progress
+
+    /// Fences other redrives of the group, and aborts their open commit.
+    func takeOver() async throws -> Identity {
+        var request = InitProducerIdRequest()
+        request.transactionalId = self.progressID
+        request.transactionTimeoutMs = Int32(Self.attemptTimeout.milliseconds)
+        let action = "using transactional id '\(self.progressID.excerpt)'"
+        let response = try await self.ask(.transactionCoordinator, request, newest: 5, action) { $0.errorCode }
+        return Identity(id: response.producerId, epoch: response.producerEpoch)
+    }
+
+    /// The metadata of the committed offsets, after any open commit has ended.
+    func storedProgress() async throws -> [TopicPartition: String] {
+        var request = OffsetFetchRequest(group: self.progressID)
+        request.requireStable = true
+        let action = "reading the offsets of group '\(self.progressID.excerpt)'"
+        let newest = OffsetFetchRequest.newestByName
+        let response = try await self.ask(.groupCoordinator, request, newest: newest, action) { $0.onlyCode }
+        return response.commits.filter { $0.value.offset >= 0 }.mapValues { $0.metadata ?? "" }
+    }
+
+    /// Stores the progress unless another redrive has taken over. It is then as durable as any committed offset.
+    func commit(_ progress: RedriveProgress, of partition: TopicPartition, as holder: Identity) async throws -> Identity
+    {
+        var entry = TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition()
+        entry.partitionIndex = partition.partition
+        // A mirror copies the metadata only when its log has reached this offset.
+        entry.committedOffset = progress.settled.end
+        entry.committedMetadata = progress.text
+        var topic = TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic()
+        topic.name = partition.topic
+        topic.partitions = [entry]
+        var request = TxnOffsetCommitRequest()
+        request.transactionalId = self.progressID
+        request.groupId = self.progressID
+        request.producerId = holder.id
+        request.producerEpoch = holder.epoch
+        request.topics = [topic]
+        var end = EndTxnRequest()
+        end.transactionalId = self.progressID
+        end.producerId = holder.id
+        end.producerEpoch = holder.epoch
+        end.committed = true
+        let action = "committing an offset of \(partition) in group '\(self.progressID.excerpt)'"
+        let fences: [ErrorCode] = [.producerFenced, .invalidProducerEpoch, .invalidProducerIDMapping, .invalidTxnState]
+        do {
+            guard progress.text.utf8.count <= Int(Int16.max) else { throw Self.tooManyGaps }
+            _ = try await self.ask(.groupCoordinator, request, newest: 5, action) {
+                $0.topics.first?.partitions.first?.errorCode ?? .unknownServerError
+            }
+            let response = try await self.ask(.transactionCoordinator, end, newest: 5, action) { $0.errorCode }
+            return Identity(id: response.producerId, epoch: response.producerEpoch)
+        } catch let error as ClientError {
+            if error.code == .refused(.offsetMetadataTooLarge) { throw Self.tooManyGaps }
+            guard fences.contains(where: { error.code == .refused($0) }) else { throw error }
+            throw APIError.conflict("another redrive of the group has taken over, or this one has stalled; try again")
+        }
+    }
+
+    static let tooManyGaps = APIError.conflict(
+        "too many letters remain between those that were sent back; send all back or discard all")
+
+    // MARK: Records
+
+    /// Fetches once, and passes the committed records in `range` to `take` until it returns false.
+    func scan<State: Sendable>(
+        _ partition: TopicPartition, _ range: Range<Offset>, into initial: State,
+        take: @escaping @Sendable (inout State, Record, CompressionCodec) -> Bool
+    ) async throws -> (state: State, end: ScanEnd) {
+        precondition(!range.isEmpty)
+        let answer = try await self.fetch(partition, from: range.lowerBound)
+        if answer.logStartOffset > range.lowerBound {
+            return (initial, .reached(min(answer.logStartOffset, range.upperBound)))
+        }
+        guard answer.errorCode == .noError, range.lowerBound < answer.lastStableOffset else {
+            return (initial, .beyondLog)
+        }
+        return try await self.compute { () -> (state: State, end: ScanEnd) in
+            var scan = BatchScan(filter: RecordFilter(), isBackward: false, readsCommitted: true, limit: .max)
+            let scratch = CompressionScratch()
+            var state = initial
+            var position = range.lowerBound
+            var wantsMore = true
+            do {
+                for batch in try scan.batches(in: answer, scratch) where batch.view.header.nextOffset > position {
+                    guard wantsMore, position < range.upperBound, !scan.isFull else { break }
+                    let codec: CompressionCodec = batch.view.header.compression ?? CompressionCodec.none
+                    var next = state
+                    position = try scan.scan(batch, of: partition.partition, position..<range.upperBound, scratch) {
+                        wantsMore = take(&next, $0, codec)
+                        return wantsMore
+                    }
+                    state = next
+                }
+            } catch {
+                // The scan that begins with this batch reports it.
+            }
+            return (state, position > range.lowerBound ? ScanEnd.reached(position) : ScanEnd.unreadableBatch)
+        }
+    }
+
+    private func fetch(_ partition: TopicPartition, from offset: Offset) async throws -> FetchResponse.PartitionData {
+        var entry = FetchRequest.FetchPartition()
+        entry.partition = partition.partition
+        entry.fetchOffset = offset
+        entry.partitionMaxBytes = Self.fetchBytes
+        var topic = FetchRequest.FetchTopic()
+        topic.topic = partition.topic
+        topic.partitions = [entry]
+        var request = FetchRequest()
+        request.minBytes = 1
+        request.maxBytes = Self.fetchBytes
+        request.isolationLevel = 1
+        request.topics = [topic]
+        let response = try await self.ask(
+            .leader(partition), request, newest: Self.newestByName, "reading \(partition)"
+        ) { (response: FetchResponse) -> ErrorCode in
+            // A quota or a read from the object store can leave a response empty.
+            guard let answer = response.responses.first?.partitions.first else { return .requestTimedOut }
+            if answer.errorCode == .offsetOutOfRange { return .noError }
+            guard answer.errorCode == .noError, offset < answer.lastStableOffset else { return answer.errorCode }
+            guard case .bytes(let bytes) = answer.records, !bytes.isEmpty else { return .requestTimedOut }
+            return .noError
+        }
+        try await self.obey(throttleMs: response.throttleTimeMs)
+        return response.responses[0].partitions[0]
+    }
+
+    /// Appends the only batch of an attempt's epoch, with acks=all.
+    ///
+    /// The batch is not part of a transaction, because workers read aborted records by default.
+    func append(_ jobs: [QueueJob], to partition: TopicPartition, as attempt: RedriveProgress.Attempt) async throws {
+        precondition(!jobs.isEmpty)
+        let time = self.admin.cluster.wallTime
+        let batch = try await self.compute { () -> Result<ByteSlice, any Error> in
+            Result { try Self.batch(of: jobs, at: time, as: attempt) }
+        }
+        var entry = ProduceRequest.PartitionProduceData()
+        entry.index = partition.partition
+        entry.records = .bytes(try batch.get())
+        var topic = ProduceRequest.TopicProduceData()
+        topic.name = partition.topic
+        topic.partitionData = [entry]
+        var request = ProduceRequest()
+        request.acks = -1
+        request.timeoutMs = Int32(Self.attemptTimeout.milliseconds / 2)
+        request.topicData = [topic]
+        let action = "writing to \(partition)"
+        let response = try await self.ask(.leader(partition), request, newest: Self.newestByName, action) {
+            $0.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+        }
+        try await self.obey(throttleMs: response.throttleTimeMs)
+    }
+
+    private static func batch(of jobs: [QueueJob], at time: Timestamp, as attempt: RedriveProgress.Attempt) throws
+        -> ByteSlice
+    {
+        var options = RecordBatchBuilder.Options()
+        options.compression = CompressionSetting(jobs[0].codec)
+        options.producerID = attempt.producer
+        options.producerEpoch = attempt.epoch
+        options.baseSequence = 0
+        var builder = RecordBatchBuilder(options)
+        for job in jobs { builder.append(timestamp: time, key: job.key, value: job.value, headers: job.headers) }
+        return try builder.finish(scratch: CompressionScratch()) ?? .empty
+    }
+
+    private func compute<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async throws -> Value {
+        guard let pool = self.pool else { return work() }
+        return try await pool.threads.run(for: pool.account, isSearch: true, began: self.admin.cluster.now, work)
+    }
+
+    // MARK: Requests
+
+    private func obey(throttleMs: Int32) async throws {
+        guard throttleMs > 0 else { return }
+        try await self.admin.cluster.pause(for: min(Interval.milliseconds(Int64(throttleMs)), self.admin.timeout))
+    }
+
+    /// - Returns: a response whose `code` is `noError`.
+    private func ask<Message: KafkaRequest>(
+        _ recipient: Recipient, _ request: Message, newest: Int16, _ action: String,
+        code: (Message.Response) -> ErrorCode
+    ) async throws -> Message.Response {
+        let cluster = self.admin.cluster
+        let deadline: Instant = cluster.now + self.admin.timeout
+        var pauseMs: Int64 = 2
+        while true {
+            let found = try await self.find(recipient)
+            var failure = found.code
+            if failure == .noError {
+                do throws(ClientError) {
+                    let response = try await cluster.request(
+                        request, newest: newest, to: .broker(found.node), timeout: Self.attemptTimeout)
+                    failure = code(response)
+                    if failure == .noError { return response }
+                } catch {
+                    guard error.code == .timedOut else { throw error }
+                    failure = .requestTimedOut
+                }
+            }
+            guard Self.isTemporary(failure), cluster.now < deadline else {
+                throw ClientError.refused(failure, nil, action)
+            }
+            try await cluster.pause(for: .milliseconds(pauseMs))
+            pauseMs = min(2 * pauseMs, 200)
+        }
+    }
+
+    private func find(_ recipient: Recipient) async throws -> (node: NodeID, code: ErrorCode) {
+        var request = FindCoordinatorRequest(group: self.progressID)
+        switch recipient {
+        case .leader(let partition):
+            let leaders = try await self.admin.leaders(of: [partition])
+            let node: NodeID = leaders[partition] ?? NodeID.none
+            return (node, node >= 0 ? ErrorCode.noError : ErrorCode.leaderNotAvailable)
+        case .groupCoordinator: request.keyType = 0
+        case .transactionCoordinator: request.keyType = 1
+        }
+        let found = try await self.admin.cluster.request(request, timeout: self.admin.timeout).only
+        return (found.nodeId, found.errorCode)
+    }
+}

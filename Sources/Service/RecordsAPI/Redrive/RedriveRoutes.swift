@@ -1,0 +1,107 @@
+import ApusCore
+import Authorization
+import KafkaAdmin
+package import ManagementAPI
+import Serving
+
+/// Lists the dead letters of a share group, and sends them back.
+struct RedriveRoutes: Sendable {
+    let threads: SearchThreads
+    /// Each running call holds a window of letters and a batch of jobs, so the turns limit the memory of an account.
+    let turns = AccountTurns()
+
+    var all: [Route] { [self.list, self.redrive] }
+
+    private static let letterID: Input<LetterID> = Input<String>.text(1...32).map { text throws(APIError) in
+        guard let id = LetterID(text: text) else { throw APIError.invalid("must be PARTITION:OFFSET, such as 0:17") }
+        return id
+    }
+
+    private var list: Route {
+        Route(.get, "/apus/v1/group/dead-letters", id: "listDeadLetters", tag: "Groups", "List dead letters.") { r in
+            r.discussion =
+                "Repeat the request with the cursor of its response until that is null, also after an empty page."
+            let id = r.groupID()
+            let cursor = r.query("cursor", optional: LetterCursor.input)
+            let limit = r.query("limit", Input<Int>.int(1...1000), default: 100, "The most letters; default: 100.")
+            return r.returns(DeadLetterPage.output) { call in
+                try await self.turns.run(for: call.caller.account) {
+                    try await self.queue(call[id], call).list(from: call[cursor], limit: call[limit])
+                }
+            }
+        }
+    }
+
+    private var redrive: Route {
+        Route(.post, "/apus/v1/group/redrive", id: "redriveLetters", tag: "Groups", "Send dead letters back.") { r in
+            r.discussion = "With all, repeat the request with the cursor of its response until that is null."
+            let id = r.groupID()
+            let letters = r.field("letters", optional: Self.letterID.list(1...RedriveOrder.lettersMax), "Their ids.")
+            let isAll = r.field("all", .bool, default: false)
+            let cursor = r.field("cursor", optional: LetterCursor.input)
+            let trusts = r.field(
+                "trust_letters", .bool, default: false, "Also send jobs that their topic does not confirm.")
+            let discards = r.field("discard", .bool, default: false, "Only remove the letters from the list.")
+            r.authorize { call in try call.require(.describe, on: .group, call[id]) }
+            return r.returns(RedriveResult.output) { call in
+                var order = RedriveOrder()
+                order.letters = call[letters]
+                order.cursor = call[cursor]
+                order.trustsLetters = call[trusts]
+                order.discards = call[discards]
+                guard call[isAll] == (order.letters == nil) else {
+                    throw APIError.invalid("give either letters or all", field: "letters")
+                }
+                guard call[isAll] || order.cursor == nil else { throw APIError.invalid("needs all", field: "cursor") }
+                return try await self.turns.run(for: call.caller.account) { [order] in
+                    try await self.queue(call[id], call).redrive(order)
+                }
+            }
+        }
+    }
+
+    private func queue(_ group: String, _ call: Call) -> DeadLetterQueue {
+        var queue = DeadLetterQueue(group: group, admin: call.admin)
+        queue.client.pool = (threads: self.threads, account: call.caller.account)
+        return queue
+    }
+}
+
+extension DeadLetterPage {
+    /// The JSON of the route and of the command.
+    package static let output: Output<DeadLetterPage> = .object("DeadLetterPage") { o in
+        let letter = Output<ListedLetter>.object("DeadLetter") { o in
+            o.field("id", .string, "PARTITION:OFFSET in the dead-letter topic.") { $0.id.description }
+            o.field("partition", .partition) { $0.id.partition }
+            o.field("offset", .offset) { $0.id.offset }
+            o.field("time", .time) { $0.time }
+            o.field("source_topic", .string) { $0.source.topic }
+            o.field("source_partition", .partition) { $0.source.partition }
+            o.field("source_offset", .offset) { $0.sourceOffset }
+            o.field("delivery_count", .int32.orNull) { $0.deliveryCount }
+            o.field("cause", .string) { $0.cause }
+            o.field("has_copy", .bool, "Whether the letter contains the job.") { $0.hasCopy }
+            o.field("interrupted", .bool, "A redrive has begun to send it. The next one finishes that.") {
+                $0.isInterrupted
+            }
+        }
+        o.field("topic", .string.orNull, "Null if the group has no dead-letter topic.") { $0.topic }
+        o.field("data", letter.list, "By partition and offset.") { $0.letters }
+        o.field("cursor", .string.orNull) { $0.next?.text }
+    }
+}
+
+extension RedriveResult {
+    /// The JSON of the route and of the command.
+    package static let output: Output<RedriveResult> = .object("RedriveResult") { o in
+        let failure = Output<(id: LetterID, reason: String)>.object("RedriveFailure") { o in
+            o.field("id", .string) { $0.id.description }
+            o.field("reason", .string) { $0.reason }
+        }
+        o.field("done", .int, "The letters that were sent back or discarded.") { $0.doneCount }
+        o.field("skipped", .int, "The chosen ids that were not in the list.") { $0.skippedCount }
+        o.field("failed", .int, "The letters that stay in the list.") { $0.failedCount }
+        o.field("failures", failure.list, "The first 200 of those.") { $0.failures }
+        o.field("cursor", .string.orNull) { $0.next?.text }
+    }
+}

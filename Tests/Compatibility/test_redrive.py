@@ -1,0 +1,135 @@
+"""The command and the console list the jobs that workers have rejected, and send them back."""
+
+import concurrent.futures
+import contextlib
+import threading
+
+import pytest
+from browser import Console, chromium, expect
+from cluster import Cluster, free_port, wait_until
+from command_line import Shell
+from confluent_kafka import AcknowledgeType, ShareConsumer
+from proxy import browser_configs, url_of
+from records import produce, read_to_end
+from share_groups import QUICK, new_group
+from topics import new_topic
+
+MANAGEMENT = 150
+MARKUP = '<img src=x onerror="alert(1)">'
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, tmp_path_factory):
+    port = free_port()
+    with Cluster(apus, tmp_path_factory.mktemp("redrive") / "cluster", port, extra=lambda node: [
+            *QUICK, *browser_configs(), "apus.inspection.enable=true", "offsets.topic.num.partitions=3",
+            "transaction.state.log.num.partitions=1",
+            f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}"]).running() as running:
+        Shell(apus, "-b", running.plain).run("features upgrade --feature share.version=2")
+        yield running
+
+
+class Queue:
+    """A group that has rejected all the jobs of its topic."""
+
+    def __init__(self, cluster, count, copies=False):
+        self.settings, self.shell = cluster.settings(), Shell(cluster.program, "-b", cluster.plain)
+        self.topic = new_topic(cluster, 1)
+        self.shell.run(f"topics create --topic dlq.{self.topic} --partitions 1 --config errors.deadletterqueue.group.enable=true")
+        self.group = new_group(cluster, **{"errors.deadletterqueue.topic.name": f"dlq.{self.topic}",
+                                           "errors.deadletterqueue.copy.record.enable": str(copies).lower()})
+        self.jobs = [(b"k%d" % index, b"v%d" % index, [("trace", b"%d" % index)]) for index in range(count)]
+        produce(self.settings, self.topic, [{"key": key, "value": value, "headers": headers} for key, value, headers in self.jobs])
+        with self.rejecting():
+            self.await_letters(count)
+
+    @contextlib.contextmanager
+    def rejecting(self):
+        stop = threading.Event()
+
+        def work():
+            with ShareConsumer({**self.settings, "group.id": self.group, "share.acknowledgement.mode": "explicit"}) as consumer:
+                consumer.subscribe([self.topic])
+                while not stop.is_set():
+                    for job in consumer.poll(0.1):
+                        consumer.acknowledge(job, AcknowledgeType.REJECT)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            worker = pool.submit(work)
+            try:
+                yield
+            finally:
+                stop.set()
+                worker.result()
+
+    def letters(self):
+        return self.shell.json(f"groups dead-letters -g {self.group}")["data"]
+
+    def await_letters(self, count):
+        wait_until(lambda: len(self.letters()) == count, 60, f"{count} letters are listed", pause=0.2)
+
+    def redrive(self, options, code=0):
+        return self.shell.run(f"groups redrive -g {self.group} {options}", code=code, seconds=60)
+
+    def sent_back(self):
+        messages = read_to_end(self.settings | {"isolation.level": "read_uncommitted"}, self.topic, offset=len(self.jobs))[0]
+        return [(message.key(), message.value(), message.headers()) for message in messages]
+
+
+def test_chosen_letters_and_then_all_are_sent_back_once(cluster):
+    queue = Queue(cluster, 3)
+    assert [(one["id"], one["source_offset"], one["delivery_count"], one["cause"]) for one in queue.letters()] == [
+        (f"0:{index}", str(index), 1, "Offset rejected by client.") for index in range(3)]
+    wait_until(lambda: "Jobs accepted 0, released 0, rejected 3, dead 3" in queue.shell.run(f"groups describe -g {queue.group}").stdout,
+               30, "the jobs are counted")
+    assert "PARTITION:OFFSET" in queue.redrive("--letter 1", code=2).stderr
+    assert queue.redrive("--letter 0:1").stdout == "Sent back 1 letter.\n"
+    assert queue.redrive("--letter 0:1").stdout == "Sent back 0 letters. Not in the list: 1.\n"
+    assert queue.redrive("--all").stdout == "Sent back 2 letters.\n"
+    assert (queue.letters(), queue.sent_back()) == ([], [queue.jobs[index] for index in (1, 0, 2)])
+
+
+def test_the_copy_of_a_deleted_job_is_sent_only_on_trust(cluster):
+    queue = Queue(cluster, 2, copies=True)
+    queue.shell.run(f"topics delete-records --topic {queue.topic} --before-offset 1")
+    assert "trust the letter" in queue.redrive("--all", code=3).stderr
+    queue.redrive("--all --trust-letters")
+    assert queue.sent_back() == queue.jobs[::-1]
+
+
+def test_a_redrive_ends_although_its_jobs_die_again(cluster):
+    queue = Queue(cluster, 900)
+    with queue.rejecting():
+        assert queue.redrive("--all").stdout == "Sent back 900 letters.\n"
+        queue.await_letters(900)
+    assert sorted(queue.sent_back()) == sorted(queue.jobs)
+
+
+def test_redrives_at_the_same_time_send_each_letter_once(cluster):
+    queue = Queue(cluster, 900)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        results = list(pool.map(lambda _: queue.redrive("--all", code=None), range(3)))
+    assert [one.stderr for one in results if one.returncode and "has taken over" not in one.stderr] == []
+    assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
+
+
+@pytest.mark.http
+def test_the_console_lists_letters_and_sends_them_back(cluster):
+    queue = Queue(cluster, 2)
+    forged = {"group": queue.group, "topic": MARKUP, "partition": "0", "offset": "0", "message": MARKUP}
+    produce(queue.settings, f"dlq.{queue.topic}", [{"headers": {f"__dlq.errors.{name}": value for name, value in forged.items()}}])
+    with chromium() as browser:
+        console = Console(browser, url_of(cluster.port + MANAGEMENT))
+        console.open("group", id=queue.group)
+        expect(console.main.locator(".stats div", has_text="Dead jobs")).to_contain_text("2")
+        console.open("group", id=queue.group, tab="letters")
+        console.sees("3 letters", "Offset rejected by client.", MARKUP)
+        console.check_accessibility()
+        console.click("Send back")
+        console.complete("Sent back 1 letter.")
+        console.sees("2 letters")
+        console.click("Send all back")
+        console.complete("Sent back 1 letter. 1 failed.")
+        console.forgive("503")
+        console.check_log()
+    assert queue.sent_back() == queue.jobs

@@ -1,0 +1,140 @@
+import ApusCore
+import KafkaAdmin
+import KafkaClient
+import RecordsAPI
+import Testing
+
+/// The share group `q` reads `t`, which has the jobs a, b and c. The tests write the letters of `dlq.t` themselves.
+struct RedriveTests {
+    private func run(_ properties: [String: String] = [:], _ test: (APICluster) throws -> Void) throws {
+        try APICluster.run(properties) { api in
+            for topic in ["t", "other", "dlq.t"] { try api.createTopic(topic) }
+            for topic in ["t", "other"] { try api.produce(["a", "b", "c"], at: [0, 0, 0], to: topic) }
+            try api.play(
+                #"""
+                POST group/offsets?id=q {"share":true,"offsets":[{"topic":"t","partition":0,"offset":0}]} -> 204
+                GET group/dead-letters?id=q -> 200 topic=null; data=[]
+                POST group/redrive?id=q {"all":true} -> 400 message~has no dead-letter topic
+                PATCH features {"levels":{"share.version":2}} -> 200
+                until PATCH configs?type=group&name=q {"set":{"errors.deadletterqueue.topic.name":"dlq.t"}} -> 204
+                until GET group/dead-letters?id=q -> 200 topic=dlq.t
+                """#)
+            try test(api)
+        }
+    }
+
+    private func write(_ api: APICluster, offset: Int, topic: String = "t", group: String = "q", copy: String? = nil)
+        throws
+    {
+        var headers = ["group": group, "topic": topic, "partition": "0", "offset": "\(offset)", "message": "why"]
+        if copy != nil { headers["apus.copy"] = "whole" }
+        let members: [String] = headers.keys.sorted().map { name in
+            let value = String(decoding: Base64.encode(Array(headers[name, default: ""].utf8)), as: UTF8.self)
+            return #"{"name":"__dlq.errors.\#(name)","value":"\#(value)"}"#
+        }
+        let list = members.joined(separator: ",")
+        let value = APICluster.value(copy ?? "")
+        try api.play(#"POST v3/topics/dlq.t/records {"headers":[\#(list)],\#(value)} -> 200 error_code=200"#)
+    }
+
+    /// Whether a redrive of all letters has finished.
+    private static func redrive(_ kafka: ClusterClient) async -> Bool {
+        do {
+            return try await DeadLetterQueue(group: "q", admin: Admin(kafka)).redrive(RedriveOrder()).next == nil
+        } catch {
+            return false
+        }
+    }
+
+    @Test("a letter that was sent back or discarded is not listed or sent again, also after offsets have expired")
+    func once() throws {
+        try self.run(["offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "1000"]) { api in
+            for offset in [0, 1, 2, 2] { try self.write(api, offset: offset) }
+            try self.write(api, offset: 0, group: "neighbour")
+            try api.play(
+                #"""
+                GET group/dead-letters?id=q&limit=2 -> 200 data.id=[0:0,0:1]; data.cause=[why,why]; cursor>next
+                GET group/dead-letters?id=q&cursor=<next> -> 200 data.id=[0:2,0:3]; cursor=null
+                POST group/redrive?id=q {} -> 400 field=letters
+                POST group/redrive?id=q {"all":true,"cursor":"0:5-4"} -> 400 field=cursor
+                POST group/redrive?id=q {"letters":["0:1","0:1"]} -> 200 done=1
+                POST group/redrive?id=q {"letters":["0:1","0:4","0:9","7:0"]} -> 200 done=0; skipped=4
+                POST group/redrive?id=q {"letters":["0:0"],"discard":true} -> 200 done=1
+                GET group/dead-letters?id=q -> 200 data.id=[0:2,0:3]
+                """#)
+            // This letter is beyond the end in the cursor.
+            try self.write(api, offset: 3)
+            try api.play(#"POST group/redrive?id=q {"all":true,"cursor":"<next>"} -> 200 done=2; cursor=null"#)
+            api.pass(.seconds(70))
+            try api.play(
+                #"""
+                GET group/dead-letters?id=q -> 200 data.id=[0:5]
+                GET records?topic=t -> 200 records.value.data=[a,b,c,b,c]
+                POST group/reset?id=q.apus-redrive {"to":"latest","execute":true} -> 200
+                GET group/dead-letters?id=q -> 409 message~was reset
+                """#)
+        }
+    }
+
+    @Test("a forged letter reaches no other topic, its content needs trust, and the caller needs the rights")
+    func forgery() throws {
+        try self.run { api in
+            try self.write(api, offset: 0, topic: "other", copy: "a")
+            try self.write(api, offset: 0, copy: "forged")
+            try self.write(api, offset: 99)
+            try self.write(api, offset: -1)
+            try self.write(api, offset: 1, copy: "b")
+            try api.allow("bob", "ALL GROUP q", "WRITE TRANSACTIONAL_ID q", "READ TOPIC t", pattern: "PREFIXED")
+            try api.play("bob: GET group/dead-letters?id=q -> 403")
+            try api.allow("bob", "READ TOPIC dlq.t")
+            try api.play(
+                #"""
+                bob: POST group/redrive?id=q {"letters":["0:4"]} -> 200 done=0; failures.reason~TOPIC_AUTHORIZATION_FAILED
+                POST group/redrive?id=q {"all":true} -> 200 done=1; failures.id=[0:0,0:1,0:2]
+                GET records?topic=t -> 200 records.value.data=[a,b,c,b]
+                POST group/redrive?id=q {"all":true,"trust_letters":true} -> 200 done=1; failures.id=[0:0,0:2]
+                GET records?topic=t -> 200 records.value.data=[a,b,c,b,forged]
+                GET records?topic=other -> 200 records.value.data=[a,b,c]
+                """#)
+        }
+    }
+
+    @Test("a job is appended once, whenever its redrive is interrupted or overtaken")
+    func interruption() throws {
+        try self.run { api in
+            let makeKafka = api.makeKafka
+            try api.play(#"POST group/redrive?id=q {"all":true} -> 200 done=0"#)
+            try self.write(api, offset: 0)
+            let length = try api.withKafka { kafka -> Interval in
+                let own = makeKafka()
+                let start: Instant = kafka.now
+                _ = await Self.redrive(own)
+                own.close()
+                return kafka.now - start
+            }
+            var stoppedCount = 0
+            for round in Int64(0)..<60 {
+                try self.write(api, offset: 0)
+                let delay = Interval(nanoseconds: length.nanoseconds * round / 60)
+                let hasFinished = try api.withKafka { kafka -> Bool in
+                    let own = makeKafka()
+                    async let first = Self.redrive(own)
+                    try await kafka.pause(for: delay)
+                    if round % 2 == 0 { own.close() }
+                    _ = await Self.redrive(kafka)
+                    let result = await first
+                    own.close()
+                    return result
+                }
+                if !hasFinished { stoppedCount += 1 }
+                try api.play(
+                    #"""
+                    POST group/redrive?id=q {"all":true} -> 200 failed=0
+                    GET group/dead-letters?id=q -> 200 data=[]
+                    GET records?topic=t&isolation=read_uncommitted&limit=1 -> 200 partitions.end=[\#(round + 5)]
+                    """#)
+            }
+            #expect(stoppedCount > 20)
+        }
+    }
+}
