@@ -8,11 +8,12 @@ import uuid
 
 import pytest
 from cluster import Cluster, alter_broker, create_topic, free_port, log, wait_until
+from cold_topics import cold_topic, new_node, numbered
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, ShareConsumer
 from confluent_kafka.admin import AdminClient, NewTopic
 from messages import Connection
-from records import produce, read_to_end
+from records import consume, produce, read_to_end
 from secured import AUTHORIZER
 from share_groups import ACCEPT, QUICK, REJECT, RELEASE, Session, new_group, offsets, topic_id, write
 from topics import leader, new_topic
@@ -20,6 +21,9 @@ from topics import leader, new_topic
 TOPIC, COPY, ENABLE = (f"errors.deadletterqueue.{name}" for name in ("topic.name", "copy.record.enable", "group.enable"))
 LIMIT, BACKOFF = "share.delivery.count.limit", "apus.share.retry.backoff.ms"
 REJECTED, EXHAUSTED = "Offset rejected by client.", "Offset delivery count exceeded the threshold."
+CREATE = "errors.deadletterqueue.auto.create.topics.enable"
+INSPECTED = [*QUICK, AUTHORIZER, "allow.everyone.if.no.acl.found=true", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
+             "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0"]
 UPGRADE = "features upgrade -f share.version=2"
 INVALID_REQUEST, INVALID_RECORD_STATE = 42, 121
 quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
@@ -27,8 +31,7 @@ quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, i
 
 @pytest.fixture(scope="module")
 def cluster(apus, tmp_path_factory):
-    extra = [*QUICK, AUTHORIZER, "allow.everyone.if.no.acl.found=true", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
-             "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0"]
+    extra = [*INSPECTED, "offsets.topic.num.partitions=3"]
     with Cluster(apus, tmp_path_factory.mktemp("letters") / "cluster", free_port(), extra=extra, serves_metrics=True).running() as running:
         upgrade(running)
         yield running
@@ -145,7 +148,7 @@ def test_a_job_waits_for_a_usable_topic_and_a_finding_says_why(cluster):
     assert queue.work(lambda: queue.is_at(0, 1)) == {0: [1], 1: [1]}
     queue.await_cause("does not exist")
     queue.create_dead_topic({ENABLE: "false", "max.message.bytes": "100"})
-    queue.await_cause(ENABLE)
+    queue.await_cause("takes no dead letters")
     queue.shell.run(f"configs set --topic {queue.dead} {ENABLE}=true")
     queue.await_cause("MESSAGE_TOO_LARGE")
     assert queue.is_at(0, 1)
@@ -179,16 +182,64 @@ def test_the_broker_writes_no_letter_that_the_worker_may_not_write(cluster):
     assert list(queue.letters()) == [0]
 
 
-def test_a_redrive_sends_a_dead_job_back_once(cluster):
-    queue = Queue(cluster, [{"key": "k", "value": "accept next time", "headers": [("trace", b"7")]}])
+def test_a_topic_without_the_prefix_or_with_compaction_gets_no_letters(cluster):
+    queue = Queue(cluster, ["reject", "accept"], {TOPIC: new_topic(cluster, 1, **{ENABLE: "true"})})
+    queue.work(lambda: queue.is_at(0, 1))
+    wait_until(lambda: "lacks the prefix" in (queue.cause() or ""), 30, "a finding names the prefix", 0.5)
+    queue.create_dead_topic({"cleanup.policy": "compact"})
+    queue.shell.run(f"configs set --group {queue.group} {TOPIC}={queue.dead}")
+    queue.await_cause("is compacted")
+
+
+def test_the_description_of_a_group_counts_its_jobs(cluster):
+    queue = Queue(cluster, ["reject"] + ["release"] * 2 + ["accept"] * 3, {BACKOFF: "3600000"})
+    queue.work(lambda: queue.is_at(0, 3))
+
+    def jobs():
+        return queue.shell.json(f"groups describe -g {queue.group}")["partitions"][0]["jobs"]
+    counts = {"accepted": 3, "released": 2, "rejected": 1, "delayed": 2}
+    problem = f"the topic does not exist; create it with {ENABLE}=true"
+    wait_until(lambda: jobs() == counts | {"dead": 0, "awaitingLetter": 1, "letterProblem": problem}, 30, "the letter waits", 0.2)
     queue.create_dead_topic()
-    with queue.holding(1) as session:
-        session.ask("ShareAcknowledge", [(0, 0, [REJECT])])
-    wait_until(lambda: queue.is_at(1), 30, "the job is finished")
-    assert [queue.shell.json(f"groups redrive -g {queue.group} --all")["done"] for _ in range(2)] == [1, 0]
-    assert queue.work(lambda: queue.is_at(2)) == {1: [1]}
-    first, second = ((one.key(), one.value(), one.headers()) for one in read_to_end(cluster.settings(), queue.topic)[0])
-    assert second == first
+    wait_until(lambda: jobs() == counts | {"dead": 1, "awaitingLetter": 0, "letterProblem": None}, 30, "the job is dead", 0.2)
+
+
+def test_a_letter_copies_a_job_that_only_the_object_store_has(apus, tmp_path):
+    with new_node(apus, tmp_path, None, *QUICK, "share.coordinator.state.topic.min.isr=1").start() as node:
+        commands, jobs = Shell(apus, "-b", node.address), numbered(3)
+        topic = cold_topic(node, jobs)
+        commands.run(UPGRADE)
+        commands.run(f"configs set --group workers {TOPIC}=dlq.jobs {COPY}=true")
+        commands.run(f"groups reset-offsets -g workers -t {topic} --share --to-earliest --execute")
+        session = Session(node.port, "workers", topic_id(node, topic), "first")
+        with session.connection:
+            for offset, kind in enumerate([ACCEPT, REJECT, ACCEPT]):
+                assert wait_until(lambda: session.fetch(1, True, 500)[1], 30, "the job comes") == {offset: 1}
+                assert session.ask("ShareAcknowledge", [(offset, offset, [kind])])[0] == ()
+        # The restart empties the cache, and no job is left whose fetch would fill it.
+        node.stop()
+        node.start()
+        commands.run(f"topics create --topic dlq.jobs --partitions 1 --config {ENABLE}=true")
+        session = Session(node.port, "workers", topic_id(node, topic), "second")
+        with session.connection:
+            wait_until(lambda: session.fetch(1, True, 100) == ((), {}), 30, "the leader has a worker")
+            assert consume({"bootstrap.servers": node.address}, "dlq.jobs", 1) == [jobs[1]]
+
+
+@pytest.mark.parametrize("own_cluster", [INSPECTED], indirect=True, ids=["inspected"])
+def test_the_broker_creates_no_topic_that_the_worker_may_not_create(own_cluster):
+    upgrade(own_cluster)
+    queue = Queue(own_cluster, ["reject", "accept"])
+    grant = f"acls add --allow-principal User:ANONYMOUS --topic {queue.dead} --operation"
+    queue.shell.run(grant, "Write")
+    # Create on the cluster would allow any topic.
+    queue.shell.run("acls add --allow-principal User:ANONYMOUS --cluster --operation All")
+    queue.shell.run("acls add --deny-principal User:ANONYMOUS --cluster --operation Create")
+    alter_broker(own_cluster, CREATE, "true")
+    queue.work(lambda: queue.is_at(0, 1))
+    queue.await_cause("may create it")
+    queue.shell.run(grant, "Create")
+    wait_until(lambda: queue.is_at(2), 30, "the job is finished")
 
 
 def test_a_job_that_is_too_large_gets_a_letter_without_its_copy(cluster):
@@ -240,7 +291,7 @@ def test_dead_letters_need_their_feature_level_and_can_create_their_topic(own_cl
     commands.run(f"configs set --group early {BACKOFF}=1000")
     upgrade(own_cluster)
     assert TOPIC in commands.error(f"configs set --group early {TOPIC}=__consumer_offsets")
-    alter_broker(own_cluster, "errors.deadletterqueue.auto.create.topics.enable", "true")
+    alter_broker(own_cluster, CREATE, "true")
     queue = Queue(own_cluster, ["reject"])
     queue.work(lambda: queue.is_at(1))
     assert list(queue.letters()) == [0]

@@ -89,13 +89,50 @@ extension PartitionHarness {
         #expect(effects.tally.givenUp == [0])
     }
 
-    @Test("A share partition without sessions notices that its group was created anew in the same epoch")
-    func recreated() {
+    @Test(
+        "A share partition without sessions notices that its group was created anew in the same epoch",
+        arguments: [false, true])
+    func recreated(isThrottled: Bool) {
         let test = self.rejecting()
         test.detachAll()
         test.stored = ShareState(stateEpoch: 2, startOffset: 0)
-        test.answerLetters(.failed("missing"))
+        test.answerLetters(isThrottled ? .postponed : .failed("missing"))
+        test.advance(by: .milliseconds(500))
+        test.settle()
         #expect(test.takeEffects().hasEnded)
+    }
+
+    /// Offset 0 pauses for an hour.
+    private func pausing() -> PartitionHarness {
+        let test = PartitionHarness(sizes: [1]) { $0.backoff = .seconds(3600) }
+        #expect(test.fetch() == "0-0x1")
+        test.acknowledge((0...0, .release))
+        #expect(test.fetch() == "")
+        return test
+    }
+
+    @Test("A pause outlasts the last session, but not its group")
+    func deletedInPause() {
+        let test = self.pausing()
+        test.detachAll()
+        test.advance(by: .seconds(30))
+        test.settle()
+        #expect(test.machine.figures?.delayedCount == 1)
+        test.advance(by: .seconds(30))
+        test.answer(.invalidRequest)
+        #expect(test.takeEffects().hasEnded)
+    }
+
+    @Test("A lower backoff also applies to the pauses that have begun")
+    func lowered() {
+        let shortened = self.pausing()
+        shortened.machine.policy.backoff = .seconds(1)
+        #expect(shortened.fetch() == "")
+        shortened.advance(by: .seconds(1))
+        #expect(shortened.fetch() == "0-0x2")
+        let ended = self.pausing()
+        ended.machine.policy.backoff = .zero
+        #expect(ended.fetch() == "0-0x2")
     }
 
     @Test(

@@ -42,7 +42,8 @@ package enum QueueCheck {
                 + "share.partition.max.record.locks records from there on, and newer ones wait. With retry pauses or "
                 + "dead letters, the limit is 10,000 unfinished records instead.",
             remedy: "Find the consumer that holds or renews the record, and make it accept or reject it; apus consume "
-                + "--offset shows the record. If such jobs are normal, raise share.partition.max.record.locks.")
+                + "--offset shows the record. If such jobs are normal, raise share.partition.max.record.locks. "
+                + "apus groups describe shows whether records wait for retries or dead letters instead.")
         seen.group = group.id
         seen.topics = [position.partition.topic]
         return seen

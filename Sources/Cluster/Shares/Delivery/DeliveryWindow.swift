@@ -333,6 +333,13 @@ struct DeliveryWindow: Sendable {
         self.nextExpiry = max(self.nextExpiry, now + Self.expiryStep)
     }
 
+    /// No pause ends later than one that begins now.
+    mutating func shortenPauses(_ policy: SharePolicy, now: Instant) {
+        self.change(self.startOffset, self.endOffset, in: .delayed) { run in
+            run.lockEnd = min(run.lockEnd, policy.retryTime(after: run.deliveryCount, now: now))
+        }
+    }
+
     private mutating func unlock(_ policy: SharePolicy, _ tally: inout ShareTally, where isDue: (Run) -> Bool) -> Int64
     {
         let write = self.begunWrite + 1

@@ -31,7 +31,15 @@ package struct SharePartition: Sendable {
         case refuse(ShareRefusal)
     }
 
-    package var policy: SharePolicy
+    package var policy: SharePolicy {
+        didSet {
+            if self.policy.backoff < oldValue.backoff || self.policy.backoffMax < oldValue.backoffMax {
+                self.mustShortenPauses = true
+            }
+        }
+    }
+    /// Without a backoff, delayed records count towards the limit of locks again, and could stall the partition for hours.
+    private var mustShortenPauses = false
     /// The epoch with which the state is read, and the latest one since, with no other leader between.
     private let leaderEpoch: LeaderEpoch
     private var latestEpoch: LeaderEpoch
@@ -56,7 +64,10 @@ package struct SharePartition: Sendable {
     private var stall: (start: Offset, since: Instant)?
     private var redeliveredCount: Int64 = 0
     private var letters = LetterSchedule()
+    private var nextIdleRead: Instant?
 
+    /// Limits the reads of a share partition that has waiting records, but no sessions.
+    private static let idleReadPause = Interval.milliseconds(500)
     private static let retryPause = Interval.milliseconds(50)
     private static let failuresMax = 16
     /// Timers are not cancelled, so those for long pauses would pile up.
@@ -165,6 +176,11 @@ package struct SharePartition: Sendable {
         // It must not stay at the head of the line.
         guard self.holders[holder] != nil else { return .refuse(.notLeader) }
         guard self.isOpen(to: holder) else { return .wait(watching: nil) }
+        if self.mustShortenPauses {
+            self.mustShortenPauses = false
+            self.window.shortenPauses(self.policy, now: now)
+            self.tick(now: now, effects: &effects)
+        }
         let start = self.window.startOffset
         if self.window.skip(to: log.startOffset, self.policy) {
             effects.notice = .skipped(from: start, to: log.startOffset)
@@ -216,9 +232,7 @@ package struct SharePartition: Sendable {
         case .unwanted(let offsets):
             self.window.archive(offsets)
             effects.tally.givenUp += offsets
-        case .postponed: break
-        // Without sessions, only a read shows that the group was deleted or reset.
-        case .failed: if self.holders.isEmpty { self.wantedRead = self.begunRead + 1 }
+        case .postponed, .failed: break
         }
         self.proceed(now, &effects)
     }
@@ -230,6 +244,11 @@ package struct SharePartition: Sendable {
         let delayedCount = self.window.counts.delayed
         self.window.expire(now: now, self.policy, &effects.tally)
         if self.window.counts.delayed < delayedCount { effects.woken += self.line.watching }
+        // Without sessions, only a read shows that the group was deleted or reset.
+        if self.holders.isEmpty, self.window.counts.waiting > 0, (self.nextIdleRead ?? now) <= now {
+            self.nextIdleRead = now + Self.idleReadPause
+            self.wantedRead = self.begunRead + 1
+        }
         self.proceed(now, &effects)
     }
 

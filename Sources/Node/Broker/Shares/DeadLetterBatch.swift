@@ -9,6 +9,12 @@ struct DeadLetterError: Error {
     let message: String
 
     init(_ message: String) { self.message = message }
+
+    init(unreadable cause: String) {
+        self.message =
+            "the record cannot be read for its copy (\(cause)); repair its storage, or set "
+            + "errors.deadletterqueue.copy.record.enable=false on the group"
+    }
 }
 
 /// Makes a record batch of as many dead letters as fit, from the first one on.
@@ -80,7 +86,7 @@ struct DeadLetterBatch {
                 return !unplaced.isEmpty
             }
         } catch {
-            if needed.isEmpty { throw DeadLetterError("the record cannot be read for its copy: \(error)") }
+            if needed.isEmpty { throw DeadLetterError(unreadable: "\(error)") }
         }
         for batch in needed {
             guard !self.rest.isEmpty, self.scratch.decompressedBytes < Self.decompressedBytesMax else { return }
@@ -88,7 +94,7 @@ struct DeadLetterBatch {
             let storage = ByteStorage(toFill: part.count)
             let room = UnsafeMutableRawBufferPointer(start: storage.base, count: part.count)
             guard part.owner.readRegion(into: room, at: part.offset) == part.count else {
-                throw DeadLetterError("the record cannot be read for its copy; check the leader's disk")
+                throw DeadLetterError(unreadable: "a read from the leader's disk has failed")
             }
             let isSound = self.addCopies(in: ByteSlice(storage: storage, start: 0, count: part.count))
             self.addBare(through: batch.lastOffset, isSound ? .deleted : .unreadable)

@@ -78,6 +78,8 @@ final class DeadLetterWriter: Sendable {
     private static let readBytesMax = 4 << 20
     private static let replicationTimeoutMs: Int32 = 10_000
     private static let timeout = Interval.seconds(15)
+    /// A quota that is far too low asks for a pause of days, which would outlast its correction.
+    private static let throttleMsMax: Int32 = 120_000
 
     init(source: FetchSource, access: PeerAccess, topicCreation: AutoTopicCreation, log: Logger) {
         self.source = source
@@ -201,9 +203,7 @@ final class DeadLetterWriter: Sendable {
         var pass = ColdPass(account: account)
         var reply = self.source.fetch(fetch, from: replica, budget: budget, pass: &pass)
         reply.findRecords()
-        guard reply.error == .noError else {
-            throw DeadLetterError("the record cannot be read for its copy: \(reply.error)")
-        }
+        guard reply.error == .noError else { throw DeadLetterError(unreadable: "\(reply.error)") }
         if case .file(let region) = reply.records { try batch.addCopies(from: region) }
     }
 
@@ -272,11 +272,16 @@ final class DeadLetterWriter: Sendable {
     }
 
     private func leave(_ worker: CallerKey, throttleMs: Int32) {
-        let end = self.source.replication.clock.monotonic + Interval.milliseconds(Int64(throttleMs))
-        self.state.withLock { state in
+        let now = self.source.replication.clock.monotonic
+        let end = now + Interval.milliseconds(Int64(min(throttleMs, Self.throttleMsMax)))
+        let paused = self.state.withLock { state -> BrokerLinks? in
             state.lanes[worker]?.pendingCount -= 1
             if throttleMs > 0 { state.lanes[worker]?.throttledUntil = end }
+            guard let lane = state.lanes[worker], lane.pendingCount == 0 else { return nil }
+            return lane.throttledUntil > now + Self.timeout ? lane.links : nil
         }
+        // The other broker may leave the connection unread for longer than `throttleMsMax`.
+        paused?.keep(only: [])
     }
 
     private func closeIdleLanes(now: Instant) {

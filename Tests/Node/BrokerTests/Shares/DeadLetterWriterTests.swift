@@ -26,6 +26,20 @@ extension TestNode {
         try self.alter(resourceType: 32, "queue", DeadLetterConfigKey.topic, to: topic)
     }
 
+    fileprivate func limitProducers(to rate: Double) throws {
+        var entry = AlterClientQuotasRequest.EntryData()
+        entry.entity = [.init()]
+        entry.entity[0].entityType = "user"
+        entry.entity[0].entityName = nil
+        entry.ops = [.init()]
+        entry.ops[0].key = "producer_byte_rate"
+        entry.ops[0].value = rate
+        var request = AlterClientQuotasRequest()
+        request.entries = [entry]
+        let errors = try self.ask(request).entries.map(\.errorCode)
+        #expect(errors == [.noError])
+    }
+
     /// After two seconds of virtual time.
     fileprivate func letterProblem() -> String {
         _ = self.machine.run(for: .seconds(2)) { false }
@@ -90,6 +104,24 @@ extension TestNode {
             "||jobs|0|1|queue|1|Offset rejected by client.|too-large",
         ]
         #expect(try test.writtenLetters() == expected)
+    }
+
+    @Test("Letters wait for the worker's quota, and go on within two minutes after it is raised")
+    func quota() throws {
+        let test = try TestNode.sharing(seed: 4)
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 3))
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        try test.limitProducers(to: 1)
+        #expect(try member.fetch() == "0-2x1 [0, 1, 2]")
+        #expect(try member.acknowledge(.init(0, 1, .reject)) == .noError)
+        #expect(try member.acknowledge(.init(2, 2, .reject)) == .noError)
+        _ = test.machine.run(for: .seconds(60)) { false }
+        #expect(try test.writtenLetters().count == 2)
+        try test.limitProducers(to: 1_000_000)
+        _ = test.machine.run(for: .seconds(65)) { false }
+        #expect(try test.writtenLetters().count == 3)
     }
 
     @Test("Both the worker and the caller that names the topic need Write on it")
