@@ -257,9 +257,9 @@ def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
         subprocess.run([*cluster.program, *upgrade], stdout=subprocess.DEVNULL, check=True)
         traffic.create_topic(cluster, DEAD_LETTERS, 1, config={"errors.deadletterqueue.group.enable": "true"})
         fill(cluster, total, 100)
-        letters = {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "errors.deadletterqueue.copy.record.enable": "true"}
+        # A dead-letter topic lets more jobs be in flight, so the groups without poison jobs have one too.
+        configs = EARLIEST | {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "errors.deadletterqueue.copy.record.enable": "true"}
         for turn, poison in itertools.product(range(plan.reads), (0, 1)):
-            configs = EARLIEST | (letters if poison else {})
             with working(cluster, f"poison-{poison}-{turn}", configs=configs, settings=EXPLICIT, poison=poison) as workers:
                 rates[poison].append(middle_rate(functools.partial(await_count, workers), total))
         dead = end_offset(wire.leaders(cluster, DEAD_LETTERS)[0][1], DEAD_LETTERS)
