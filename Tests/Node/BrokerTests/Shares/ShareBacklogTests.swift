@@ -29,6 +29,18 @@ import Testing
         #expect(try member.fetch() == "6-8x1 [6, 7, 8]")
     }
 
+    @Test("Jobs whose pause has ended come with new ones, and the jobs of the segments between them stay as they are")
+    func retries() throws {
+        let test = try TestNode.sharing(seed: 3)
+        #expect(try test.alter(resourceType: 32, "queue", "apus.share.retry.backoff.ms", to: "5000") == .noError)
+        let member = try self.makeMember(test, records: 8)
+        #expect(try member.fetch { $0.maxRecords = 4 } == "0-3x1 [0, 1, 2, 3]")
+        let outcomes: [ShareAcknowledgement] = [.init(0, 0, .release), .init(1, 2, .accept), .init(3, 3, .release)]
+        #expect(try member.fetch(outcomes) { $0.maxRecords = 2 } == "4-5x1 [4, 5]")
+        _ = test.machine.run(for: .seconds(8)) { false }
+        #expect(try member.fetch() == "0-0x2 3-3x2 6-7x1 [0, 1, 2, 3, 4, 5, 6, 7]")
+    }
+
     @Test("A fetch reads at most 64 further segments")
     func limit() throws {
         let test = try TestNode.sharing(seed: 2)
