@@ -181,7 +181,7 @@ class Side:
     @contextlib.contextmanager
     def stopped(self):
         """Shuts the node down for the duration of the block. Yields its log directory."""
-        for connection in [self.own, *self.idle]:
+        for connection in [self.own, *self.idle, *self.idle_members]:
             connection.socket.close()
         self.process.terminate()
         self.process.wait(120)
@@ -193,6 +193,7 @@ class Side:
         wait_until(lambda: is_listening(self.port), 60, f"the node listens; see {self.folder}")
         self.own = Connection(self.port)
         self.idle = []
+        self.idle_members = []
         listed = self.own.ask("ApiVersions", 0)["ApiKeys"]
         self.versions = {entry["ApiKey"]: range(entry["MinVersion"], entry["MaxVersion"] + 1) for entry in listed}
         # Kafka 4 lists Produce 0-2 for the sake of librdkafka, but does not serve them.
@@ -209,9 +210,13 @@ class Side:
         """Begins a run. `prefix` has twelve characters, so that it can replace as many `~` in binary data."""
         self.prefix, self.ids, self.symbols = prefix, {}, {}
 
+    def _idle(self, step):
+        """Apus reassigns the partitions of a share member whose connection closes, which other requests may cause."""
+        return self.idle_members if step.api == "ShareGroupHeartbeat" else self.idle
+
     def send(self, step):
         """Returns the connection that the response arrives on."""
-        connection = self.idle.pop() if self.idle else Connection(self.port)
+        connection = idle.pop() if (idle := self._idle(step)) else Connection(self.port)
         connection.send(step.api, step.version, self._real("", step.fields), client=f"step{step.number}")
         return connection
 
@@ -223,7 +228,7 @@ class Side:
                 response = self._symbolic("", connection.receive(), step.number)
                 if step.api == "Fetch":
                     response["Responses"] = merged_topics(response["Responses"])
-                self.idle.append(connection)
+                self._idle(step).append(connection)
                 return response
         except ConnectionError:
             response = {"Connection": "closed"}

@@ -86,6 +86,9 @@ package struct GroupCoordinator: CoordinatorMachine {
                 patterns, version: version, &self.environment.topics, &turn)
             turn.answer(call, .resolvePatterns)
         case .shareHeartbeat(let request): self.shareHeartbeat(request, caller, call, &turn)
+        case .shareMemberDisconnected(let group, let member):
+            self.groups[GroupID(group)]?.group.share?.connectionClosed(of: member, &self.environment, &turn)
+            turn.answer(call, .shareMemberDisconnected)
         case .describeShareGroup(let group):
             turn.answer(call, .describeShareGroup(self.describeShareGroup(GroupID(group))))
             return self.finish(turn, isImmediate: true)

@@ -41,6 +41,8 @@ package enum GroupRequest: Equatable, Sendable {
     /// of the metadata at `version`.
     case resolvePatterns(group: String, [ResolvedTopicPattern], version: Offset)
     case shareHeartbeat(ShareGroupHeartbeatRequest)
+    /// A connection was closed on which the member has sent a heartbeat.
+    case shareMemberDisconnected(group: String, member: String)
     case describeShareGroup(String)
     /// Lists the partitions for which a share group has a state in the share coordinators.
     case listSharePartitions(String)
@@ -71,6 +73,7 @@ package enum GroupAnswer: Equatable, Sendable {
     case describeConsumerGroup(ConsumerGroupDescribeResponse.DescribedGroup)
     case resolvePatterns
     case shareHeartbeat(ShareGroupHeartbeatResponse)
+    case shareMemberDisconnected
     case describeShareGroup(ShareGroupDescribeResponse.DescribedGroup)
     case listSharePartitions(PartitionsByTopic)
     case alterShareOffsets(AlterShareGroupOffsetsResponse)

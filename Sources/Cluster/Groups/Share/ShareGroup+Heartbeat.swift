@@ -29,7 +29,11 @@ extension ShareGroup {
         }
         let image = environment.topics.image
         let (targetEpoch, targets) = self.renewTarget(epoch, member, image, &turn)
-        if member.epoch != targetEpoch || cause != nil { self.move(&member, to: targets, targetEpoch, image, &turn) }
+        // The partitions of overdue members do not wait for the assignment interval.
+        let mustCover = epoch != targetEpoch && !self.overdue.isEmpty
+        if member.epoch != targetEpoch || cause != nil || mustCover {
+            self.move(&member, to: targets, targetEpoch, image, &turn)
+        }
         let timing = turn.configuration.shareTiming
         environment.deadlines.set(self.sessionTimer(member.id), after: timing.sessionTimeout(of: self.id, image), &turn)
         var response = ShareGroupHeartbeatResponse()
@@ -193,11 +197,17 @@ extension ShareGroup {
 // MARK: - Overdue members
 
 // A member whose heartbeat is overdue has probably crashed, so the other members get its partitions too. It keeps its
-// session and its target, and so loses nothing if it is only late. A closed connection would be a worse sign: live
-// clients reconnect, and a machine that loses power closes no connection.
+// session and its target, and so loses nothing if it is only late. A heartbeat is due after its interval, or
+// when the member's connection closes. Both are needed, because a machine that loses power closes no connection.
 extension ShareGroup {
-    /// The time after the heartbeat interval in which a client can find its coordinator and connect again.
+    /// How late a heartbeat may be, so that a client can find its coordinator and connect again.
     private static let heartbeatGrace = Interval.seconds(1)
+
+    func connectionClosed(of id: String, _ environment: inout ConsumerEnvironment, _ turn: inout Turn) {
+        guard self.members[id] != nil else { return }
+        let timer = GroupTimer(group: self.id, purpose: .shareHeartbeat(member: id))
+        environment.deadlines.set(timer, after: Self.heartbeatGrace, &turn)
+    }
 
     /// Writes nothing. The next heartbeat of another member begins an epoch if an assignment must change.
     mutating func heartbeatOverdue(of id: String) {

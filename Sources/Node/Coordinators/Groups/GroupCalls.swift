@@ -86,6 +86,21 @@ struct GroupCalls: Sendable {
         }
     }
 
+    /// Tells the coordinator when the connection of an authorized heartbeat closes, unless the heartbeat was forwarded.
+    func watchConnection(of request: Request, shareGroup group: String, member: String) {
+        guard request.envelope == nil, let partition = self.shards.partition(of: group) else { return }
+        let event = GroupRequest.shareMemberDisconnected(group: group, member: member)
+        let caller = Self.caller(of: request)
+        request.connection.reportShareMemberWhenClosed { [weak shards = self.shards] in
+            guard let shards else { return }
+            shards.run(partition) { coordinator, call, context in
+                coordinator.handle(event, from: caller, call: call, context)
+            } reply: { _ in
+                // After a refusal, the member becomes overdue when its heartbeat interval has passed.
+            }
+        }
+    }
+
     private static func caller(of request: Request) -> GroupCaller {
         GroupCaller(
             apiVersion: request.apiVersion, clientID: request.caller.clientID ?? "",

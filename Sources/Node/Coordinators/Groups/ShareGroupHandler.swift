@@ -27,6 +27,7 @@ struct ShareGroupHandler: Sendable {
             self.calls.shareRefusal(of: message.groupId, request)
             ?? request.denial(topics: message.subscribedTopicNames ?? []).map { ($0, nil) }
         if let refusal { return Self.refuse(waiting, refusal.code, refusal.message) }
+        self.calls.watchConnection(of: request, shareGroup: message.groupId, member: message.memberId)
         self.calls.askAdmitted(waiting, of: message.groupId, .shareHeartbeat(message)) { reply in
             switch reply {
             case .answer(.shareHeartbeat(var response)):

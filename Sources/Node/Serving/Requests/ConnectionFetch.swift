@@ -37,4 +37,13 @@ extension Connection {
         }
         if self.isClosed { end() } else { self.served?.endSessions = end }
     }
+
+    /// Like `endSessionsWhenClosed`, for the member of a share group that sends its heartbeats on the connection.
+    package func reportShareMemberWhenClosed(_ report: @escaping @Sendable () -> Void) {
+        guard self.loop.isInEventLoop else {
+            self.loop.execute { self.reportShareMemberWhenClosed(report) }
+            return
+        }
+        if self.isClosed { report() } else { self.served?.reportShareMember = report }
+    }
 }

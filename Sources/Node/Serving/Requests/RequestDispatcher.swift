@@ -65,6 +65,7 @@ package final class RequestDispatcher: FrameHandler {
         self.report(reason, of: connection)
         connection.served?.fetch?.end()
         connection.served?.endSessions?()
+        connection.served?.reportShareMember?()
         self.closed(connection)
     }
 

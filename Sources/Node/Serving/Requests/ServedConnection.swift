@@ -25,6 +25,8 @@ package final class ServedConnection: @unchecked Sendable {
     var fetch: ConnectionFetch?
     /// Ends the share sessions that the connection has opened.
     var endSessions: (@Sendable () -> Void)?
+    /// Tells the coordinator that the sender of the latest ShareGroupHeartbeat has lost its connection.
+    var reportShareMember: (@Sendable () -> Void)?
     /// The client id of the latest request that was the first of its API and version.
     package private(set) var clientID: String?
     /// The version of the last request by API key; -1 for APIs that the peer has not used.

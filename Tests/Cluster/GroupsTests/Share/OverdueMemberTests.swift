@@ -30,6 +30,34 @@ struct OverdueMemberTests {
         #expect(try harness.share("a", epoch: 5) == .accepted("a", epoch: 6, assigned: [0]))
     }
 
+    @Test("A member is overdue a second after its connection has closed, unless it returns", arguments: [false, true])
+    func disconnection(returns: Bool) throws {
+        let harness = try self.pair()
+        try harness.share("b", epoch: 4)
+        _ = try harness.ask(.shareMemberDisconnected(group: "s", member: "b"))
+        harness.advance(.milliseconds(999))
+        #expect(try harness.share("a", epoch: 4) == .accepted("a", epoch: 4, assigned: nil))
+        if returns { try harness.share("b", epoch: 4) }
+        harness.advance(.milliseconds(1))
+        let expected = ShareAnswer.accepted("a", epoch: returns ? 4 : 5, assigned: returns ? nil : [0, 1])
+        #expect(try harness.share("a", epoch: 4) == expected)
+    }
+
+    @Test("The partitions of an overdue member do not wait for the assignment interval")
+    func assignmentInterval() throws {
+        let harness = try self.pair()
+        var configuration = GroupConfiguration()
+        configuration.shareTiming.assignment.value = .seconds(15)
+        try harness.takeOver(configuration)
+        harness.advance(.seconds(5))
+        try harness.share("a", epoch: 4)
+        harness.advance(.seconds(1))
+        #expect(try harness.share("a", epoch: 4) == .accepted("a", epoch: 4, assigned: [0, 1]))
+        try harness.share("b", epoch: 4)
+        harness.advance(.seconds(4))
+        #expect(try harness.share("a", epoch: 4) == .accepted("a", epoch: 5, assigned: [0]))
+    }
+
     @Test("Nothing changes if all members were overdue and return")
     func allOverdue() throws {
         let harness = try self.pair()
