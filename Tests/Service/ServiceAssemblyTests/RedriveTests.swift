@@ -46,6 +46,53 @@ struct RedriveTests {
         }
     }
 
+    /// Ends a redrive of the job a when the job is appended, and before its letter is settled.
+    private func interruptAfterAppend(_ api: APICluster) throws {
+        try self.write(api, offset: 0)
+        let makeKafka = api.makeKafka
+        let hasFinished = try api.withKafka { kafka -> Bool in
+            let own = makeKafka()
+            async let result = Self.redrive(own)
+            let jobs = TopicPartition(topic: "t", partition: 0)
+            while try await Admin(kafka).listOffsets([jobs: StartPosition.latest])[jobs]?.offset != Offset(4) {
+                try await kafka.pause(for: .microseconds(50))
+            }
+            own.close()
+            return await result
+        }
+        try #require(!hasFinished)
+        try api.play("until GET group/dead-letters?id=q -> 200 data.interrupted=[true]")
+    }
+
+    @Test("an interrupted batch is not repeated after the leader has forgotten its producer")
+    func expiredProducer() throws {
+        try self.run(["producer.id.expiration.ms": "2000", "producer.id.expiration.check.interval.ms": "500"]) { api in
+            try self.interruptAfterAppend(api)
+            try api.play(
+                #"""
+                until GET topics/t/partitions/0/producers -> 200 data=[]
+                POST group/redrive?id=q {"all":true} -> 200 done=1
+                GET group/dead-letters?id=q -> 200 data=[]
+                GET records?topic=t -> 200 records.value.data=[a,b,c,a]
+                """#)
+        }
+    }
+
+    @Test("an interrupted batch that may have been deleted is reported, and its letters stay listed")
+    func doubt() throws {
+        try self.run { api in
+            try self.interruptAfterAppend(api)
+            try api.play(
+                #"""
+                POST topics/t/delete-records {"all":true} -> 200
+                POST group/redrive?id=q {"all":true} -> 409 message~cannot tell whether
+                GET group/dead-letters?id=q -> 200 data.id=[0:0]; data.interrupted=[false]
+                POST group/redrive?id=q {"all":true,"discard":true} -> 200 done=1
+                GET records?topic=t -> 200 partitions.end=[4]
+                """#)
+        }
+    }
+
     @Test("a letter that was sent back or discarded is not listed or sent again, also after offsets have expired")
     func once() throws {
         try self.run(["offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "1000"]) { api in

@@ -81,7 +81,8 @@ extension DeadLetterQueue {
 /// One call of `redrive`. Each batch takes three steps:
 ///
 /// 1. Commit an attempt, which names the letters and a new producer epoch. This fails if another redrive has taken over.
-/// 2. Append the jobs with that epoch. Any later redrive may repeat this step, and the leader stores the batch once.
+/// 2. Append the jobs with that epoch. A later redrive repeats this step if the log lacks the batch. If both send it,
+///    the leader stores it once.
 /// 3. Commit the letters as settled, alone or together with the next attempt.
 private struct Redrive {
     typealias Log = DeadLetterQueue.Log
@@ -144,7 +145,7 @@ private struct Redrive {
         self.result.skippedCount = missing.count
     }
 
-    /// Repeats the batch of an interrupted redrive. If that is impossible, it drops the attempt and throws.
+    /// Completes the batch of an interrupted redrive. If that is impossible, it drops the attempt and throws.
     mutating func finishAttempt(in log: inout Log) async throws {
         guard let attempt = log.progress.attempt else { return }
         let letters = try await self.sendAgain(attempt, in: log)
@@ -165,14 +166,16 @@ private struct Redrive {
 
     /// - Returns: the letters of the attempt if their batch is stored now, and otherwise none.
     private mutating func sendAgain(_ attempt: RedriveProgress.Attempt, in log: Log) async throws -> [ListedLetter] {
-        let now = self.queue.client.admin.cluster.wallTime
-        guard attempt.isRepeatable(by: self.identity.id, epoch: self.identity.epoch, at: now),
-            attempt.letters.end <= log.bounds.upperBound
-        else { return [] }
+        guard attempt.letters.end <= log.bounds.upperBound else { return [] }
         let letters = try await self.read(attempt.letters, in: log, until: .distantFuture).letters
         guard let source = letters.first?.source, self.sources.contains(source) else { return [] }
         var left = Self.letters(of: source, among: letters)
         do {
+            let presence = try await self.queue.client.presence(of: attempt, in: source)
+            if presence == .stored { return letters }
+            // A forged or mirrored attempt names the producer id of another client.
+            guard presence == .absent, attempt.producer == self.identity.id, attempt.epoch < self.identity.epoch
+            else { return [] }
             let entries = try await self.takeBatch(from: &left)
             guard OffsetRanges(entries.map { $0.letter.id.range }) == attempt.letters else { return [] }
             try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
@@ -235,8 +238,9 @@ private struct Redrive {
         let letters: [ListedLetter] = entries.map { $0.letter }
         guard let source = letters.first?.source else { return }
         precondition(log.progress.attempt == nil, "a new attempt would hide an open one")
+        let ends = try await self.queue.client.admin.listOffsets([source: StartPosition.latest])
         let attempt = RedriveProgress.Attempt(
-            producer: self.identity.id, epoch: self.identity.epoch, time: self.queue.client.admin.cluster.wallTime,
+            producer: self.identity.id, epoch: self.identity.epoch, earliest: ends[source]?.offset ?? 0,
             letters: OffsetRanges(letters.map { $0.id.range }))
         log.progress.attempt = attempt
         try await self.commit(log)
@@ -246,6 +250,10 @@ private struct Redrive {
             self.noteDone(letters, in: &log)
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
+            // The leader may have stored the batch, and refused only its retry.
+            let presence = try await self.queue.client.presence(of: attempt, in: source)
+            if presence == .stored { return self.noteDone(letters, in: &log) }
+            guard presence == .absent else { throw error }
             let causedByOneJob: [ErrorCode] = [.messageTooLarge, .recordListTooLarge, .invalidRecord, .corruptMessage]
             guard entries.count > 1, causedByOneJob.contains(code) else { return self.result.fail(letters, "\(error)") }
             try await self.send(Array(entries.prefix(entries.count / 2)), in: &log)

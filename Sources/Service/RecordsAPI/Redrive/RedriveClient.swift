@@ -28,6 +28,15 @@ struct RedriveClient: Sendable {
         case unreadableBatch
     }
 
+    /// What the log shows of an attempt's batch.
+    enum Presence: Sendable {
+        case stored
+        /// It is not below the high watermark, but may still be on its way.
+        case absent
+        /// Records were deleted where it could be, or they are too many to search.
+        case unknown
+    }
+
     private enum Recipient {
         case leader(TopicPartition)
         case groupCoordinator, transactionCoordinator
@@ -36,6 +45,8 @@ struct RedriveClient: Sendable {
     /// After this time without a response, the broker is looked up again. An interrupted commit is aborted as soon.
     private static let attemptTimeout = Interval.seconds(10)
     private static let fetchBytes: Int32 = 1 << 20
+    /// Limits the search for a batch to a few seconds. A stored batch is normally among the first.
+    private static let searchBytesMax = 256 << 20
     /// The latest version of Fetch and of Produce with topic names.
     private static let newestByName: Int16 = 12
 
@@ -113,7 +124,7 @@ struct RedriveClient: Sendable {
         take: @escaping @Sendable (inout State, Record, CompressionCodec) -> Bool
     ) async throws -> (state: State, end: ScanEnd) {
         precondition(!range.isEmpty)
-        let answer = try await self.fetch(partition, from: range.lowerBound)
+        let answer = try await self.fetch(partition, from: range.lowerBound, readsCommitted: true)
         if answer.logStartOffset > range.lowerBound {
             return (initial, .reached(min(answer.logStartOffset, range.upperBound)))
         }
@@ -144,7 +155,39 @@ struct RedriveClient: Sendable {
         }
     }
 
-    private func fetch(_ partition: TopicPartition, from offset: Offset) async throws -> FetchResponse.PartitionData {
+    /// Searches the log for the batch, because the leader forgets it after `producer.id.expiration.ms`.
+    func presence(of attempt: RedriveProgress.Attempt, in partition: TopicPartition) async throws -> Presence {
+        var position: Offset = attempt.earliest
+        var end = Offset(Int64.max)
+        var searchedBytes = 0
+        while searchedBytes < Self.searchBytesMax {
+            let answer = try await self.fetch(partition, from: position, readsCommitted: false)
+            guard answer.errorCode == .noError else { return .unknown }
+            end = min(end, answer.highWatermark)
+            guard position < end else { return .absent }
+            guard case .bytes(let bytes) = answer.records else { return .unknown }
+            let start: Offset = position
+            var scanner = LogEntryScanner(bytes)
+            do {
+                while let entry = try scanner.next() {
+                    guard case .batch(let view) = entry else { return .unknown }
+                    let header = view.header
+                    if header.producerID == attempt.producer, header.producerEpoch == attempt.epoch { return .stored }
+                    // Compaction has left a gap.
+                    guard header.baseOffset <= position else { return .unknown }
+                    position = header.nextOffset
+                }
+            } catch {
+                // The damaged batch may be the wanted one.
+                return .unknown
+            }
+            guard position > start else { return .unknown }
+            searchedBytes += bytes.count
+        }
+        return .unknown
+    }
+
+    private func fetch(_ partition: TopicPartition, from offset: Offset, readsCommitted: Bool) async throws -> FetchResponse.PartitionData {
         var entry = FetchRequest.FetchPartition()
         entry.partition = partition.partition
         entry.fetchOffset = offset
@@ -155,7 +198,7 @@ struct RedriveClient: Sendable {
         var request = FetchRequest()
         request.minBytes = 1
         request.maxBytes = Self.fetchBytes
-        request.isolationLevel = 1
+        request.isolationLevel = readsCommitted ? 1 : 0
         request.topics = [topic]
         let response = try await self.ask(
             .leader(partition), request, newest: Self.newestByName, "reading \(partition)"
@@ -163,7 +206,8 @@ struct RedriveClient: Sendable {
             // A quota or a read from the object store can leave a response empty.
             guard let answer = response.responses.first?.partitions.first else { return .requestTimedOut }
             if answer.errorCode == .offsetOutOfRange { return .noError }
-            guard answer.errorCode == .noError, offset < answer.lastStableOffset else { return answer.errorCode }
+            let end: Offset = readsCommitted ? answer.lastStableOffset : answer.highWatermark
+            guard answer.errorCode == .noError, offset < end else { return answer.errorCode }
             guard case .bytes(let bytes) = answer.records, !bytes.isEmpty else { return .requestTimedOut }
             return .noError
         }

@@ -4,23 +4,15 @@ import KafkaPrimitives
 /// What redrives have done in one partition of a dead-letter topic. It is the metadata of a committed offset.
 ///
 /// Layout, as varlongs in Base64url: version 0 and the settled offsets; then optionally the producer id, the epoch, the
-/// time and the letters of an attempt.
+/// earliest offset and the letters of an attempt.
 package struct RedriveProgress: Equatable, Sendable {
-    /// A batch of jobs that may or may not be stored. The leader recognizes a repetition by its producer id and epoch.
+    /// A batch of jobs that may or may not be stored. No other batch has its producer id and epoch.
     struct Attempt: Equatable, Sendable {
         var producer: ProducerID
         var epoch: ProducerEpoch
-        var time: Timestamp
+        /// The high watermark of the jobs' partition before the batch was first sent.
+        var earliest: Offset
         var letters: OffsetRanges
-
-        /// An hour less than the default of `producer.id.expiration.ms`.
-        private static let ageMaxMs: Int64 = 23 * 3_600_000
-
-        /// Whether the leader would still recognize the batch, and the current producer is the one that has sent it.
-        func isRepeatable(by producer: ProducerID, epoch: ProducerEpoch, at now: Timestamp) -> Bool {
-            let age: Int64 = now - self.time
-            return self.producer == producer && self.epoch < epoch && age < Self.ageMaxMs
-        }
     }
 
     /// Letters that were sent back or discarded, and offsets without a letter of the group.
@@ -39,9 +31,9 @@ package struct RedriveProgress: Equatable, Sendable {
             guard reader.remaining > 0 else { return }
             let producer = ProducerID(try reader.readVarlong())
             guard let epoch = Int16(exactly: try reader.readVarlong()), epoch >= 0 else { return nil }
-            let time = Timestamp(try reader.readVarlong())
+            let earliest = Offset(try reader.readVarlong())
             let letters = try OffsetRanges(from: &reader)
-            self.attempt = Attempt(producer: producer, epoch: ProducerEpoch(epoch), time: time, letters: letters)
+            self.attempt = Attempt(producer: producer, epoch: ProducerEpoch(epoch), earliest: earliest, letters: letters)
         } catch {
             return nil
         }
@@ -54,7 +46,7 @@ package struct RedriveProgress: Equatable, Sendable {
         if let attempt = self.attempt {
             writer.writeVarlong(attempt.producer.rawValue)
             writer.writeVarlong(Int64(attempt.epoch.rawValue))
-            writer.writeVarlong(attempt.time.rawValue)
+            writer.writeVarlong(attempt.earliest.rawValue)
             attempt.letters.write(to: &writer)
         }
         return String(decoding: Base64.encode(url: writer.finish().array), as: UTF8.self)
