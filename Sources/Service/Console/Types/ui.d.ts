@@ -174,4 +174,17 @@ type Copy = API.MirrorSummary | API.MirrorTopic;
 type Settings = Record<string, string | null | undefined>;
 
 /** The id, the label and the content of a tab. */
-type Tab = [string, string, () => Child];
+type Tab = [string, string, (view: View) => Child];
+
+type ColumnBuilder = <Row>(title: string, cell: (row: Row) => Child, order?: { sort: string }) => Column<Row>;
+
+/** The columns of a table; `false` leaves one out. */
+type Columns<Row> = (Column<Row> | false)[];
+
+/** Pairs of value and label. */
+type Choices = [string, string][];
+
+type Button = (label: string, onclick: () => unknown) => HTMLButtonElement;
+
+/** A destination before its section has added the defaults. */
+type SectionPage = Omit<Destination, "section" | "title" | "icon"> & { title?: string; icon?: Icon };

@@ -6,17 +6,30 @@ import { bytes, count, dateTime, plural } from "../core/format.js";
 import { openDialog } from "../ui/dialog.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
-import { pagedTable, pageQuery, searchField, table, toolbar } from "../ui/table.js";
+import {
+  column,
+  minor,
+  numberColumn,
+  pagedTable,
+  pageQuery,
+  searchField,
+  table,
+  textColumn,
+  toolbar,
+  wideColumn,
+} from "../ui/table.js";
 import {
   badge,
   brokerLink,
   facts,
   heading,
+  linkButton,
   missingBrokers,
   mono,
   muted,
   name,
   notice,
+  noticeSlot,
   relative,
   stats,
   tabs,
@@ -29,8 +42,8 @@ const software = (one) => `${one.software_name ?? "Not stated"} ${one.software_v
 
 /** @type {Column<API.ConnectedClient | API.PushingClient>[]} */
 const identity = [
-  { title: "Software", cell: (one) => h("span.clipped", software(one)) },
-  { title: "Principal", minor: true, cell: (one) => h("span.clipped", one.principal) },
+  column("Software", (one) => h("span.clipped", software(one))),
+  minor(column("Principal", (one) => h("span.clipped", one.principal))),
 ];
 
 /** @param {{ client_id: string | null }} client */
@@ -47,30 +60,22 @@ function showConnection(one) {
     ["Traffic", `${bytes(one.bytes_in)} in, ${bytes(one.bytes_out)} out`],
   ]);
   const apis = table("APIs", one.apis, [
-    { title: "API", cell: (api) => api.name },
-    {
-      title: "Uses version",
-      kind: "number",
-      cell: ({ version, latest }) => [version < latest && badge("Older"), ` ${version}`],
-    },
-    { title: "Latest", kind: "number", cell: (api) => api.latest },
+    column("API", (api) => api.name),
+    numberColumn("Uses version", ({ version, latest }) => [version < latest && badge("Older"), ` ${version}`]),
+    numberColumn("Latest", (api) => api.latest),
   ]);
   openDialog(clientId(one), "drawer", h("div.body", { tabindex: 0 }, about, h("div.card", apis)));
 }
 
 /** @type {Column<API.ConnectedClient>[]} */
 const columns = [
-  {
-    title: "Client id",
-    kind: "wide",
-    cell: (one) => h("button.link", { type: "button", onclick: () => showConnection(one) }, clientId(one)),
-  },
+  wideColumn("Client id", (one) => linkButton(clientId(one), () => showConnection(one))),
   ...identity,
-  { title: "Address", minor: true, cell: (one) => mono(one.address) },
-  { title: "Broker", kind: "number", minor: true, cell: (one) => one.broker },
-  { title: "Connected", minor: true, cell: (one) => muted(relative(one.connected_at)) },
-  { title: "In", kind: "number", minor: true, cell: (one) => bytes(one.bytes_in) },
-  { title: "Out", kind: "number", minor: true, cell: (one) => bytes(one.bytes_out) },
+  minor(column("Address", (one) => mono(one.address))),
+  minor(numberColumn("Broker", (one) => one.broker)),
+  minor(column("Connected", (one) => muted(relative(one.connected_at)))),
+  minor(numberColumn("In", (one) => bytes(one.bytes_in))),
+  minor(numberColumn("Out", (one) => bytes(one.bytes_out))),
 ];
 
 /** @param {View} view */
@@ -85,10 +90,7 @@ function connectionsTab(view) {
     toolbar(searchField(view, "Filter clients")),
     live(view, () => get("clients", pageQuery(view, "search")), (page) => [
       missingBrokers(page.missing_brokers),
-      h(
-        "div.slot",
-        page.truncated && notice("info", "The brokers have too many connections to list all. Use the filter."),
-      ),
+      noticeSlot("info", page.truncated && "The brokers have too many connections to list all. Use the filter."),
       h("div.slot", page.software.length > 0 && stats(page.software.slice(0, SOFTWARE_SHOWN).map(figure))),
       pagedTable(view, "connections", page, columns, empty("No client is connected")),
     ], { seconds: 5 }),
@@ -97,15 +99,11 @@ function connectionsTab(view) {
 
 /** @type {Column<API.ClientSeries>[]} */
 const seriesColumns = [
-  {
-    title: "Metric",
-    kind: "text",
-    cell: (one) => [
-      h("div", one.name.replace(/^org\.apache\.kafka\./, "")),
-      h("div", muted(Object.entries(one.attributes).map(([key, value]) => `${key}=${value}`).join(", "))),
-    ],
-  },
-  { title: "Value", kind: "number", cell: (one) => one.value.toLocaleString("en-US") },
+  textColumn("Metric", (one) => [
+    h("div", one.name.replace(/^org\.apache\.kafka\./, "")),
+    h("div", muted(Object.entries(one.attributes).map(([key, value]) => `${key}=${value}`).join(", "))),
+  ]),
+  numberColumn("Value", (one) => one.value.toLocaleString("en-US")),
 ];
 
 /** @param {View} view @param {API.PushingClient} client */
@@ -134,23 +132,11 @@ function showMetrics(view, client) {
 function metricsTab(view) {
   /** @type {Column<API.PushingClient>[]} */
   const columns = [
-    {
-      title: "Client id",
-      kind: "wide",
-      cell: (one) => h("button.link", { type: "button", onclick: () => showMetrics(view, one) }, clientId(one)),
-    },
+    wideColumn("Client id", (one) => linkButton(clientId(one), () => showMetrics(view, one))),
     ...identity,
-    { title: "Broker", kind: "number", minor: true, cell: (one) => one.broker },
-    {
-      title: "Pushed",
-      minor: true,
-      cell: (one) => [muted(relative(one.pushed_at)), " ", one.terminated && badge("Closed")],
-    },
-    {
-      title: "Series",
-      kind: "number",
-      cell: (one) => [one.dropped_points > 0 && badge("Incomplete", "warn"), ` ${count(one.series)}`],
-    },
+    minor(numberColumn("Broker", (one) => one.broker)),
+    minor(column("Pushed", (one) => [muted(relative(one.pushed_at)), " ", one.terminated && badge("Closed")])),
+    numberColumn("Series", (one) => [one.dropped_points > 0 && badge("Incomplete", "warn"), ` ${count(one.series)}`]),
   ];
   const unsubscribed = () =>
     empty("No metrics are requested", [
@@ -173,8 +159,8 @@ export function clientsPage(view) {
   return [
     heading("Clients"),
     tabs(view, "clients", {}, [
-      ["connections", "Connections", () => connectionsTab(view)],
-      ["metrics", "Metrics", () => metricsTab(view)],
+      ["connections", "Connections", connectionsTab],
+      ["metrics", "Metrics", metricsTab],
     ]),
   ];
 }

@@ -8,7 +8,17 @@ import { readable, unitOf } from "../core/units.js";
 import { change } from "../ui/change.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
-import { choice, localPage, pagedTable, searchField, toolbar } from "../ui/table.js";
+import {
+  actionsColumn,
+  choice,
+  column,
+  localPage,
+  minor,
+  pagedTable,
+  searchField,
+  textColumn,
+  toolbar,
+} from "../ui/table.js";
 import { badge, button, iconButton, mono, muted } from "../ui/widgets.js";
 import { losses } from "./topics/losses.js";
 
@@ -79,22 +89,15 @@ export function configsTab(view, owner) {
 
   /** @type {Column<API.Config>[]} */
   const columns = [
-    { title: "Name", kind: "text", cell: ({ name, documentation }) => h("span", { title: documentation }, name) },
-    { title: "Value", kind: "text", cell: shownValue },
-    {
-      title: "Source",
-      minor: true,
-      cell: ({ own, source }) => own ? badge(words(source), "info") : muted(words(source)),
-    },
-    {
-      title: "Actions",
-      kind: "actions",
-      cell: (config) =>
-        isEditable && [
-          config.own && iconButton("undo", `Reset ${config.name}`, () => resetConfig(owner, config)),
-          !config.read_only && iconButton("edit", `Edit ${config.name}`, () => setConfig(owner, config)),
-        ],
-    },
+    textColumn("Name", ({ name, documentation }) => h("span", { title: documentation }, name)),
+    textColumn("Value", shownValue),
+    minor(column("Source", ({ own, source }) => own ? badge(words(source), "info") : muted(words(source)))),
+    actionsColumn((config) =>
+      isEditable && [
+        config.own && iconButton("undo", `Reset ${config.name}`, () => resetConfig(owner, config)),
+        !config.read_only && iconButton("edit", `Edit ${config.name}`, () => setConfig(owner, config)),
+      ]
+    ),
   ];
 
   /** @param {API.ConfigList} configs */

@@ -1,5 +1,6 @@
 // All pages, in the order of the navigation.
 
+import { words } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { accessPage } from "./access/page.js";
 import { alertsPage } from "./alerts/page.js";
@@ -25,115 +26,58 @@ import { topicPage } from "./topics/topic.js";
 import { transactionPage, transactionsPage } from "./transactions.js";
 import { usagePage } from "./usage.js";
 
+/** A title and an icon are named after the path by default. @param {string} name @param {SectionPage[]} pages */
+const section = (name, pages) =>
+  pages.map((page) => ({ section: name, title: words(page.path), icon: /** @type {Icon} */ (page.path), ...page }));
+
 /** @type {Destination[]} */
 export const destinations = [
-  { section: "", path: "", title: "Overview", icon: "overview", key: "o", render: overviewPage },
-  {
-    section: "Data",
-    path: "topics",
-    title: "Topics",
-    icon: "topics",
-    key: "t",
-    render: topicsPage,
-    detail: { path: "topic", render: topicPage },
-  },
-  {
-    section: "Data",
-    path: "groups",
-    title: "Groups",
-    icon: "groups",
-    key: "g",
-    render: groupsPage,
-    detail: { path: "group", render: groupPage },
-  },
-  {
-    section: "Data",
-    path: "schemas",
-    title: "Schemas",
-    icon: "schemas",
-    key: "s",
-    render: subjectsPage,
-    detail: { path: "subject", render: subjectPage },
-  },
-  {
-    section: "Data",
-    path: "transactions",
-    title: "Transactions",
-    icon: "transactions",
-    key: "x",
-    render: transactionsPage,
-    detail: { path: "transaction", render: transactionPage },
-  },
-  {
-    section: "Data",
-    path: "mirrors",
-    title: "Mirrors",
-    icon: "copy",
-    key: "m",
-    isOfCluster: true,
-    render: mirrorsPage,
-    detail: { path: "mirror", render: mirrorPage },
-  },
-  {
-    section: "Cluster",
-    path: "brokers",
-    title: "Brokers",
-    icon: "brokers",
-    key: "b",
-    render: brokersPage,
-    detail: { path: "broker", render: brokerPage },
-  },
-  {
-    section: "Cluster",
-    path: "quorum",
-    title: "Quorum",
-    icon: "quorum",
-    key: "q",
-    isOfCluster: true,
-    render: quorumPage,
-  },
-  {
-    section: "Cluster",
-    path: "clients",
-    title: "Clients",
-    icon: "clients",
-    key: "c",
-    isOfCluster: true,
-    render: clientsPage,
-  },
-  { section: "Cluster", path: "access", title: "Access", icon: "access", key: "a", render: accessPage },
-  {
-    section: "Operations",
-    path: "findings",
-    title: "Findings",
-    icon: "findings",
-    key: "f",
-    isOfCluster: true,
-    render: findingsPage,
-    detail: { path: "losses", render: lossesPage },
-  },
-  { section: "Operations", path: "alerts", title: "Alerts", icon: "alerts", key: "l", render: alertsPage },
-  {
-    section: "Operations",
-    path: "reports",
-    title: "Reports",
-    icon: "reports",
-    key: "r",
-    isOfCluster: true,
-    render: reportsPage,
-    detail: { path: "report", render: reportPage },
-  },
-  {
-    section: "Operations",
-    path: "throughput",
-    title: "Throughput",
-    icon: "throughput",
-    key: "p",
-    isOfCluster: true,
-    render: throughputPage,
-  },
-  { section: "Operations", path: "usage", title: "Usage", icon: "usage", key: "u", render: usagePage },
-  { section: "Develop", path: "api", title: "API reference", icon: "code", key: "i", render: referencePage },
+  ...section("", [{ path: "", title: "Overview", icon: "overview", key: "o", render: overviewPage }]),
+  ...section("Data", [
+    { path: "topics", key: "t", render: topicsPage, detail: { path: "topic", render: topicPage } },
+    { path: "groups", key: "g", render: groupsPage, detail: { path: "group", render: groupPage } },
+    { path: "schemas", key: "s", render: subjectsPage, detail: { path: "subject", render: subjectPage } },
+    {
+      path: "transactions",
+      key: "x",
+      render: transactionsPage,
+      detail: { path: "transaction", render: transactionPage },
+    },
+    {
+      path: "mirrors",
+      icon: "copy",
+      key: "m",
+      isOfCluster: true,
+      render: mirrorsPage,
+      detail: { path: "mirror", render: mirrorPage },
+    },
+  ]),
+  ...section("Cluster", [
+    { path: "brokers", key: "b", render: brokersPage, detail: { path: "broker", render: brokerPage } },
+    { path: "quorum", key: "q", isOfCluster: true, render: quorumPage },
+    { path: "clients", key: "c", isOfCluster: true, render: clientsPage },
+    { path: "access", key: "a", render: accessPage },
+  ]),
+  ...section("Operations", [
+    {
+      path: "findings",
+      key: "f",
+      isOfCluster: true,
+      render: findingsPage,
+      detail: { path: "losses", render: lossesPage },
+    },
+    { path: "alerts", key: "l", render: alertsPage },
+    {
+      path: "reports",
+      key: "r",
+      isOfCluster: true,
+      render: reportsPage,
+      detail: { path: "report", render: reportPage },
+    },
+    { path: "throughput", key: "p", isOfCluster: true, render: throughputPage },
+    { path: "usage", key: "u", render: usagePage },
+  ]),
+  ...section("Develop", [{ path: "api", title: "API reference", icon: "code", key: "i", render: referencePage }]),
 ];
 
 /** The pages that have something to show to this user. */

@@ -5,7 +5,7 @@ import { h } from "../core/dom.js";
 import { count, dateTime } from "../core/format.js";
 import { live } from "../ui/live.js";
 import { allClear } from "../ui/states.js";
-import { badge, card, facts, groupLink, heading, muted, topicLink } from "../ui/widgets.js";
+import { badge, card, groupLink, heading, knownFacts, muted, topicLink } from "../ui/widgets.js";
 
 /** A longer list would not be read. */
 const REPORTS_SHOWN = 200;
@@ -35,8 +35,7 @@ function replica({ answered, returned, last_epoch, end_offset, high_watermark, s
 
 /** @param {API.LossReport} one */
 function report(one) {
-  /** @type {[string, Child][]} */
-  const lines = [
+  const about = knownFacts([
     [
       "Leader",
       one.leader < 0 ? "None at the recovery of the quorum" : `Broker ${one.leader}, after ${triggers[one.trigger]}`,
@@ -51,7 +50,7 @@ function report(one) {
       ...one.groups.map(({ group, offset }) => h("div", groupLink(group), ` at ${count(offset)}`)),
       !one.groups_complete && muted("Some may be missing."),
     ]],
-  ];
+  ]);
   const verdict = one.loss === "certain"
     ? badge("Records lost", "bad")
     : one.loss === "possible"
@@ -60,7 +59,7 @@ function report(one) {
   return h(
     "article.finding",
     h("div", verdict, topicLink(one.topic), muted(`partition ${one.partition}`), h("span.actions", dateTime(one.time))),
-    facts(lines.filter(([, text]) => [text].flat().some(Boolean))),
+    about,
   );
 }
 

@@ -5,11 +5,10 @@ import { cluster, health, onCluster } from "../core/cluster.js";
 import { h, patch } from "../core/dom.js";
 import { dateTime, duration, words } from "../core/format.js";
 import { may } from "../core/rights.js";
-import { href } from "../core/router.js";
 import { live } from "../ui/live.js";
 import { allClear, empty } from "../ui/states.js";
 import { choice, toolbar } from "../ui/table.js";
-import { badge, button, card, facts, heading, muted, notice, relative } from "../ui/widgets.js";
+import { badge, card, heading, knownFacts, link, muted, noticeSlot, relative, smallButton } from "../ui/widgets.js";
 import { ownsRule } from "./alerts/reach.js";
 import { addSilence } from "./alerts/silences.js";
 
@@ -47,14 +46,12 @@ function noFindings({ inspected_at, inspector }) {
 /** @param {API.Finding} one */
 export function finding(one) {
   const isOpen = one.state === "firing";
-  /** @type {[string, Child][]} */
-  const lines = [["Problem", one.value], ["Cause", one.cause], [
-    "Effects",
-    one.consequences.map((text) => h("div", text)),
-  ], [
-    "Remedy",
-    one.remedy,
-  ]];
+  const about = knownFacts([
+    ["Problem", one.value],
+    ["Cause", one.cause],
+    ["Effects", one.consequences.map((text) => h("div", text))],
+    ["Remedy", one.remedy],
+  ]);
   return h(
     "article.finding",
     h(
@@ -68,12 +65,10 @@ export function finding(one) {
           ? h("span", "began ", relative(one.since))
           : `${dateTime(one.since)}, for ${duration(one.duration_seconds)}`,
         isOpen &&
-          (one.silenced
-            ? badge("Silenced")
-            : maySilence(one) && button("Silence", () => addSilence(one), { kind: "small" })),
+          (one.silenced ? badge("Silenced") : maySilence(one) && smallButton("Silence", () => addSilence(one))),
       ),
     ),
-    facts(lines.filter(([, text]) => [text].flat().some(Boolean))),
+    about,
   );
 }
 
@@ -98,11 +93,8 @@ export function findingsPage(view) {
   function render(findings) {
     const { inspector, inspected_at, not_inspected } = shown = findings;
     return [
-      h(
-        "div.slot",
-        not_inspected.length > 0 && notice("info", `These brokers are not inspected: ${not_inspected.join(", ")}.`),
-      ),
-      h("div.slot", inspector === null && notice("warn", "The inspector does not answer, so findings may be missing.")),
+      noticeSlot("info", not_inspected.length > 0 && `These brokers are not inspected: ${not_inspected.join(", ")}.`),
+      noticeSlot("warn", inspector === null && "The inspector does not answer, so findings may be missing."),
       card(
         view.get("days") ? "All findings" : "Open findings",
         inspected_at && h("span", "Inspected ", relative(inspected_at)),
@@ -123,7 +115,7 @@ export function findingsPage(view) {
         "30",
         "The last 30 days",
       ]]),
-      h("a", { href: href("losses") }, "Unclean elections"),
+      link("Unclean elections", "losses"),
     ),
     region,
   ];

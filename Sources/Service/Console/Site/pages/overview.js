@@ -5,11 +5,10 @@ import { isDown } from "../core/cluster.js";
 import { h } from "../core/dom.js";
 import { byteRate, bytes, count, plural } from "../core/format.js";
 import { may, mayCreateTopics } from "../core/rights.js";
-import { href } from "../core/router.js";
 import { live, liveCluster } from "../ui/live.js";
 import { empty } from "../ui/states.js";
-import { table } from "../ui/table.js";
-import { button, card, groupLink, heading, stats, topicLink } from "../ui/widgets.js";
+import { minor, numberColumn, table, wideColumn } from "../ui/table.js";
+import { button, card, groupLink, heading, link, stats, topicLink } from "../ui/widgets.js";
 import { zonePicture } from "./brokers/picture.js";
 import { finding, pendingList } from "./findings.js";
 import { lagColumns } from "./groups/lag.js";
@@ -23,8 +22,8 @@ function figures(overview) {
   const { brokers, offline_partitions: offline, under_replicated_partitions: short } = overview;
   const down = brokers.filter(isDown).length;
   const moving = overview.moving_partitions;
-  const link = (/** @type {number} */ number, /** @type {string} */ health, /** @type {string} */ none) =>
-    number > 0 ? h("a", { href: href("topics", { health, internal: true }) }, "Show topics") : none;
+  const topicsWith = (/** @type {number} */ number, /** @type {string} */ health, /** @type {string} */ none) =>
+    number > 0 ? link("Show topics", "topics", { health, internal: true }) : none;
   return stats([
     {
       label: "Brokers up",
@@ -36,20 +35,20 @@ function figures(overview) {
     {
       label: "Under-replicated",
       value: count(short),
-      note: link(short, "under_replicated", moving > 0 ? `${count(moving)} moving` : "all replicas in sync"),
+      note: topicsWith(short, "under_replicated", moving > 0 ? `${count(moving)} moving` : "all replicas in sync"),
       tone: short > 0 && "warn",
     },
     {
       label: "Offline",
       value: count(offline),
-      note: link(offline, "offline", "all have a leader"),
+      note: topicsWith(offline, "offline", "all have a leader"),
       tone: offline > 0 && "bad",
     },
     { label: "On disk", value: bytes(overview.bytes), note: "with all replicas" },
     {
       label: "Connections",
       value: count(overview.connections),
-      note: may.onCluster("DESCRIBE") && h("a", { href: href("clients") }, "Show clients"),
+      note: may.onCluster("DESCRIBE") && link("Show clients", "clients"),
     },
   ]);
 }
@@ -59,12 +58,12 @@ function busiestTopics({ data }) {
   const content = data.length === 0
     ? empty("No topics yet", null, mayCreateTopics() && button("Create topic", createTopic, { icon: "plus" }))
     : table("Busiest topics", data, [
-      { title: "Topic", kind: "wide", cell: (topic) => topicLink(topic.name) },
-      { title: "In", kind: "number", cell: (topic) => byteRate(topic.bytes_in_per_second) },
-      { title: "Out", kind: "number", minor: true, cell: (topic) => byteRate(topic.bytes_out_per_second) },
-      { title: "Size", kind: "number", cell: (topic) => bytes(topic.bytes) },
+      wideColumn("Topic", (topic) => topicLink(topic.name)),
+      numberColumn("In", (topic) => byteRate(topic.bytes_in_per_second)),
+      minor(numberColumn("Out", (topic) => byteRate(topic.bytes_out_per_second))),
+      numberColumn("Size", (topic) => bytes(topic.bytes)),
     ]);
-  return card("Busiest topics", h("a", { href: href("topics") }, "All topics"), content);
+  return card("Busiest topics", link("All topics", "topics"), content);
 }
 
 /** @param {API.GroupSummaryPage} page */
@@ -72,16 +71,16 @@ function largestLag({ data }) {
   const content = data.length === 0
     ? empty("No groups yet", "A group appears when a consumer joins it or commits an offset.")
     : table("Largest lag", data, [
-      { title: "Group", kind: "wide", cell: ({ id }) => groupLink(id) },
+      wideColumn("Group", ({ id }) => groupLink(id)),
       ...lagColumns(data),
     ]);
-  return card("Largest lag", h("a", { href: href("groups") }, "All groups"), content);
+  return card("Largest lag", link("All groups", "groups"), content);
 }
 
 /** @param {API.Findings} findings */
 function openFindings(findings) {
   const data = findings.data.filter((one) => !one.foreign);
-  const all = h("a", { href: href("findings") }, data.length > ROWS ? `All ${data.length} findings` : "All findings");
+  const all = link(data.length > ROWS ? `All ${data.length} findings` : "All findings", "findings");
   const rows = [...data.slice(0, ROWS).map(finding), ...pendingList(findings)].slice(0, ROWS);
   return rows.length > 0 && card("Open findings", all, rows);
 }

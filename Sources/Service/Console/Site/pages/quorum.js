@@ -4,10 +4,10 @@ import { get } from "../core/api.js";
 import { count, duration, MISSING, plural } from "../core/format.js";
 import { integer } from "../core/input.js";
 import { may } from "../core/rights.js";
-import { change } from "../ui/change.js";
+import { change, post } from "../ui/change.js";
 import { live } from "../ui/live.js";
-import { table } from "../ui/table.js";
-import { badge, button, card, heading, iconButton, mono, stats, status } from "../ui/widgets.js";
+import { actionsColumn, column, minor, numberColumn, tableCard, wideColumn } from "../ui/table.js";
+import { badge, button, heading, iconButton, mono, stats, status } from "../ui/widgets.js";
 
 /** Followers fetch at least twice in this time. */
 const SILENCE_SECONDS = 2;
@@ -21,7 +21,7 @@ function addVoter() {
     text: "The controller must be running as an observer, and must have caught up.",
     fields: [{ name: "id", label: "Node id", type: "integer", required: true }],
     submit: "Add voter",
-    call: ({ id }) => ({ method: "POST", path: "quorum/voters", body: { id: integer(id) } }),
+    call: ({ id }) => post("quorum/voters", { id: integer(id) }),
     done: (_, { id }) => `Node ${id} is a voter.`,
   });
 }
@@ -45,17 +45,14 @@ function members({ leader, epoch, high_watermark, dynamic, voters, observers }) 
   const spare = voters.filter(isPresent).length - Math.floor(voters.length / 2) - 1;
   /** @type {Column<API.QuorumReplica>[]} */
   const columns = [
-    { title: "Node", cell: ({ id }) => [`Node ${id} `, id === leader && badge("Leader", "info")] },
-    { title: "State", cell: (member) => isPresent(member) ? status("Responding", "good") : status("Silent", "bad") },
-    { title: "Endpoints", minor: true, cell: ({ endpoints }) => mono(endpoints.join(", ") || MISSING) },
-    { title: "Log end offset", kind: "number", minor: true, cell: (member) => count(member.log_end_offset) },
-    { title: "Behind by", kind: "number", cell: (member) => count(member.lag) },
-    {
-      title: "Since its last fetch",
-      kind: "number",
-      minor: true,
-      cell: (member) => duration(member.id === leader ? null : member.silence_seconds),
-    },
+    column("Node", ({ id }) => [`Node ${id} `, id === leader && badge("Leader", "info")]),
+    column("State", (member) => isPresent(member) ? status("Responding", "good") : status("Silent", "bad")),
+    minor(column("Endpoints", ({ endpoints }) => mono(endpoints.join(", ") || MISSING))),
+    minor(numberColumn("Log end offset", (member) => count(member.log_end_offset))),
+    numberColumn("Behind by", (member) => count(member.lag)),
+    minor(
+      numberColumn("Since its last fetch", (member) => duration(member.id === leader ? null : member.silence_seconds)),
+    ),
   ];
   return [
     stats([
@@ -69,34 +66,27 @@ function members({ leader, epoch, high_watermark, dynamic, voters, observers }) 
       },
       { label: "High watermark", value: count(high_watermark), note: "of the metadata log" },
     ]),
-    card(
+    tableCard(
       "Voters",
       dynamic && may.onCluster("ALTER") && button("Add voter", addVoter, { kind: "small", icon: "plus" }),
-      table("Voters", voters, [
+      voters,
+      [
         ...columns,
         may.onCluster("ALTER") && dynamic &&
-        {
-          title: "Actions",
-          kind: "actions",
-          cell: ({ id }) => iconButton("trash", `Remove voter ${id}`, () => removeVoter(id)),
-        },
-      ]),
+        actionsColumn(({ id }) => iconButton("trash", `Remove voter ${id}`, () => removeVoter(id))),
+      ],
     ),
-    observers.length > 0 && card("Observers", null, table("Observers", observers, columns)),
+    observers.length > 0 && tableCard("Observers", null, observers, columns),
   ];
 }
 
 /** @param {API.FeatureList} list */
 function features({ data }) {
-  return card(
-    "Features",
-    null,
-    table("Features", data, [
-      { title: "Feature", kind: "wide", cell: ({ name }) => name },
-      { title: "Level", kind: "number", cell: ({ level }) => level },
-      { title: "Supported", kind: "number", cell: (feature) => `${feature.min_level} to ${feature.max_level}` },
-    ]),
-  );
+  return tableCard("Features", null, data, [
+    wideColumn("Feature", ({ name }) => name),
+    numberColumn("Level", ({ level }) => level),
+    numberColumn("Supported", (feature) => `${feature.min_level} to ${feature.max_level}`),
+  ]);
 }
 
 /** @param {View} view */

@@ -7,7 +7,7 @@ import { plural } from "../core/format.js";
 import { copyable } from "../ui/dialog.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
-import { choice, searchField, table, toolbar } from "../ui/table.js";
+import { choice, column, searchField, tableCard, textColumn, toolbar } from "../ui/table.js";
 import { badge, button, card, heading, mono, muted } from "../ui/widgets.js";
 
 /** Members of members are listed to this depth. */
@@ -63,19 +63,11 @@ function details({ method, path, operation }, resolve) {
   const schemaOf = (/** @type {Message | undefined} */ message) => Object.values(message?.content ?? {})[0]?.schema;
   /** @param {string} title @param {Member[]} rows @param {boolean} isInput */
   const section = (title, rows, isInput) =>
-    rows.length > 0 && card(
-      title,
-      null,
-      table(title, rows, [
-        { title: "Name", cell: (row) => [mono(row.name), isInput && row.isRequired && badge("Required")] },
-        { title: "Type", kind: "text", cell: (row) => muted(typeName(row.schema, resolve)) },
-        {
-          title: "Description",
-          kind: "text",
-          cell: (row) => row.description,
-        },
-      ]),
-    );
+    rows.length > 0 && tableCard(title, null, rows, [
+      column("Name", (row) => [mono(row.name), isInput && row.isRequired && badge("Required")]),
+      textColumn("Type", (row) => muted(typeName(row.schema, resolve))),
+      textColumn("Description", (row) => row.description),
+    ]);
   const parameters = operation.parameters ?? [];
   const needed = parameters.filter((one) => one.required && one.in === "query");
   const query = Object.fromEntries(needed.map(({ name }) => [name, name.toUpperCase()]));

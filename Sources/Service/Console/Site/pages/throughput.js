@@ -7,13 +7,13 @@ import { integer } from "../core/input.js";
 import { may } from "../core/rights.js";
 import { inUnit } from "../core/units.js";
 import { zoneName } from "../core/zone.js";
-import { change } from "../ui/change.js";
+import { change, deletion, post } from "../ui/change.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
-import { table } from "../ui/table.js";
+import { actionsColumn, column, minor, numberColumn, table, textColumn } from "../ui/table.js";
 import { badge, button, card, facts, heading, iconButton, muted, relative } from "../ui/widgets.js";
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const RATES = [
   ["produce_reserved", "Produce: reserved MB/s"],
   ["produce_ceiling", "Produce: ceiling in MB/s"],
@@ -41,7 +41,7 @@ function limits(values) {
 }
 
 function setLimits() {
-  /** @type {[string, string][]} */
+  /** @type {Choices} */
   const editions = [["", "Unchanged"], ["basic", "Basic"], ["standard", "Standard"], ["professional", "Professional"], [
     "none",
     "None",
@@ -84,26 +84,22 @@ function addSchedule() {
       { name: "fetch", label: "Fetch MB/s", short: true },
     ],
     submit: "Add schedule",
-    call: ({ minutes, produce, fetch, ...texts }) => ({
-      method: "POST",
-      path: "throughput/schedules",
-      body: { ...texts, minutes: integer(minutes), produce: megabytes(produce), fetch: megabytes(fetch) },
-    }),
+    call: ({ minutes, produce, fetch, ...texts }) =>
+      post("throughput/schedules", {
+        ...texts,
+        minutes: integer(minutes),
+        produce: megabytes(produce),
+        fetch: megabytes(fetch),
+      }),
     done: (_, { name }) => `Added the schedule ${name}.`,
   });
 }
 
-/** @param {string} name */
-function deleteSchedule(name) {
-  change({
-    title: `Delete ${name}`,
-    text: "If the schedule is running, the reserved rates fall at once.",
-    submit: "Delete schedule",
-    destructive: true,
-    call: () => ({ method: "DELETE", path: "throughput/schedules", query: { name } }),
-    done: () => `Deleted the schedule ${name}.`,
-  });
-}
+const deleteSchedule = deletion(
+  "schedule",
+  "throughput/schedules",
+  "If the schedule is running, the reserved rates fall at once.",
+);
 
 /** A bar up to the ceiling, with a mark at the reserved rate. @param {string} title @param {API.ThroughputLimit} limit */
 function gauge(title, { reserved, ceiling, schedule, used }) {
@@ -130,21 +126,14 @@ function gauge(title, { reserved, ceiling, schedule, used }) {
 
 /** @type {Column<API.ThroughputSchedule>[]} */
 const columns = [
-  { title: "Schedule", kind: "text", cell: ({ name }) => name },
-  {
-    title: "When",
-    kind: "text",
-    cell: (one) => [`${one.on} at ${one.at}`, muted(` ${one.zone}, for ${duration(one.minutes * 60)}`)],
-  },
-  { title: "Next", cell: ({ running, starts_at }) => running ? badge("Running", "good") : relative(starts_at) },
-  { title: "Produce", kind: "number", minor: true, cell: ({ produce }) => byteRate(produce) },
-  { title: "Fetch", kind: "number", minor: true, cell: ({ fetch }) => byteRate(fetch) },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: ({ name }) =>
-      may.onCluster("ALTER_CONFIGS") && iconButton("trash", `Delete ${name}`, () => deleteSchedule(name)),
-  },
+  textColumn("Schedule", ({ name }) => name),
+  textColumn("When", (one) => [`${one.on} at ${one.at}`, muted(` ${one.zone}, for ${duration(one.minutes * 60)}`)]),
+  column("Next", ({ running, starts_at }) => running ? badge("Running", "good") : relative(starts_at)),
+  minor(numberColumn("Produce", ({ produce }) => byteRate(produce))),
+  minor(numberColumn("Fetch", ({ fetch }) => byteRate(fetch))),
+  actionsColumn(({ name }) =>
+    may.onCluster("ALTER_CONFIGS") && iconButton("trash", `Delete ${name}`, () => deleteSchedule(name))
+  ),
 ];
 
 /** @param {View} view */

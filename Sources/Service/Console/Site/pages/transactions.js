@@ -1,13 +1,34 @@
 // Transactional producers, and the open transaction of one.
 
 import { get } from "../core/api.js";
-import { h } from "../core/dom.js";
 import { dateTime, duration } from "../core/format.js";
-import { href } from "../core/router.js";
 import { live } from "../ui/live.js";
 import { allClear, empty } from "../ui/states.js";
-import { choice, localPage, pagedTable, pageQuery, searchField, toolbar } from "../ui/table.js";
-import { brokerLink, heading, missingBrokers, mono, name, relative, stats, status, topicLink } from "../ui/widgets.js";
+import {
+  actionsColumn,
+  choice,
+  column,
+  localPage,
+  minor,
+  numberColumn,
+  pagedTable,
+  pageQuery,
+  searchField,
+  toolbar,
+  wideColumn,
+} from "../ui/table.js";
+import {
+  brokerLink,
+  heading,
+  link,
+  missingBrokers,
+  mono,
+  name,
+  relative,
+  stats,
+  status,
+  topicLink,
+} from "../ui/widgets.js";
 
 /** @param {string} state */
 function transactionState(state) {
@@ -19,14 +40,10 @@ function transactionState(state) {
 
 /** @type {Column<API.TransactionSummary>[]} */
 const columns = [
-  {
-    title: "Transactional id",
-    kind: "wide",
-    cell: ({ transactional_id: id }) => h("a", { href: href("transaction", { id }) }, name(id)),
-  },
-  { title: "State", cell: ({ state }) => transactionState(state) },
-  { title: "Producer id", minor: true, cell: ({ producer_id }) => mono(producer_id) },
-  { title: "Coordinator", minor: true, cell: ({ coordinator }) => brokerLink(coordinator) },
+  wideColumn("Transactional id", ({ transactional_id: id }) => link(name(id), "transaction", { id })),
+  column("State", ({ state }) => transactionState(state)),
+  minor(column("Producer id", ({ producer_id }) => mono(producer_id))),
+  minor(column("Coordinator", ({ coordinator }) => brokerLink(coordinator))),
 ];
 
 /** @param {View} view */
@@ -53,7 +70,7 @@ export function transactionsPage(view) {
 export function transactionPage(view) {
   const id = view.get("id");
   const producers = (/** @type {API.PartitionName} */ { topic, partition }) =>
-    h("a", { href: href("topic", { name: topic, tab: "partitions", producers: partition }) }, "Producers");
+    link("Producers", "topic", { name: topic, tab: "partitions", producers: partition });
   return [
     heading(name(id), { parent: ["transactions", "Transactions"] }),
     live(view, () => get("transaction", { id }), (one) => [
@@ -63,10 +80,10 @@ export function transactionPage(view) {
         { label: "Timeout", value: duration(one.timeout_seconds) },
         { label: "Producer id", value: one.producer_id, note: `in epoch ${one.producer_epoch}` },
       ]),
-      pagedTable(view, "partitions", localPage(view, one.partitions, ({ topic }) => topic), [
-        { title: "Topic", kind: "wide", cell: ({ topic }) => topicLink(topic) },
-        { title: "Partition", kind: "number", cell: ({ partition }) => partition },
-        { title: "Actions", kind: "actions", cell: producers },
+      pagedTable(view, "partitions", localPage(view, one.partitions), [
+        wideColumn("Topic", ({ topic }) => topicLink(topic)),
+        numberColumn("Partition", ({ partition }) => partition),
+        actionsColumn(producers),
       ], empty("No transaction is open")),
     ]),
   ];

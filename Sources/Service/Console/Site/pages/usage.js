@@ -6,13 +6,23 @@ import { bytes, dateTime } from "../core/format.js";
 import { saveResponse } from "../ui/dialog.js";
 import { live } from "../ui/live.js";
 import { empty } from "../ui/states.js";
-import { choice, localPage, pagedTable, searchField, toolbar } from "../ui/table.js";
-import { button, heading, meter, notice, stats } from "../ui/widgets.js";
+import {
+  choice,
+  column,
+  localPage,
+  minor,
+  numberColumn,
+  pagedTable,
+  searchField,
+  textColumn,
+  toolbar,
+} from "../ui/table.js";
+import { button, heading, meter, noticeSlot, stats } from "../ui/widgets.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const PERIODS = [
   ["", "The last 24 hours"],
   ["7", "The last 7 days"],
@@ -54,15 +64,12 @@ function statement(view, { total, hours, data }) {
   const short = hours.filter(({ start, complete }) => !complete && Date.parse(start) + HOUR_MS < Date.now());
   const starts = short.slice(-3).map(({ start }) => dateTime(start, { hasSeconds: false })).join(", ");
   return [
-    h(
-      "div.slot",
+    noticeSlot(
+      "info",
       short.length > 0 &&
-        notice(
-          "info",
-          `The totals may be too low. A broker has lost or not yet written counts of ${
-            short.length === 1 ? "the hour" : `${short.length} hours, such as those`
-          } from ${starts}.`,
-        ),
+        `The totals may be too low. A broker has lost or not yet written counts of ${
+          short.length === 1 ? "the hour" : `${short.length} hours, such as those`
+        } from ${starts}.`,
     ),
     stats([
       { label: "Produced", value: bytes(total.bytes_in), note: elastic("elastic_bytes_in") },
@@ -71,17 +78,13 @@ function statement(view, { total, hours, data }) {
       { label: "Stored", value: byteHours(total.stored_byte_hours), note: "size of one replica times hours" },
     ]),
     pagedTable(view, "rows", localPage(view, rows, ({ account, topic }) => [account, topic].join(" ")), [
-      has("start") && { title: "From", cell: ({ start }) => dateTime(start, { hasSeconds: false }) },
-      has("account") && { title: "Account", kind: "text", cell: ({ account }) => account },
-      has("topic") && { title: "Topic", kind: "text", cell: ({ topic }) => topic },
-      {
-        title: "Produced",
-        kind: "number",
-        cell: (row) => [bytes(row.bytes_in), meter(Number(row.bytes_in) / largest)],
-      },
-      { title: "Fetched", kind: "number", cell: (row) => bytes(row.bytes_out) },
-      { title: "Across zones", kind: "number", minor: true, cell: (row) => bytes(row.bytes_across_zones) },
-      { title: "Stored", kind: "number", minor: true, cell: (row) => byteHours(row.stored_byte_hours) },
+      has("start") && column("From", ({ start }) => dateTime(start, { hasSeconds: false })),
+      has("account") && textColumn("Account", ({ account }) => account),
+      has("topic") && textColumn("Topic", ({ topic }) => topic),
+      numberColumn("Produced", (row) => [bytes(row.bytes_in), meter(Number(row.bytes_in) / largest)]),
+      numberColumn("Fetched", (row) => bytes(row.bytes_out)),
+      minor(numberColumn("Across zones", (row) => bytes(row.bytes_across_zones))),
+      minor(numberColumn("Stored", (row) => byteHours(row.stored_byte_hours))),
     ], empty("No usage in this period", "The brokers record their counts once a minute.")),
   ];
 }

@@ -11,7 +11,7 @@ import { destinations, openDestinations } from "../pages/destinations.js";
 import { toasts } from "../ui/dialog.js";
 import { icon } from "../ui/icons.js";
 import { empty } from "../ui/states.js";
-import { heading, iconButton, notice, status } from "../ui/widgets.js";
+import { heading, iconButton, link, notice, status } from "../ui/widgets.js";
 import { listenToKeys } from "./keys.js";
 import { findOtherConsoles, otherConsoles } from "./others.js";
 import { openPalette } from "./palette.js";
@@ -32,13 +32,12 @@ function showCondition(condition, banner) {
   const { overview, error } = cluster;
   if (error?.isTransient) {
     patch(condition, status("No answer", "bad"));
-    const others = otherConsoles().map((link, index) => [index === 0 ? " Or continue on " : ", ", link]);
+    const others = otherConsoles().map((other, index) => [index === 0 ? " Or continue on " : ", ", other]);
     patch(banner, notice("bad", error.message, " The console keeps trying.", others, others.length > 0 && "."));
   } else if (overview) {
     const { tone, label, problems } = health(overview);
     patch(condition, status(label, tone));
-    const link = h("a", { href: href("brokers") }, "Show brokers");
-    patch(banner, problems.length > 0 && notice(tone, problems.join(" "), " ", link));
+    patch(banner, problems.length > 0 && notice(tone, problems.join(" "), " ", link("Show brokers", "brokers")));
   }
 }
 

@@ -9,7 +9,7 @@ import { notice } from "../ui/widgets.js";
 /** @param {string[]} methods What the listener accepts. @param {string} text @param {() => unknown} done */
 function loginForm(methods, text, done) {
   borrowLogin(done);
-  /** @type {[string, string][]} */
+  /** @type {Choices} */
   const all = [["password", "User and password"], ["bearer", "Access token"]];
   const options = all.filter(([method]) => methods.includes(method));
   const uses = (/** @type {string} */ method) => (/** @type {Values} */ values) =>

@@ -17,10 +17,11 @@ import { toggleTheme } from "./theme.js";
 
 const MATCHES_MAX = 6;
 
+/** @type {(title: string, kind: string, icon: Icon, run: Entry["run"]) => Entry} */
+const entry = (title, kind, icon, run) => ({ title, kind, icon, run });
+
 /** @param {string} search @returns {Entry[]} */
 function localEntries(search) {
-  /** @type {(title: string, kind: string, icon: Entry["icon"], run: Entry["run"]) => Entry} */
-  const entry = (title, kind, icon, run) => ({ title, kind, icon, run });
   const brokers = search === "" ? [] : cluster.overview?.brokers ?? [];
   return [
     ...openDestinations().map((page) => entry(page.title, "Page", page.icon, () => go(page.path))),
@@ -43,18 +44,8 @@ async function remoteEntries(search) {
   const query = { search, limit: MATCHES_MAX };
   const [topics, groups] = await Promise.all([optional(get("topics", query)), optional(get("groups", query))]);
   return [
-    ...(topics?.data ?? []).map(({ name }) => /** @type {Entry} */ ({
-      title: name,
-      kind: "Topic",
-      icon: "topics",
-      run: () => go("topic", { name }),
-    })),
-    ...(groups?.data ?? []).map(({ id }) => /** @type {Entry} */ ({
-      title: name(id),
-      kind: "Group",
-      icon: "groups",
-      run: () => go("group", { id }),
-    })),
+    ...(topics?.data ?? []).map(({ name }) => entry(name, "Topic", "topics", () => go("topic", { name }))),
+    ...(groups?.data ?? []).map(({ id }) => entry(name(id), "Group", "groups", () => go("group", { id }))),
   ];
 }
 

@@ -134,3 +134,17 @@ export const ifAllDone = (success) => (/** @type {API.PartitionOutcomeList} */ {
   const [{ topic, partition, error }] = failed;
   throw new ApiError(409, `${failed.length} of ${data.length} partitions failed. ${topic}-${partition}: ${error}`);
 };
+
+/** The dialog that deletes an item by its name. @param {string} noun @param {string} path @param {string} text */
+export const deletion = (noun, path, text) => (/** @type {string} */ name) =>
+  change({
+    title: `Delete ${name}`,
+    text,
+    submit: `Delete ${noun}`,
+    destructive: true,
+    call: () => ({ method: "DELETE", path, query: { name } }),
+    done: () => `Deleted the ${noun} ${name}.`,
+  });
+
+/** @param {string} path @param {object} body @returns {Call} */
+export const post = (path, body) => ({ method: "POST", path, body });

@@ -2,6 +2,7 @@
 
 import { fill, h, svg } from "../core/dom.js";
 import { clock } from "../core/format.js";
+import { card } from "./widgets.js";
 
 /** The smallest of 1, 2, 4, 6 and 8 times a power of ten that is at least `value`. @param {number} value */
 function roundUp(value) {
@@ -63,4 +64,14 @@ export function legend(series, figure) {
   return series.map(({ name, values }, index) =>
     h("span.legend", { class: `series-${index}` }, name, h("b", figure(values)))
   );
+}
+
+/** A live chart is at least this wide, so that its first points do not fill it. */
+export const SPAN_MIN_MS = 30_000;
+
+/** @param {string} label @param {number[]} times @param {Series[]} series @param {(value: Figure) => string} format */
+export function liveChart(label, times, series, format) {
+  const start = Math.min(times[0], (times.at(-1) ?? 0) - SPAN_MIN_MS);
+  const latest = legend(series, (values) => format(values.at(-1)));
+  return card(label, latest, lineChart({ label, times, series, format, start }));
 }

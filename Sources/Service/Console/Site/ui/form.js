@@ -75,3 +75,11 @@ export function fields(all) {
   read();
   return { element: h("div.fields", rows.map(({ row }) => row)), read };
 }
+
+/** A field that is needed when the field `choice` has its name. @param {string} choice @param {Field} field @returns {Field} */
+export const chosenBy = (choice, field) => ({
+  short: true,
+  required: true,
+  when: (values) => values[choice] === field.name,
+  ...field,
+});

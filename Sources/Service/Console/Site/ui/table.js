@@ -3,8 +3,9 @@
 import { h } from "../core/dom.js";
 import { count } from "../core/format.js";
 import { icon } from "./icons.js";
+import { live } from "./live.js";
 import { empty } from "./states.js";
-import { button, iconButton } from "./widgets.js";
+import { button, card, iconButton } from "./widgets.js";
 
 const PAGE_SIZE = 50;
 
@@ -36,7 +37,7 @@ function openRow({ target }) {
 
 /**
  * @template Row
- * @param {string} label @param {Row[]} rows @param {(Column<Row> | false)[]} columns
+ * @param {string} label @param {Row[]} rows @param {Columns<Row>} columns
  * @param {View} [view] For columns that sort.
  */
 export function table(label, rows, columns, view) {
@@ -60,10 +61,10 @@ export function pageQuery(view, ...names) {
   return { ...given, limit: PAGE_SIZE };
 }
 
-/** A page of a list that the API returns whole. @template Row @param {View} view @param {Row[]} rows @param {(row: Row) => string} text What a search looks at. */
+/** A page of a list that the API returns whole. @template Row @param {View} view @param {Row[]} rows @param {(row: Row) => string} [text] What a search looks at. */
 export function localPage(view, rows, text) {
   const search = view.get("search").toLowerCase();
-  const found = rows.filter((row) => text(row).toLowerCase().includes(search));
+  const found = rows.filter((row) => !text || text(row).toLowerCase().includes(search));
   const offset = Number(view.get("offset")) || 0;
   return { data: found.slice(offset, offset + PAGE_SIZE), total: found.length };
 }
@@ -72,7 +73,7 @@ export function localPage(view, rows, text) {
  * One page of a list, with the buttons that lead to the others.
  * @template Row
  * @param {View} view @param {string} label What the rows are, in the plural.
- * @param {Page<Row>} page @param {(Column<Row> | false)[]} columns @param {Child} none Shown for an empty list.
+ * @param {Page<Row>} page @param {Columns<Row>} columns @param {Child} none Shown for an empty list.
  */
 export function pagedTable(view, label, { data, total }, columns, none) {
   const offset = Number(view.get("offset")) || 0;
@@ -103,7 +104,7 @@ export function searchField(view, label) {
   return h("div.search", icon("search"), field, h("kbd", "/"));
 }
 
-/** A choice that is a parameter of the URL. @param {View} view @param {string} name @param {string} label @param {[string, string][]} options */
+/** A choice that is a parameter of the URL. @param {View} view @param {string} name @param {string} label @param {Choices} options */
 export function choice(view, name, label, options) {
   const select = h(
     "select",
@@ -116,3 +117,31 @@ export function choice(view, name, label, options) {
 
 /** @param {Child[]} controls */
 export const toolbar = (...controls) => h("div.toolbar", controls);
+
+/** @param {Column<never>["kind"]} [kind] @returns {ColumnBuilder} */
+const columnOf = (kind) => (title, cell, order) => ({ title, kind, cell, ...order });
+
+export const column = columnOf();
+export const numberColumn = columnOf("number");
+export const textColumn = columnOf("text");
+export const wideColumn = columnOf("wide");
+
+/** Hides a column in a narrow window. @template Row @param {Column<Row>} column */
+export const minor = (column) => ({ ...column, minor: true });
+
+/** @template Row @param {(row: Row) => Child} cell @returns {Column<Row>} */
+export const actionsColumn = (cell) => ({ title: "Actions", kind: "actions", cell });
+
+/** @template Row @param {string} title @param {Child} aside @param {Row[]} rows @param {Columns<Row>} columns */
+export const tableCard = (title, aside, rows, columns) => card(title, aside, table(title, rows, columns));
+
+/**
+ * A live `pagedTable` below its filter and actions.
+ * @template Row @template {Page<Row>} Loaded
+ * @param {View} view @param {string} label @param {() => Promise<Loaded>} load @param {Columns<Row>} columns
+ * @param {(page: Loaded) => Child} none @param {Child} actions
+ */
+export const listTab = (view, label, load, columns, none, actions) => [
+  toolbar(searchField(view, `Filter ${label}`), h("div.actions", actions)),
+  live(view, load, (page) => pagedTable(view, label, page, columns, none(page))),
+];

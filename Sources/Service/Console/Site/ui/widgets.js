@@ -13,6 +13,15 @@ export function button(label, onclick, style = {}) {
   return h("button.button", { type: "button", class: style.kind, onclick }, style.icon && icon(style.icon), label);
 }
 
+/** The main action of a page. @type {Button} */
+export const addButton = (label, onclick) => button(label, onclick, { icon: "plus", kind: "primary" });
+
+/** @type {Button} */
+export const smallButton = (label, onclick) => button(label, onclick, { kind: "small" });
+
+/** @type {Button} */
+export const linkButton = (label, onclick) => h("button.link", { type: "button", onclick }, label);
+
 /** @param {Icon} name @param {string} label @param {() => unknown} onclick */
 export function iconButton(name, label, onclick, disabled = false) {
   return h("button.icon-button", { type: "button", "aria-label": label, title: label, disabled, onclick }, icon(name));
@@ -51,6 +60,13 @@ export const mono = (...content) => h("span.mono", content);
 /** A name that a user has chosen, which may be empty or blank. @param {string} text */
 export const name = (text) => text === text.trim() && text !== "" ? text : JSON.stringify(text);
 
+/** @param {Child} text @param {string} path @param {Query} [query] */
+export const link = (text, path, query) => h("a", { href: href(path, query) }, text);
+
+/** @param {Child} text @param {string} topic @param {number} partition @param {Figure} at */
+export const recordLink = (text, topic, partition, at) =>
+  link(text, "topic", { name: topic, partitions: partition, from: "offset", at });
+
 /** @param {string} topic */
 export const topicLink = (topic) => h("a", { href: href("topic", { name: topic }), title: topic }, topic);
 
@@ -58,7 +74,7 @@ export const topicLink = (topic) => h("a", { href: href("topic", { name: topic }
 export const groupLink = (id) => h("a", { href: href("group", { id }), title: id }, name(id));
 
 /** @param {number | null} id */
-export const brokerLink = (id) => id === null ? MISSING : h("a", { href: href("broker", { id }) }, `Broker ${id}`);
+export const brokerLink = (id) => id === null ? MISSING : link(`Broker ${id}`, "broker", { id });
 
 /** A time as its distance from now. @param {string | null | undefined} time */
 export function relative(time) {
@@ -87,6 +103,9 @@ export function stats(figures) {
 /** Pairs of name and value. @param {[string, Child][]} entries */
 export const facts = (entries) => h("dl.facts", entries.map(([term, value]) => [h("dt", term), h("dd", value)]));
 
+/** @type {typeof facts} */
+export const knownFacts = (entries) => facts(entries.filter(([, value]) => [value].flat().some(Boolean)));
+
 /** @param {string} title @param {Child} aside Actions or a note beside the title. @param {Child[]} content */
 export function card(title, aside, ...content) {
   return h("section.card", h("header", h("h2", title), h("div.actions", aside)), content);
@@ -98,10 +117,13 @@ export function notice(tone, ...content) {
   return h("div.notice", { class: tone }, icon(symbol), h("div", content));
 }
 
+/** A notice that keeps its place while it has no text. @param {Tone} tone @param {Child} text */
+export const noticeSlot = (tone, text) => h("div.slot", text && notice(tone, text));
+
 /** Says whose figures a list lacks. @param {number[] | undefined} ids */
 export function missingBrokers(ids = []) {
   const who = `${ids.length === 1 ? "Broker" : "Brokers"} ${ids.join(", ")}`;
-  return h("div.slot", ids.length > 0 && notice("warn", `${who} did not answer, so this list is incomplete.`));
+  return noticeSlot("warn", ids.length > 0 && `${who} did not answer, so this list is incomplete.`);
 }
 
 /**
@@ -114,7 +136,7 @@ export function heading(title, { parent, text, actions } = {}) {
     "header.heading",
     h(
       "div",
-      h("div.trail", parent && [h("a", { href: href(parent[0]) }, parent[1]), icon("right")], h("h1", title)),
+      h("div.trail", parent && [link(parent[1], parent[0]), icon("right")], h("h1", title)),
       text && h("p", text),
     ),
     h("div.actions", actions),
@@ -124,7 +146,7 @@ export function heading(title, { parent, text, actions } = {}) {
 /**
  * Tabs, each with a URL of its own, and the content of the selected one.
  * @param {View} view @param {string} path @param {Query} query What identifies the page.
- * @param {[id: string, title: string, render: () => Child][]} all
+ * @param {Tab[]} all
  */
 export function tabs(view, path, query, all) {
   const selected = all.find(([id]) => id === view.get("tab")) ?? all[0];
@@ -132,5 +154,5 @@ export function tabs(view, path, query, all) {
     const url = href(path, { ...query, tab: index === 0 ? null : id });
     return h("a", { href: url, "aria-current": id === selected[0] && "page" }, title);
   });
-  return [h("nav.tabs", { "aria-label": "Sections of this page" }, links), selected[2]()];
+  return [h("nav.tabs", { "aria-label": "Sections of this page" }, links), selected[2](view)];
 }

@@ -1,17 +1,15 @@
 // The access control lists.
 
 import { get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { words } from "../../core/format.js";
 import { may } from "../../core/rights.js";
-import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
+import { change, post } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
-import { badge, button, iconButton, mono, muted, name } from "../../ui/widgets.js";
+import { actionsColumn, column, listTab, minor, pageQuery, textColumn } from "../../ui/table.js";
+import { addButton, badge, button, iconButton, mono, muted, name } from "../../ui/widgets.js";
 import { grantAccess, principal } from "./presets.js";
 
-/** @param {string} names @returns {[string, string][]} */
+/** @param {string} names @returns {Choices} */
 const options = (names) => names.split(" ").map((one) => [one, words(one)]);
 
 export const RESOURCE_TYPES = options("TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER");
@@ -61,7 +59,7 @@ export function addAcl(given = {}) {
         principal: principal(values.principal),
         resource_name: resourceName(values),
       };
-      return { method: "POST", path: "acls", body: { acls: [acl] } };
+      return post("acls", { acls: [acl] });
     },
     done: () => "Added the ACL.",
   });
@@ -86,49 +84,27 @@ function deleteAcl(acl) {
 
 /** @type {Column<API.Acl>[]} */
 export const aclColumns = [
-  { title: "Principal", kind: "text", cell: (acl) => acl.principal },
-  { title: "Permission", cell: ({ permission }) => badge(words(permission), permission === "ALLOW" ? "good" : "bad") },
-  { title: "Operation", cell: (acl) => words(acl.operation) },
-  {
-    title: "Resource",
-    kind: "text",
-    cell: (
-      acl,
-    ) => [
-      muted(`${words(acl.resource_type)} `),
-      mono(name(acl.resource_name)),
-      acl.pattern_type === "PREFIXED" && badge("Prefix"),
-    ],
-  },
-  { title: "From host", minor: true, cell: ({ host }) => host === "*" ? muted("Any") : mono(host) },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (acl) =>
-      may.onCluster("ALTER") && iconButton("trash", `Delete this ACL of ${acl.principal}`, () => deleteAcl(acl)),
-  },
+  textColumn("Principal", (acl) => acl.principal),
+  column("Permission", ({ permission }) => badge(words(permission), permission === "ALLOW" ? "good" : "bad")),
+  column("Operation", (acl) => words(acl.operation)),
+  textColumn("Resource", (acl) => [
+    muted(`${words(acl.resource_type)} `),
+    mono(name(acl.resource_name)),
+    acl.pattern_type === "PREFIXED" && badge("Prefix"),
+  ]),
+  minor(column("From host", ({ host }) => host === "*" ? muted("Any") : mono(host))),
+  actionsColumn((acl) =>
+    may.onCluster("ALTER") && iconButton("trash", `Delete this ACL of ${acl.principal}`, () => deleteAcl(acl))
+  ),
 ];
 
 /** @param {View} view */
 export function aclsTab(view) {
-  const none = (/** @type {boolean} */ isEnabled) =>
-    isEnabled
+  const none = (/** @type {API.AclPage} */ { enabled }) =>
+    enabled
       ? empty("No ACLs", "Without ACLs only super users have access, unless allow.everyone.if.no.acl.found is set.")
       : empty("ACLs are off", "Every client may do everything. Set authorizer.class.name on all nodes to use ACLs.");
-  return [
-    toolbar(
-      searchField(view, "Filter ACLs"),
-      may.onCluster("ALTER") &&
-        h(
-          "div.actions",
-          button("Add ACL", () => addAcl()),
-          button("Grant access", () => grantAccess(), { icon: "plus", kind: "primary" }),
-        ),
-    ),
-    live(
-      view,
-      () => get("acls", pageQuery(view, "search")),
-      (page) => pagedTable(view, "ACLs", page, aclColumns, none(page.enabled)),
-    ),
-  ];
+  const add = may.onCluster("ALTER") &&
+    [button("Add ACL", () => addAcl()), addButton("Grant access", () => grantAccess())];
+  return listTab(view, "ACLs", () => get("acls", pageQuery(view, "search")), aclColumns, none, add);
 }

@@ -1,15 +1,13 @@
 // The networks from which clients may connect.
 
 import { get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { MISSING } from "../../core/format.js";
 import { list } from "../../core/input.js";
 import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
-import { button, iconButton, mono, muted } from "../../ui/widgets.js";
+import { actionsColumn, listTab, localPage, textColumn } from "../../ui/table.js";
+import { addButton, iconButton, mono, muted } from "../../ui/widgets.js";
 
 /** @param {API.AddressList} entry */
 const scope = ({ account, listener }) =>
@@ -47,40 +45,19 @@ function setLists(entry) {
 
 /** @type {Column<API.AddressList>[]} */
 const columns = [
-  { title: "Applies to", kind: "text", cell: scope },
-  {
-    title: "Allow only",
-    kind: "text",
-    cell: ({ allow }) => allow.length > 0 ? mono(allow.join(", ")) : muted("Any address"),
-  },
-  { title: "Deny", kind: "text", cell: ({ deny }) => mono(deny.join(", ") || MISSING) },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (entry) =>
-      may.onCluster("ALTER_CONFIGS") && iconButton("edit", `Edit the lists of ${scope(entry)}`, () => setLists(entry)),
-  },
+  textColumn("Applies to", scope),
+  textColumn("Allow only", ({ allow }) => allow.length > 0 ? mono(allow.join(", ")) : muted("Any address")),
+  textColumn("Deny", ({ deny }) => mono(deny.join(", ") || MISSING)),
+  actionsColumn((entry) =>
+    may.onCluster("ALTER_CONFIGS") && iconButton("edit", `Edit the lists of ${scope(entry)}`, () => setLists(entry))
+  ),
 ];
 
 /** @param {View} view */
 export function addressesTab(view) {
-  return [
-    toolbar(
-      searchField(view, "Filter address lists"),
-      h(
-        "div.actions",
-        may.onCluster("ALTER_CONFIGS") && button("Add lists", () => setLists(), { icon: "plus", kind: "primary" }),
-      ),
-    ),
-    live(view, () => get("address-lists"), ({ data }) => {
-      const page = localPage(view, data, (entry) => [scope(entry), entry.allow, entry.deny].join(" "));
-      return pagedTable(
-        view,
-        "address lists",
-        page,
-        columns,
-        empty("No address lists", "Clients may connect from any address."),
-      );
-    }),
-  ];
+  const load = async () =>
+    localPage(view, (await get("address-lists")).data, (entry) => [scope(entry), entry.allow, entry.deny].join(" "));
+  const add = may.onCluster("ALTER_CONFIGS") && addButton("Add lists", () => setLists());
+  const none = () => empty("No address lists", "Clients may connect from any address.");
+  return listTab(view, "address lists", load, columns, none, add);
 }

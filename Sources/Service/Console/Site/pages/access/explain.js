@@ -6,8 +6,8 @@ import { may } from "../../core/rights.js";
 import { fields } from "../../ui/form.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { table } from "../../ui/table.js";
-import { button, card, notice } from "../../ui/widgets.js";
+import { tableCard } from "../../ui/table.js";
+import { button, notice } from "../../ui/widgets.js";
 import { aclColumns, addAcl, OPERATIONS, RESOURCE_TYPES, resourceName } from "./acls.js";
 import { principal } from "./presets.js";
 
@@ -31,7 +31,7 @@ function verdict({ allowed, explanation, acl, address_refusal }, question) {
   return [
     notice(allowed ? "good" : "bad", h("strong", allowed ? "Allowed. " : "Denied. "), explanation),
     address_refusal && notice("warn", address_refusal),
-    acl && card("The ACL that decides", null, table("The ACL that decides", [acl], aclColumns)),
+    acl && tableCard("The ACL that decides", null, [acl], aclColumns),
     !allowed && !acl && !address_refusal &&
     may.onCluster("ALTER") && h("div", button("Add an ACL that allows it", () => addAcl(question), { icon: "plus" })),
   ];

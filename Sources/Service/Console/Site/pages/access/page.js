@@ -17,13 +17,13 @@ export function accessPage(view) {
     tabs(view, "access", {}, [
       ...needing(
         "DESCRIBE",
-        ["users", "Users", () => usersTab(view)],
-        ["acls", "ACLs", () => aclsTab(view)],
-        ["explain", "Why was this denied?", () => explainTab(view)],
+        ["users", "Users", usersTab],
+        ["acls", "ACLs", aclsTab],
+        ["explain", "Why was this denied?", explainTab],
       ),
-      ...needing("DESCRIBE_CONFIGS", ["quotas", "Quotas", () => quotasTab(view)]),
-      ["tokens", "Tokens", () => tokensTab(view)],
-      ...needing("DESCRIBE_CONFIGS", ["addresses", "Address lists", () => addressesTab(view)]),
+      ...needing("DESCRIBE_CONFIGS", ["quotas", "Quotas", quotasTab]),
+      ["tokens", "Tokens", tokensTab],
+      ...needing("DESCRIBE_CONFIGS", ["addresses", "Address lists", addressesTab]),
     ]),
   ];
 }

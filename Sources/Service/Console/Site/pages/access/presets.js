@@ -1,8 +1,8 @@
 // The ACLs of a producer and of a consumer, as one choice.
 
-import { change } from "../../ui/change.js";
+import { change, post } from "../../ui/change.js";
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const ROLES = [["producer", "Producer"], ["consumer", "Consumer"], ["producer consumer", "Producer and consumer"]];
 
 /** A name alone means a user. @param {string} text */
@@ -53,7 +53,7 @@ export function presetCall(principal, { role, pattern, topic, group, transaction
     transaction ? allow("TRANSACTIONAL_ID", transaction, "WRITE", "DESCRIBE") : [],
     consumes ? [...allow("TOPIC", topic, "READ"), ...allow("GROUP", group || topic, "READ")] : [],
   ];
-  return { method: "POST", path: "acls", body: { acls: acls.flat() } };
+  return post("acls", { acls: acls.flat() });
 }
 
 /** @param {string} [who] */

@@ -1,15 +1,13 @@
 // The limits of users, client ids and addresses.
 
 import { get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { byteRate, MISSING, rate } from "../../core/format.js";
 import { may } from "../../core/rights.js";
 import { unitOf } from "../../core/units.js";
 import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
-import { badge, button, iconButton, muted, name } from "../../ui/widgets.js";
+import { actionsColumn, listTab, localPage, textColumn } from "../../ui/table.js";
+import { addButton, badge, iconButton, muted, name } from "../../ui/widgets.js";
 
 /** @type {[key: "user" | "client_id" | "ip", label: string][]} */
 const ENTITIES = [["user", "User"], ["client_id", "Client id"], ["ip", "Address"]];
@@ -105,45 +103,26 @@ function deleteQuota(quota) {
 
 /** @type {Column<API.Quota>[]} */
 const columns = [
-  { title: "Applies to", kind: "text", cell: subject },
+  textColumn("Applies to", subject),
   ...LIMITS.map(([key, title, , format], index) => /** @type {Column<API.Quota>} */ ({
     title,
     kind: "number",
     minor: index > 1,
     cell: ({ values }) => key in values ? format(values[key]) : muted(MISSING),
   })),
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (
-      quota,
-    ) =>
-      may.onCluster("ALTER_CONFIGS") && [
-        iconButton("edit", "Edit this quota", () => setQuota(quota)),
-        iconButton("trash", "Delete this quota", () => deleteQuota(quota)),
-      ],
-  },
+  actionsColumn((quota) =>
+    may.onCluster("ALTER_CONFIGS") && [
+      iconButton("edit", "Edit this quota", () => setQuota(quota)),
+      iconButton("trash", "Delete this quota", () => deleteQuota(quota)),
+    ]
+  ),
 ];
 
 /** @param {View} view */
 export function quotasTab(view) {
-  return [
-    toolbar(
-      searchField(view, "Filter quotas"),
-      h(
-        "div.actions",
-        may.onCluster("ALTER_CONFIGS") && button("Add quota", () => setQuota(), { icon: "plus", kind: "primary" }),
-      ),
-    ),
-    live(view, () => get("quotas"), ({ data }) => {
-      const page = localPage(view, data, ({ user, client_id, ip }) => [user, client_id, ip].join(" "));
-      return pagedTable(
-        view,
-        "quotas",
-        page,
-        columns,
-        empty("No quotas", "A quota limits one user, client id or address on each broker."),
-      );
-    }),
-  ];
+  const load = async () =>
+    localPage(view, (await get("quotas")).data, ({ user, client_id, ip }) => [user, client_id, ip].join(" "));
+  const add = may.onCluster("ALTER_CONFIGS") && addButton("Add quota", () => setQuota());
+  const none = () => empty("No quotas", "A quota limits one user, client id or address on each broker.");
+  return listTab(view, "quotas", load, columns, none, add);
 }

@@ -4,12 +4,21 @@ import { get } from "../../core/api.js";
 import { h, patch } from "../../core/dom.js";
 import { integer } from "../../core/input.js";
 import { session } from "../../core/session.js";
-import { change } from "../../ui/change.js";
+import { change, post } from "../../ui/change.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
-import { button, iconButton, mono, relative } from "../../ui/widgets.js";
+import {
+  actionsColumn,
+  column,
+  localPage,
+  minor,
+  pagedTable,
+  searchField,
+  toolbar,
+  wideColumn,
+} from "../../ui/table.js";
+import { addButton, iconButton, mono, relative } from "../../ui/widgets.js";
 import { principal } from "./presets.js";
 
 function createToken() {
@@ -53,7 +62,7 @@ function renewToken({ id }) {
     title: "Renew the token",
     text: `${id} stays valid for another period, but not beyond its lifetime.`,
     submit: "Renew",
-    call: () => ({ method: "POST", path: "tokens/renew", body: { id } }),
+    call: () => post("tokens/renew", { id }),
     done: () => "Renewed the token.",
   });
 }
@@ -65,29 +74,24 @@ function expireToken({ id }) {
     text: `Clients cannot log in with ${id} any more.`,
     submit: "Expire",
     destructive: true,
-    call: () => ({ method: "POST", path: "tokens/expire", body: { id } }),
+    call: () => post("tokens/expire", { id }),
     done: () => "The token has expired.",
   });
 }
 
 /** @type {Column<API.Token>[]} */
 const columns = [
-  { title: "Token", cell: ({ id }) => mono(id) },
-  { title: "Owner", kind: "wide", cell: ({ owner }) => owner },
-  { title: "Issued", minor: true, cell: (token) => relative(token.issued_at) },
-  { title: "Expires", cell: (token) => relative(token.expires_at) },
-  { title: "Lifetime ends", minor: true, cell: (token) => relative(token.max_expires_at) },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (
-      token,
-    ) =>
-      [token.owner, token.requester, ...token.renewers].includes(session()?.principal ?? "") && [
-        iconButton("undo", "Renew this token", () => renewToken(token)),
-        iconButton("trash", "Expire this token", () => expireToken(token)),
-      ],
-  },
+  column("Token", ({ id }) => mono(id)),
+  wideColumn("Owner", ({ owner }) => owner),
+  minor(column("Issued", (token) => relative(token.issued_at))),
+  column("Expires", (token) => relative(token.expires_at)),
+  minor(column("Lifetime ends", (token) => relative(token.max_expires_at))),
+  actionsColumn((token) =>
+    [token.owner, token.requester, ...token.renewers].includes(session()?.principal ?? "") && [
+      iconButton("undo", "Renew this token", () => renewToken(token)),
+      iconButton("trash", "Expire this token", () => expireToken(token)),
+    ]
+  ),
 ];
 
 /** @param {View} view */
@@ -97,7 +101,7 @@ export function tokensTab(view) {
     toolbar(searchField(view, "Filter tokens"), actions),
     live(view, () => get("tokens"), ({ data }) => {
       // The list fails while tokens are off.
-      patch(actions, button("Create token", createToken, { icon: "plus", kind: "primary" }));
+      patch(actions, addButton("Create token", createToken));
       const none = empty("No tokens", "A delegation token lets a program act for a user without the user's password.");
       return pagedTable(view, "tokens", localPage(view, data, ({ id, owner }) => `${id} ${owner}`), columns, none);
     }),

@@ -1,14 +1,11 @@
 // The users with SCRAM passwords.
 
 import { get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { may } from "../../core/rights.js";
-import { href } from "../../core/router.js";
 import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
-import { badge, button, iconButton, name } from "../../ui/widgets.js";
+import { actionsColumn, column, listTab, minor, pageQuery, wideColumn } from "../../ui/table.js";
+import { addButton, badge, iconButton, link, name } from "../../ui/widgets.js";
 import { grantAccess, presetCall, presetFields } from "./presets.js";
 
 const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
@@ -49,41 +46,24 @@ function deleteUser(user) {
   });
 }
 
+/** @type {Column<API.User>[]} */
+const columns = [
+  wideColumn("User", (user) => link(name(user.name), "access", { tab: "acls", search: `User:${user.name}` })),
+  minor(column("Mechanisms", ({ credentials }) => credentials.map(({ mechanism }) => badge(mechanism)))),
+  actionsColumn((user) =>
+    may.onCluster("ALTER") && [
+      iconButton("access", `Grant access to ${user.name}`, () => grantAccess(`User:${user.name}`)),
+      iconButton("edit", `Change the password of ${user.name}`, () => setPassword(user.name)),
+      iconButton("trash", `Delete ${user.name}`, () => deleteUser(user.name)),
+    ]
+  ),
+];
+
 /** @param {View} view */
 export function usersTab(view) {
+  const load = () => get("users", pageQuery(view, "search"));
+  const add = may.onCluster("ALTER") && addButton("Add user", () => setPassword());
   const none = () =>
     empty("No users", "This list has the users with SCRAM passwords. Certificates and access tokens need no entry.");
-  return [
-    toolbar(
-      searchField(view, "Filter users"),
-      h(
-        "div.actions",
-        may.onCluster("ALTER") && button("Add user", () => setPassword(), { icon: "plus", kind: "primary" }),
-      ),
-    ),
-    live(view, () => get("users", pageQuery(view, "search")), (page) =>
-      pagedTable(view, "users", page, [
-        {
-          title: "User",
-          kind: "wide",
-          cell: (user) =>
-            h("a", { href: href("access", { tab: "acls", search: `User:${user.name}` }) }, name(user.name)),
-        },
-        {
-          title: "Mechanisms",
-          minor: true,
-          cell: ({ credentials }) => credentials.map(({ mechanism }) => badge(mechanism)),
-        },
-        {
-          title: "Actions",
-          kind: "actions",
-          cell: (user) =>
-            may.onCluster("ALTER") && [
-              iconButton("access", `Grant access to ${user.name}`, () => grantAccess(`User:${user.name}`)),
-              iconButton("edit", `Change the password of ${user.name}`, () => setPassword(user.name)),
-              iconButton("trash", `Delete ${user.name}`, () => deleteUser(user.name)),
-            ],
-        },
-      ], none())),
-  ];
+  return listTab(view, "users", load, columns, none, add);
 }

@@ -25,9 +25,9 @@ export function alertsPage(view) {
     heading("Alerts"),
     tabs(view, "alerts", {}, [
       ["firing", "Firing", () => live(view, () => Promise.all([get("alerts"), loadRules()]), firing)],
-      ["rules", "Rules", () => rulesTab(view)],
-      ["silences", "Silences", () => silencesTab(view)],
-      ["receivers", "Receivers", () => receiversTab(view)],
+      ["rules", "Rules", rulesTab],
+      ["silences", "Silences", silencesTab],
+      ["receivers", "Receivers", receiversTab],
     ]),
   ];
 }

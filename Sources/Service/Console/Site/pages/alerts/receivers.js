@@ -1,17 +1,15 @@
 // The receivers of notifications.
 
 import { ApiError, get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { count } from "../../core/format.js";
 import { may } from "../../core/rights.js";
-import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
+import { change, deletion, post } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
-import { badge, button, iconButton, mono, status } from "../../ui/widgets.js";
+import { actionsColumn, column, listTab, localPage, minor, numberColumn, textColumn } from "../../ui/table.js";
+import { addButton, badge, iconButton, mono, status } from "../../ui/widgets.js";
 import { mayEnd } from "./reach.js";
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const FORMATS = [["webhook", "Webhook"], ["alertmanager", "Alertmanager"], ["slack", "Slack"], [
   "dingtalk",
   "DingTalk",
@@ -39,11 +37,8 @@ function addReceiver() {
       { name: "isDefault", label: "Also gets the findings of the cluster", type: "checkbox" },
     ],
     submit: "Add receiver",
-    call: ({ name, format, url, secret, isDefault }) => ({
-      method: "POST",
-      path: "alerts/receivers",
-      body: { name, format, url, secret: secret || undefined, default: isDefault !== "" },
-    }),
+    call: ({ name, format, url, secret, isDefault }) =>
+      post("alerts/receivers", { name, format, url, secret: secret || undefined, default: isDefault !== "" }),
     done: (_, { name }) => `Added the receiver ${name}.`,
   });
 }
@@ -54,7 +49,7 @@ function testReceiver(receiver) {
     title: `Test ${receiver}`,
     text: "This sends it one notification that is marked as a test.",
     submit: "Send",
-    call: () => ({ method: "POST", path: "alerts/test", body: { receiver } }),
+    call: () => post("alerts/test", { receiver }),
     done(/** @type {{ delivered: boolean, error: string | null }} */ { delivered, error }) {
       if (!delivered) throw new ApiError(502, `It was not delivered: ${error}`);
       return `${receiver} has accepted the notification.`;
@@ -62,57 +57,31 @@ function testReceiver(receiver) {
   });
 }
 
-/** @param {string} name */
-function deleteReceiver(name) {
-  change({
-    title: `Delete ${name}`,
-    text: "It gets no further notifications.",
-    submit: "Delete receiver",
-    destructive: true,
-    call: () => ({ method: "DELETE", path: "alerts/receivers", query: { name } }),
-    done: () => `Deleted the receiver ${name}.`,
-  });
-}
+const deleteReceiver = deletion("receiver", "alerts/receivers", "It gets no further notifications.");
 
 /** An account uses the receivers that have its name, or begin with its name and a dot. @param {string} name */
 const mayUse = (name) => mayEnd({ owner: `User:${name}` });
 
 /** @type {Column<API.Receiver>[]} */
 const columns = [
-  { title: "Receiver", kind: "text", cell: (one) => [one.name, " ", one.default && badge("Default", "info")] },
-  { title: "Format", minor: true, cell: ({ format }) => FORMATS.find(([id]) => id === format)?.[1] ?? format },
-  { title: "Origin", kind: "text", minor: true, cell: ({ origin }) => mono(origin) },
-  {
-    title: "State",
-    kind: "text",
-    cell: ({ last_error }) => last_error ? [status("Failing", "bad"), ` ${last_error}`] : status("No error", "good"),
-  },
-  { title: "Queued", kind: "number", minor: true, cell: ({ queued }) => count(queued) },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (
-      { name },
-    ) => [
-      mayUse(name) && iconButton("play", `Test ${name}`, () => testReceiver(name)),
-      may.onCluster("ALTER_CONFIGS") && iconButton("trash", `Delete ${name}`, () => deleteReceiver(name)),
-    ],
-  },
+  textColumn("Receiver", (one) => [one.name, " ", one.default && badge("Default", "info")]),
+  minor(column("Format", ({ format }) => FORMATS.find(([id]) => id === format)?.[1] ?? format)),
+  minor(textColumn("Origin", ({ origin }) => mono(origin))),
+  textColumn(
+    "State",
+    ({ last_error }) => last_error ? [status("Failing", "bad"), ` ${last_error}`] : status("No error", "good"),
+  ),
+  minor(numberColumn("Queued", ({ queued }) => count(queued))),
+  actionsColumn(({ name }) => [
+    mayUse(name) && iconButton("play", `Test ${name}`, () => testReceiver(name)),
+    may.onCluster("ALTER_CONFIGS") && iconButton("trash", `Delete ${name}`, () => deleteReceiver(name)),
+  ]),
 ];
 
 /** @param {View} view */
 export function receiversTab(view) {
-  return [
-    toolbar(
-      searchField(view, "Filter receivers"),
-      h(
-        "div.actions",
-        may.onCluster("ALTER_CONFIGS") && button("Add receiver", addReceiver, { icon: "plus", kind: "primary" }),
-      ),
-    ),
-    live(view, () => get("alerts/receivers"), ({ data }) => {
-      const none = empty("No receivers", "Notifications can go to a webhook, Alertmanager, Slack or DingTalk.");
-      return pagedTable(view, "receivers", localPage(view, data, ({ name }) => name), columns, none);
-    }),
-  ];
+  const load = async () => localPage(view, (await get("alerts/receivers")).data, ({ name }) => name);
+  const add = may.onCluster("ALTER_CONFIGS") && addButton("Add receiver", addReceiver);
+  const none = () => empty("No receivers", "Notifications can go to a webhook, Alertmanager, Slack or DingTalk.");
+  return listTab(view, "receivers", load, columns, none, add);
 }

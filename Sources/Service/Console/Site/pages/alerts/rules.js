@@ -4,14 +4,14 @@ import { h } from "../../core/dom.js";
 import { bytes, duration, plural } from "../../core/format.js";
 import { integer, list } from "../../core/input.js";
 import { may } from "../../core/rights.js";
-import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
+import { change, deletion, post } from "../../ui/change.js";
+import { chosenBy } from "../../ui/form.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
-import { badge, button, groupLink, iconButton, muted, name, status } from "../../ui/widgets.js";
+import { actionsColumn, listTab, localPage, minor, textColumn } from "../../ui/table.js";
+import { addButton, badge, groupLink, iconButton, muted, name, status } from "../../ui/widgets.js";
 import { idleReasons, loadRules, mayEnd, muteReasons } from "./reach.js";
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const MEASURES = [
   ["records", "Lag in records"],
   ["bytes", "Lag in bytes"],
@@ -59,22 +59,8 @@ export function addRule(group) {
         when: hasThreshold,
       },
       { name: "seconds", label: "For", unit: "seconds", value: "300", short: true, when: hasThreshold },
-      {
-        name: "stalled",
-        label: "For",
-        unit: "seconds",
-        value: "300",
-        short: true,
-        when: ({ measure }) => measure === "stalled",
-      },
-      {
-        name: "expiring",
-        label: "Within",
-        unit: "seconds",
-        value: "3600",
-        short: true,
-        when: ({ measure }) => measure === "expiring",
-      },
+      chosenBy("measure", { name: "stalled", label: "For", unit: "seconds", value: "300", required: false }),
+      chosenBy("measure", { name: "expiring", label: "Within", unit: "seconds", value: "3600", required: false }),
       { name: "severity", label: "Severity", options: [["warning", "Warning"], ["critical", "Critical"]], short: true },
       {
         name: "receivers",
@@ -85,10 +71,8 @@ export function addRule(group) {
     ],
     submit: "Add rule",
     warnings,
-    call: ({ name, match, group, topic, measure, threshold, seconds, stalled, expiring, severity, receivers }) => ({
-      method: "POST",
-      path: "alerts/rules",
-      body: {
+    call: ({ name, match, group, topic, measure, threshold, seconds, stalled, expiring, severity, receivers }) =>
+      post("alerts/rules", {
         name,
         [match]: group,
         topic: topic || undefined,
@@ -97,23 +81,12 @@ export function addRule(group) {
         for_seconds: integer(seconds),
         severity,
         receivers: list(receivers),
-      },
-    }),
+      }),
     done: (_, { name }) => `Added the rule ${name}.`,
   });
 }
 
-/** @param {string} rule */
-function deleteRule(rule) {
-  change({
-    title: `Delete ${rule}`,
-    text: "The rule's alerts end, and its groups are not watched any more.",
-    submit: "Delete rule",
-    destructive: true,
-    call: () => ({ method: "DELETE", path: "alerts/rules", query: { name: rule } }),
-    done: () => `Deleted the rule ${rule}.`,
-  });
-}
+const deleteRule = deletion("rule", "alerts/rules", "The rule's alerts end, and its groups are not watched any more.");
 
 /** @param {API.AlertRule} rule */
 function condition({ measure, threshold, for_seconds }) {
@@ -146,31 +119,23 @@ function state({ firing, severity, idle, mute }) {
 
 /** @type {Column<CheckedRule>[]} */
 export const ruleColumns = [
-  { title: "Rule", kind: "text", cell: (rule) => rule.name },
-  { title: "State", kind: "text", cell: state },
-  {
-    title: "Group",
-    kind: "text",
-    cell: ({ group, group_prefix, topic }) => [
-      typeof group === "string" ? groupLink(group) : [name(group_prefix ?? ""), " ", badge("Prefix")],
-      topic && muted(` on ${topic}`),
-    ],
-  },
-  { title: "Condition", kind: "text", minor: true, cell: condition },
-  {
-    title: "Receivers",
-    kind: "text",
-    minor: true,
-    cell: ({ receivers, default_receivers, mute }) =>
-      receivers.length > 0
-        ? receivers.map((receiver) => badge(receiver))
-        : muted(default_receivers && !mute ? "The default ones" : "None"),
-  },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (rule) => mayEnd(rule) && iconButton("trash", `Delete ${rule.name}`, () => deleteRule(rule.name)),
-  },
+  textColumn("Rule", (rule) => rule.name),
+  textColumn("State", state),
+  textColumn("Group", ({ group, group_prefix, topic }) => [
+    typeof group === "string" ? groupLink(group) : [name(group_prefix ?? ""), " ", badge("Prefix")],
+    topic && muted(` on ${topic}`),
+  ]),
+  minor(textColumn("Condition", condition)),
+  minor(
+    textColumn(
+      "Receivers",
+      ({ receivers, default_receivers, mute }) =>
+        receivers.length > 0
+          ? receivers.map((receiver) => badge(receiver))
+          : muted(default_receivers && !mute ? "The default ones" : "None"),
+    ),
+  ),
+  actionsColumn((rule) => mayEnd(rule) && iconButton("trash", `Delete ${rule.name}`, () => deleteRule(rule.name))),
 ];
 
 /** @param {View} view */
@@ -181,22 +146,7 @@ export function rulesTab(view) {
     const { data, total } = localPage(view, await loadRules(), text);
     return { data: await checkRules(data), total };
   }
-  return [
-    toolbar(
-      searchField(view, "Filter rules"),
-      h(
-        "div.actions",
-        may.onSomeGroup("READ") && button("Add rule", () => addRule(), { icon: "plus", kind: "primary" }),
-      ),
-    ),
-    live(view, load, (page) => {
-      return pagedTable(
-        view,
-        "rules",
-        page,
-        ruleColumns,
-        empty("No rules", "A rule fires when a group lags, stalls, or is about to lose records."),
-      );
-    }),
-  ];
+  const add = may.onSomeGroup("READ") && addButton("Add rule", () => addRule());
+  const none = () => empty("No rules", "A rule fires when a group lags, stalls, or is about to lose records.");
+  return listTab(view, "rules", load, ruleColumns, none, add);
 }

@@ -1,16 +1,14 @@
 // Silences, which hold back notifications for a time.
 
 import { get } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { may } from "../../core/rights.js";
-import { change } from "../../ui/change.js";
-import { live } from "../../ui/live.js";
+import { change, post } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
-import { button, iconButton, muted, relative } from "../../ui/widgets.js";
+import { actionsColumn, column, listTab, localPage, minor, textColumn } from "../../ui/table.js";
+import { addButton, iconButton, muted, relative } from "../../ui/widgets.js";
 import { mayEnd } from "./reach.js";
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const DURATIONS = [["3600", "1 hour"], ["14400", "4 hours"], ["86400", "1 day"], ["604800", "1 week"]];
 
 /** @param {API.Finding} [finding] What the fields begin with. */
@@ -32,16 +30,13 @@ export function addSilence(finding) {
       { name: "comment", label: "Comment" },
     ],
     submit: "Silence",
-    call: ({ kind, name, seconds, subject, comment }) => ({
-      method: "POST",
-      path: "alerts/silences",
-      body: {
+    call: ({ kind, name, seconds, subject, comment }) =>
+      post("alerts/silences", {
         [kind]: name,
         subject: subject || undefined,
         duration_seconds: Number(seconds),
         comment: comment || undefined,
-      },
-    }),
+      }),
     done: () => "Added the silence.",
   });
 }
@@ -59,38 +54,24 @@ function endSilence({ id, rule, check }) {
 
 /** @type {Column<API.Silence>[]} */
 const columns = [
-  { title: "Of", kind: "text", cell: ({ rule, check }) => [muted(rule ? "Rule " : "Check "), rule ?? check] },
-  { title: "Subject", kind: "text", cell: ({ subject }) => subject ?? muted("All") },
-  { title: "Comment", kind: "text", minor: true, cell: ({ comment }) => comment },
-  { title: "By", minor: true, cell: ({ owner }) => owner },
-  { title: "Ends", cell: ({ ends_at }) => relative(ends_at) },
-  {
-    title: "Actions",
-    kind: "actions",
-    cell: (silence) => mayEnd(silence) && iconButton("trash", "End this silence", () => endSilence(silence)),
-  },
+  textColumn("Of", ({ rule, check }) => [muted(rule ? "Rule " : "Check "), rule ?? check]),
+  textColumn("Subject", ({ subject }) => subject ?? muted("All")),
+  minor(textColumn("Comment", ({ comment }) => comment)),
+  minor(column("By", ({ owner }) => owner)),
+  column("Ends", ({ ends_at }) => relative(ends_at)),
+  actionsColumn((silence) => mayEnd(silence) && iconButton("trash", "End this silence", () => endSilence(silence))),
 ];
 
 /** @param {View} view */
 export function silencesTab(view) {
-  return [
-    toolbar(
-      searchField(view, "Filter silences"),
-      h(
-        "div.actions",
-        (may.onCluster("ALTER_CONFIGS") || may.onSomeGroup("READ")) &&
-          button("Add silence", () => addSilence(), { icon: "plus", kind: "primary" }),
-      ),
-    ),
-    live(view, () => get("alerts/silences"), ({ data }) => {
-      const page = localPage(view, data, (one) => [one.rule, one.check, one.subject, one.comment].join(" "));
-      return pagedTable(
-        view,
-        "silences",
-        page,
-        columns,
-        empty("No silences", "A silence holds back notifications, for example during maintenance."),
-      );
-    }),
-  ];
+  const load = async () =>
+    localPage(
+      view,
+      (await get("alerts/silences")).data,
+      (one) => [one.rule, one.check, one.subject, one.comment].join(" "),
+    );
+  const add = (may.onCluster("ALTER_CONFIGS") || may.onSomeGroup("READ")) &&
+    addButton("Add silence", () => addSilence());
+  const none = () => empty("No silences", "A silence holds back notifications, for example during maintenance.");
+  return listTab(view, "silences", load, columns, none, add);
 }

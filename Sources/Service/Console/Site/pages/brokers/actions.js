@@ -4,7 +4,7 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, duration, plural } from "../../core/format.js";
 import { go } from "../../core/router.js";
-import { change, ifAllDone } from "../../ui/change.js";
+import { change, ifAllDone, post } from "../../ui/change.js";
 import { notice } from "../../ui/widgets.js";
 
 /** @param {string} zone */
@@ -14,7 +14,7 @@ export function drainZone(zone) {
     text: "The brokers of this zone hand their partitions' leadership to the other zones. They keep their replicas.",
     submit: "Drain zone",
     destructive: true,
-    call: () => ({ method: "POST", path: "zones/drain", body: { zone } }),
+    call: () => post("zones/drain", { zone }),
     done: () => `Draining ${zone}.`,
   });
 }
@@ -25,7 +25,7 @@ export function restoreZone(zone) {
     title: `Restore ${zone}`,
     text: "The brokers of this zone lead partitions again.",
     submit: "Restore zone",
-    call: () => ({ method: "POST", path: "zones/restore", body: { zone } }),
+    call: () => post("zones/restore", { zone }),
     done: () => `Restored ${zone}.`,
   });
 }
@@ -37,7 +37,7 @@ export function cancelMoves() {
       "The partitions keep their old replicas. What has been copied is deleted. The balancer may start its moves again.",
     submit: "Cancel moves",
     destructive: true,
-    call: () => ({ method: "POST", path: "reassignments/cancel", body: { all: true } }),
+    call: () => post("reassignments/cancel", { all: true }),
     done: ifAllDone((data) => `Cancelled ${plural(data.length, "move")}.`),
   });
 }
@@ -94,7 +94,7 @@ export function decommission(id) {
           plan.obstacles.map((text) => notice("warn", text)),
         ),
     },
-    call: () => ({ method: "POST", path: "brokers/decommission", body: { brokers: [id] } }),
+    call: () => post("brokers/decommission", { brokers: [id] }),
     done: () => `Decommissioning broker ${id}.`,
   });
 }
@@ -134,7 +134,7 @@ export function cordon(id, { path, cordoned }) {
     title: `${verb} a log directory`,
     text: `${path} ${cordoned ? "gets new replicas again." : "keeps its replicas, but gets no new ones."}`,
     submit: verb,
-    call: () => ({ method: "POST", path: `brokers/${id}/log-dirs/${verb.toLowerCase()}`, body: { path } }),
+    call: () => post(`brokers/${id}/log-dirs/${verb.toLowerCase()}`, { path }),
     done: () => `${verb}ed ${path}.`,
   });
 }

@@ -7,16 +7,25 @@ import { bytes, count } from "../../core/format.js";
 import { may } from "../../core/rights.js";
 import { live, liveCluster } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { pagedTable, pageQuery, table } from "../../ui/table.js";
+import {
+  actionsColumn,
+  column,
+  minor,
+  numberColumn,
+  pagedTable,
+  pageQuery,
+  tableCard,
+  textColumn,
+  wideColumn,
+} from "../../ui/table.js";
 import {
   badge,
-  button,
-  card,
   heading,
   menu,
   missingBrokers,
   mono,
   muted,
+  smallButton,
   stats,
   status,
   tabs,
@@ -55,31 +64,27 @@ function summary(broker) {
 function directories(view, id) {
   /** @type {Column<API.LogDirectory>[]} */
   const columns = [
-    { title: "Path", kind: "text", cell: ({ path }) => mono(path) },
-    {
-      title: "State",
-      cell: (one) =>
+    textColumn("Path", ({ path }) => mono(path)),
+    column(
+      "State",
+      (one) =>
         one.offline ? status("Offline", "bad") : one.cordoned ? status("Cordoned", "warn") : status("Online", "good"),
-    },
-    { title: "Replicas", kind: "number", minor: true, cell: (one) => count(one.replicas) },
-    { title: "Logs", kind: "number", minor: true, cell: (one) => bytes(one.bytes) },
-    {
-      title: "Disk",
-      kind: "number",
-      cell: ({ total_bytes: total, usable_bytes: free }) =>
+    ),
+    minor(numberColumn("Replicas", (one) => count(one.replicas))),
+    minor(numberColumn("Logs", (one) => bytes(one.bytes))),
+    numberColumn(
+      "Disk",
+      ({ total_bytes: total, usable_bytes: free }) =>
         diskUse(free === null ? null : Number(total) - Number(free), total),
-    },
-    {
-      title: "Actions",
-      kind: "actions",
-      cell: (one) =>
-        may.onCluster("ALTER_CONFIGS") &&
-        button(one.cordoned ? "Uncordon" : "Cordon", () => cordon(id, one), { kind: "small" }),
-    },
+    ),
+    actionsColumn((one) =>
+      may.onCluster("ALTER_CONFIGS") &&
+      smallButton(one.cordoned ? "Uncordon" : "Cordon", () => cordon(id, one))
+    ),
   ];
   return live(view, () => get("log-dirs", { broker: id }), ({ data, missing_brokers }) => [
     missingBrokers(missing_brokers),
-    data.length > 0 && card("Log directories", null, table("Log directories", data, columns)),
+    data.length > 0 && tableCard("Log directories", null, data, columns),
   ], { seconds: 10 });
 }
 
@@ -90,14 +95,13 @@ function replicas(view, id) {
     () => get("brokers/{broker}/replicas", { broker: id, ...pageQuery(view) }),
     (page) =>
       pagedTable(view, "replicas", page, [
-        {
-          title: "Partition",
-          kind: "wide",
-          cell: (one) => [topicLink(one.topic), muted(`-${one.partition}`), one.future && [" ", badge("Copy", "info")]],
-        },
-        { title: "Directory", kind: "text", minor: true, cell: ({ path }) => muted(mono(path)) },
-        { title: "Behind by", kind: "number", cell: (one) => count(one.offset_lag) },
-        { title: "Size", kind: "number", cell: (one) => bytes(one.bytes) },
+        wideColumn(
+          "Partition",
+          (one) => [topicLink(one.topic), muted(`-${one.partition}`), one.future && [" ", badge("Copy", "info")]],
+        ),
+        minor(textColumn("Directory", ({ path }) => muted(mono(path)))),
+        numberColumn("Behind by", (one) => count(one.offset_lag)),
+        numberColumn("Size", (one) => bytes(one.bytes)),
       ], empty("This broker has no replicas")),
     { seconds: 10 },
   );

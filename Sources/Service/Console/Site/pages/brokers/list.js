@@ -6,7 +6,7 @@ import { byteRate, bytes, count, duration, MISSING, plural, words } from "../../
 import { may } from "../../core/rights.js";
 import { live, liveCluster } from "../../ui/live.js";
 import { allClear } from "../../ui/states.js";
-import { table } from "../../ui/table.js";
+import { column, minor, numberColumn, table, tableCard, wideColumn } from "../../ui/table.js";
 import {
   badge,
   brokerLink,
@@ -18,6 +18,7 @@ import {
   mono,
   muted,
   notice,
+  smallButton,
   tabs,
   topicLink,
 } from "../../ui/widgets.js";
@@ -41,19 +42,19 @@ export function diskUse(used, total) {
 
 /** @type {Column<API.Broker>[]} */
 const columns = [
-  { title: "Broker", cell: ({ id }) => brokerLink(id) },
-  { title: "State", cell: brokerState },
-  { title: "Address", minor: true, cell: ({ address }) => mono(address ?? MISSING) },
-  { title: "In", kind: "number", cell: (broker) => byteRate(broker.bytes_in_per_second) },
-  { title: "Out", kind: "number", cell: (broker) => byteRate(broker.bytes_out_per_second) },
-  { title: "Connections", kind: "number", minor: true, cell: (broker) => count(broker.connections) },
-  { title: "Logs", kind: "number", minor: true, cell: (broker) => bytes(broker.bytes) },
-  {
-    title: "Disk",
-    kind: "number",
-    minor: true,
-    cell: ({ disk_used_bytes: used, disk_total_bytes: total }) => diskUse(used === null ? null : Number(used), total),
-  },
+  column("Broker", ({ id }) => brokerLink(id)),
+  column("State", brokerState),
+  minor(column("Address", ({ address }) => mono(address ?? MISSING))),
+  numberColumn("In", (broker) => byteRate(broker.bytes_in_per_second)),
+  numberColumn("Out", (broker) => byteRate(broker.bytes_out_per_second)),
+  minor(numberColumn("Connections", (broker) => count(broker.connections))),
+  minor(numberColumn("Logs", (broker) => bytes(broker.bytes))),
+  minor(
+    numberColumn(
+      "Disk",
+      ({ disk_used_bytes: used, disk_total_bytes: total }) => diskUse(used === null ? null : Number(used), total),
+    ),
+  ),
 ];
 
 /** @param {API.ReassignmentPage} page */
@@ -67,20 +68,19 @@ function moves({ data, total }) {
     muted("→ "),
     target.map((id) => adding.includes(id) ? replica(id, "joining", "info") : replica(id, "stays", "plain")),
   ];
-  return card(
+  return tableCard(
     "Moves in progress",
-    [plural(total, "partition"), may.onCluster("ALTER") && button("Cancel all", cancelMoves, { kind: "small" })],
-    table("Moves in progress", data, [
-      { title: "Partition", kind: "wide", cell: ({ topic, partition }) => [topicLink(topic), muted(`-${partition}`)] },
-      { title: "Replicas", cell: path },
-      {
-        title: "Copied",
-        kind: "number",
-        cell: (
-          { copied_bytes: copied, total_bytes: all, obstacle },
-        ) => obstacle ?? [`${bytes(copied)} of ${bytes(all)}`, meter(Number(copied) / Number(all))],
-      },
-    ]),
+    [plural(total, "partition"), may.onCluster("ALTER") && smallButton("Cancel all", cancelMoves)],
+    data,
+    [
+      wideColumn("Partition", ({ topic, partition }) => [topicLink(topic), muted(`-${partition}`)]),
+      column("Replicas", path),
+      numberColumn(
+        "Copied",
+        ({ copied_bytes: copied, total_bytes: all, obstacle }) =>
+          obstacle ?? [`${bytes(copied)} of ${bytes(all)}`, meter(Number(copied) / Number(all))],
+      ),
+    ],
   );
 }
 
@@ -98,7 +98,7 @@ function balancer(state) {
   const left = `${bytes(state.remaining_bytes)}, ${time}`;
   return card(
     "Balancer",
-    may.onCluster("ALTER_CONFIGS") && button("Configure", () => configureBalancer(state), { kind: "small" }),
+    may.onCluster("ALTER_CONFIGS") && smallButton("Configure", () => configureBalancer(state)),
     h(
       "div.body",
       facts([
@@ -129,8 +129,8 @@ function layout(view) {
       zone.state !== "leads" && badge(words(zone.state), "info"),
       may.onCluster("ALTER_CONFIGS") &&
       (zone.state === "leads"
-        ? button("Drain", () => drainZone(name), { kind: "small" })
-        : button("Restore", () => restoreZone(name), { kind: "small" })),
+        ? smallButton("Drain", () => drainZone(name))
+        : smallButton("Restore", () => restoreZone(name))),
     ];
   }
   const loadMoves = async () => {
@@ -152,7 +152,7 @@ export function brokersPage(view) {
   return [
     heading("Brokers", { actions: may.onCluster("ALTER") && button("Elect preferred leaders", () => electLeaders()) }),
     tabs(view, "brokers", {}, [
-      ["zones", "Zones and moves", () => layout(view)],
+      ["zones", "Zones and moves", layout],
       ["configs", "Configs of all brokers", () => configsTab(view, { type: "broker_defaults" })],
     ]),
   ];

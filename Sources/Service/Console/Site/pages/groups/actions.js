@@ -4,7 +4,8 @@ import { count, plural } from "../../core/format.js";
 import { instant, integers } from "../../core/input.js";
 import { go } from "../../core/router.js";
 import { change } from "../../ui/change.js";
-import { table } from "../../ui/table.js";
+import { chosenBy } from "../../ui/form.js";
+import { numberColumn, table, wideColumn } from "../../ui/table.js";
 import { name } from "../../ui/widgets.js";
 
 /** @param {API.GroupDetails} group */
@@ -21,31 +22,9 @@ const resetFields = (group) => [
       "A distance from here",
     ]],
   },
-  {
-    name: "time",
-    label: "Time",
-    type: "datetime-local",
-    short: true,
-    required: true,
-    when: ({ to }) => to === "time",
-  },
-  {
-    name: "offset",
-    label: "Offset",
-    type: "integer",
-    short: true,
-    required: true,
-    when: ({ to }) => to === "offset",
-  },
-  {
-    name: "shift",
-    label: "Distance",
-    type: "integer",
-    placeholder: "-100",
-    short: true,
-    required: true,
-    when: ({ to }) => to === "shift",
-  },
+  chosenBy("to", { name: "time", label: "Time", type: "datetime-local" }),
+  chosenBy("to", { name: "offset", label: "Offset", type: "integer" }),
+  chosenBy("to", { name: "shift", label: "Distance", type: "integer", placeholder: "-100" }),
   { name: "topic", label: "Topic", short: true, options: [["", "All of the group"], ...topicsOf(group)] },
   { name: "partitions", label: "Partitions", placeholder: "All", short: true, when: ({ topic }) => topic !== "" },
 ];
@@ -76,10 +55,10 @@ export function resetOffsets(group, given = {}) {
       }),
       render: (/** @type {API.OffsetReset} */ { offsets }) =>
         table("Preview", offsets, [
-          { title: "Partition", kind: "wide", cell: ({ topic, partition }) => `${topic}-${partition}` },
-          { title: "Committed", kind: "number", cell: (row) => count(row.committed) },
-          { title: "New offset", kind: "number", cell: (row) => count(row.new) },
-          { title: "New lag", kind: "number", cell: (row) => count(row.lag) },
+          wideColumn("Partition", ({ topic, partition }) => `${topic}-${partition}`),
+          numberColumn("Committed", (row) => count(row.committed)),
+          numberColumn("New offset", (row) => count(row.new)),
+          numberColumn("New lag", (row) => count(row.lag)),
         ]),
     },
     // It commits what the preview showed, even if the partitions have grown since.

@@ -4,10 +4,9 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, count, dateTime, duration, MISSING, words } from "../../core/format.js";
 import { rightsOn } from "../../core/rights.js";
-import { href } from "../../core/router.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, table } from "../../ui/table.js";
+import { column, localPage, minor, numberColumn, pagedTable, table, textColumn, wideColumn } from "../../ui/table.js";
 import {
   badge,
   brokerLink,
@@ -18,6 +17,7 @@ import {
   mono,
   muted,
   name,
+  recordLink,
   stats,
   tabs,
   topicLink,
@@ -27,7 +27,16 @@ import { addRule, checkRules, ruleColumns } from "../alerts/rules.js";
 import { configsTab } from "../configs.js";
 import { findingList } from "../findings.js";
 import { deleteGroup, deleteOffsets, resetOffsets } from "./actions.js";
-import { deliveryColumns, jobs, notReady, stalledPartitions, taskColumns, topology, unknownState } from "./kinds.js";
+import {
+  deliveryColumns,
+  jobs,
+  notReady,
+  stalledPartitions,
+  taskColumns,
+  topology,
+  unknownState,
+  waitingLetters,
+} from "./kinds.js";
 import { lagColumns } from "./lag.js";
 import { lettersTab } from "./letters.js";
 import { groupState } from "./list.js";
@@ -39,20 +48,20 @@ function offsets(view, group) {
   const clients = new Map(group.members.map(({ id, client_id }) => [id, client_id]));
   /** @param {API.GroupOffset} row */
   const committed = ({ topic, partition, committed: at }) =>
-    at === null
-      ? MISSING
-      : h("a", { href: href("topic", { name: topic, partitions: partition, from: "offset", at }) }, count(at));
-  return pagedTable(view, "partitions", localPage(view, group.offsets, ({ topic }) => topic), [
-    { title: "Topic", kind: "wide", cell: ({ topic }) => topicLink(topic) },
-    { title: "Partition", kind: "number", cell: ({ partition }) => partition },
-    !isQueue && {
-      title: "Read by",
-      minor: true,
-      cell: ({ member }) =>
-        member === null ? MISSING : h("span.clipped", { title: member }, name(clients.get(member) ?? member)),
-    },
-    { title: isQueue ? "Start offset" : "Committed", kind: "number", minor: true, cell: committed },
-    { title: "End offset", kind: "number", minor: true, cell: ({ end }) => count(end) },
+    at === null ? MISSING : recordLink(count(at), topic, partition, at);
+  return pagedTable(view, "partitions", localPage(view, group.offsets), [
+    wideColumn("Topic", ({ topic }) => topicLink(topic)),
+    numberColumn("Partition", ({ partition }) => partition),
+    !isQueue &&
+    minor(
+      column(
+        "Read by",
+        ({ member }) =>
+          member === null ? MISSING : h("span.clipped", { title: member }, name(clients.get(member) ?? member)),
+      ),
+    ),
+    minor(numberColumn(isQueue ? "Start offset" : "Committed", committed)),
+    minor(numberColumn("End offset", ({ end }) => count(end))),
     ...(isQueue ? deliveryColumns : []),
     ...lagColumns(group.offsets).map((column) => ({ ...column, sort: undefined })),
   ], empty("No offsets", isQueue ? "The group has not begun to read." : "The group has not committed an offset."));
@@ -69,15 +78,11 @@ function assigned(assignment) {
 
 /** @param {View} view @param {API.GroupDetails} group */
 function members(view, group) {
-  return pagedTable(view, "members", localPage(view, group.members, ({ id }) => id), [
-    {
-      title: "Client id",
-      kind: "text",
-      cell: (one) => [name(one.client_id), one.instance_id !== null && [" ", badge("Static", "info")]],
-    },
-    { title: "Host", cell: ({ host }) => host.replace(/^\//, "") },
-    { title: "Member id", kind: "text", minor: true, cell: ({ id }) => muted(mono(id)) },
-    group.type !== "streams" && { title: "Assignment", kind: "text", cell: ({ assignment }) => assigned(assignment) },
+  return pagedTable(view, "members", localPage(view, group.members), [
+    textColumn("Client id", (one) => [name(one.client_id), one.instance_id !== null && [" ", badge("Static", "info")]]),
+    column("Host", ({ host }) => host.replace(/^\//, "")),
+    minor(textColumn("Member id", ({ id }) => muted(mono(id)))),
+    group.type !== "streams" && textColumn("Assignment", ({ assignment }) => assigned(assignment)),
     ...(group.type === "streams" ? taskColumns : []),
   ], empty("No members", "No consumer of this group is running."));
 }
@@ -87,17 +92,12 @@ function rebalances(view, group) {
   const none = group.rebalances
     ? empty("No rebalances", "The group has not rebalanced since its coordinator took it over.")
     : empty("The history is not available", "The coordinator did not report it.");
-  return pagedTable(view, "rebalances", localPage(view, group.rebalances ?? [], ({ reason }) => reason), [
-    { title: "Time", cell: ({ time }) => dateTime(time) },
-    { title: "Epoch", kind: "number", minor: true, cell: ({ epoch }) => epoch },
-    { title: "Cause", cell: ({ cause }) => badge(words(cause)) },
-    { title: "Why", kind: "text", cell: ({ reason }) => reason },
-    {
-      title: "Took",
-      kind: "number",
-      minor: true,
-      cell: ({ duration_ms: ms }) => duration(ms === null ? null : Number(ms) / 1000),
-    },
+  return pagedTable(view, "rebalances", localPage(view, group.rebalances ?? []), [
+    column("Time", ({ time }) => dateTime(time)),
+    minor(numberColumn("Epoch", ({ epoch }) => epoch)),
+    column("Cause", ({ cause }) => badge(words(cause))),
+    textColumn("Why", ({ reason }) => reason),
+    minor(numberColumn("Took", ({ duration_ms: ms }) => duration(ms === null ? null : Number(ms) / 1000))),
   ], none);
 }
 
@@ -112,7 +112,7 @@ function content(view, group, allows) {
       allows("DELETE") && ["Delete group", () => deleteGroup(group), "danger"],
     ]),
   ];
-  /** @type {Parameters<typeof tabs>[3]} */
+  /** @type {Tab[]} */
   const sections = [
     ["offsets", "Offsets", () => [jobs(group), lagCharts(), offsets(view, group)]],
     ["members", "Members", () => members(view, group)],
@@ -138,7 +138,7 @@ function content(view, group, allows) {
     h(
       "div.slot",
       group.type === "share"
-        ? unknownState(group) || stalledPartitions(group)
+        ? unknownState(group) || waitingLetters(group) || stalledPartitions(group)
         : notReady(group) || stuckPartitions(group, allows("READ")),
     ),
     tabs(view, "group", { id }, sections.filter(([tab]) => tab !== "topology" || group.type === "streams")),

@@ -2,10 +2,9 @@
 
 import { h } from "../../core/dom.js";
 import { count, duration, MISSING, words } from "../../core/format.js";
-import { href } from "../../core/router.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable } from "../../ui/table.js";
-import { mono, muted, name, notice, stats, topicLink } from "../../ui/widgets.js";
+import { column, localPage, minor, numberColumn, pagedTable, textColumn } from "../../ui/table.js";
+import { mono, muted, name, notice, recordLink, stats, topicLink } from "../../ui/widgets.js";
 
 /** A busy queue is at its limit of locks for shorter times. */
 const STALLED_SECONDS = 30;
@@ -15,16 +14,13 @@ const STALLED_SHOWN = 3;
 
 /** @type {Column<API.GroupOffset>[]} */
 export const deliveryColumns = [
-  { title: "In flight", kind: "number", cell: ({ in_flight }) => count(in_flight) },
-  { title: "Redelivered", kind: "number", minor: true, cell: ({ redelivered }) => count(redelivered) },
-  {
-    title: "Given up",
-    kind: "number",
-    cell: ({ topic, partition, given_up, last_given_up: at }) =>
-      at === null
-        ? count(given_up)
-        : h("a", { href: href("topic", { name: topic, partitions: partition, from: "offset", at }) }, count(given_up)),
-  },
+  numberColumn("In flight", ({ in_flight }) => count(in_flight)),
+  minor(numberColumn("Redelivered", ({ redelivered }) => count(redelivered))),
+  numberColumn(
+    "Given up",
+    ({ topic, partition, given_up, last_given_up: at }) =>
+      at === null ? count(given_up) : recordLink(count(given_up), topic, partition, at),
+  ),
 ];
 
 /** @param {API.GroupDetails} group */
@@ -33,8 +29,13 @@ export const jobs = ({ offsets }) =>
   stats(/** @type {const} */ (["accepted", "released", "rejected", "dead", "delayed"]).map((kind) => ({
     label: `${words(kind)} jobs`,
     value: count(offsets.reduce((sum, row) => sum + Number(row.jobs?.[kind] ?? 0), 0)),
-    note: kind === "dead" && offsets.map((row) => row.jobs?.letter_problem).find(Boolean),
   })));
+
+/** @param {API.GroupDetails} group */
+export function waitingLetters({ offsets }) {
+  const problem = offsets.map((row) => row.jobs?.letter_problem).find(Boolean);
+  return problem && notice("warn", h("strong", "Jobs wait for their dead letters: "), problem);
+}
 
 /** Names the partitions of a share group in which new records wait for an old one. @param {API.GroupDetails} group */
 export function stalledPartitions({ offsets }) {
@@ -46,11 +47,7 @@ export function stalledPartitions({ offsets }) {
         "p",
         h("strong", `${topic}-${partition} is at its limit of locks. `),
         `For ${duration(stalled_seconds)}, new records have waited until a consumer finishes `,
-        h(
-          "a",
-          { href: href("topic", { name: topic, partitions: partition, from: "offset", at: committed }) },
-          `the record at offset ${count(committed)}`,
-        ),
+        recordLink(`the record at offset ${count(committed)}`, topic, partition, committed),
         ". If such jobs are normal, raise share.partition.max.record.locks in the configs.",
       )
     ),
@@ -77,9 +74,9 @@ const taskNames = (tasks = []) =>
 
 /** @type {Column<API.GroupMember>[]} */
 export const taskColumns = [
-  { title: "Process", kind: "text", minor: true, cell: ({ tasks }) => muted(mono(tasks?.process_id)) },
-  { title: "Active tasks", kind: "text", cell: ({ tasks }) => taskNames(tasks?.active) },
-  { title: "Standby tasks", kind: "text", cell: ({ tasks }) => taskNames(tasks?.standby) },
+  minor(textColumn("Process", ({ tasks }) => muted(mono(tasks?.process_id)))),
+  textColumn("Active tasks", ({ tasks }) => taskNames(tasks?.active)),
+  textColumn("Standby tasks", ({ tasks }) => taskNames(tasks?.standby)),
 ];
 
 /** @param {string[]} topics */
@@ -87,10 +84,10 @@ const topicList = (topics) => topics.length === 0 ? MISSING : topics.map((topic)
 
 /** @param {View} view @param {API.GroupDetails} group */
 export function topology(view, group) {
-  return pagedTable(view, "subtopologies", localPage(view, group.topology ?? [], ({ id }) => id), [
-    { title: "Subtopology", cell: ({ id }) => name(id) },
-    { title: "Reads", kind: "text", cell: (part) => topicList([...part.source_topics, ...part.repartition_sources]) },
-    { title: "Repartitions to", kind: "text", cell: (part) => topicList(part.repartition_sinks) },
-    { title: "Changelogs", kind: "text", minor: true, cell: (part) => topicList(part.changelogs) },
+  return pagedTable(view, "subtopologies", localPage(view, group.topology ?? []), [
+    column("Subtopology", ({ id }) => name(id)),
+    textColumn("Reads", (part) => topicList([...part.source_topics, ...part.repartition_sources])),
+    textColumn("Repartitions to", (part) => topicList(part.repartition_sinks)),
+    minor(textColumn("Changelogs", (part) => topicList(part.changelogs))),
   ], empty("No topology", "The first member that joins brings it."));
 }

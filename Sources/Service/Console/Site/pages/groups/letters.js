@@ -1,14 +1,13 @@
 // The dead letters of a share group.
 
 import { ApiError, get, send } from "../../core/api.js";
-import { h } from "../../core/dom.js";
 import { dateTime, plural } from "../../core/format.js";
 import { rightsOn } from "../../core/rights.js";
-import { href, refresh } from "../../core/router.js";
+import { refresh } from "../../core/router.js";
 import { change } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
-import { table } from "../../ui/table.js";
-import { button, card } from "../../ui/widgets.js";
+import { actionsColumn, column, minor, table, textColumn } from "../../ui/table.js";
+import { button, card, recordLink } from "../../ui/widgets.js";
 
 /** @param {string} id @param {string[]} [letters] */
 function redrive(id, letters) {
@@ -44,9 +43,8 @@ function redrive(id, letters) {
   });
 }
 
-/** @param {string} name @param {number} partitions @param {string} at */
-const record = (name, partitions, at) =>
-  h("a", { href: href("topic", { name, partitions, from: "offset", at }) }, `${name} ${partitions}:${at}`);
+/** @param {string} topic @param {number} partition @param {string} at */
+const record = (topic, partition, at) => recordLink(`${topic} ${partition}:${at}`, topic, partition, at);
 
 /** @param {View} view @param {string} id */
 export function lettersTab(view, id) {
@@ -64,12 +62,12 @@ export function lettersTab(view, id) {
         allows("READ") && button("Send all back", () => redrive(id)),
       ],
       table("Dead letters", data, [
-        { title: "Letter", cell: (row) => record(topic, row.partition, row.offset) },
-        { title: "Time", minor: true, cell: (row) => dateTime(row.time) },
-        { title: "Job", cell: (row) => record(row.source_topic, row.source_partition, row.source_offset) },
-        { title: "Cause", kind: "text", cell: (row) => [row.cause, row.interrupted && " (redrive not finished)"] },
+        column("Letter", (row) => record(topic, row.partition, row.offset)),
+        minor(column("Time", (row) => dateTime(row.time))),
+        column("Job", (row) => record(row.source_topic, row.source_partition, row.source_offset)),
+        textColumn("Cause", (row) => [row.cause, row.interrupted && " (redrive not finished)"]),
         allows("READ") &&
-        { title: "Actions", kind: "actions", cell: (row) => button("Send back", () => redrive(id, [row.id])) },
+        actionsColumn((row) => button("Send back", () => redrive(id, [row.id]))),
       ]),
     );
   }, { seconds: 10 });

@@ -5,7 +5,16 @@ import { h } from "../../core/dom.js";
 import { count, MISSING, plural, words } from "../../core/format.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
+import {
+  column,
+  minor,
+  numberColumn,
+  pagedTable,
+  pageQuery,
+  searchField,
+  toolbar,
+  wideColumn,
+} from "../../ui/table.js";
 import { badge, groupLink, heading, missingBrokers, muted, status, topicLink } from "../../ui/widgets.js";
 import { lagColumns } from "./lag.js";
 
@@ -36,18 +45,17 @@ export function groupList(view, topic) {
     live(view, load, (page) => [
       missingBrokers(page.missing_brokers),
       pagedTable(view, "groups", page, [
-        {
-          title: "Group",
-          kind: "wide",
-          sort: "id",
-          cell: (
+        wideColumn(
+          "Group",
+          (
             { id, rebalances },
           ) => [groupLink(id), rebalances >= REBALANCES_NOTABLE && badge(plural(rebalances, "rebalance"), "warn")],
-        },
-        { title: "State", sort: "state", cell: ({ state }) => groupState(state) },
-        { title: "Protocol", minor: true, cell: ({ type }) => muted(words(type)) },
-        !topic && { title: "Topics", minor: true, cell: topics },
-        { title: "Members", kind: "number", sort: "members", minor: true, cell: ({ members }) => count(members) },
+          { sort: "id" },
+        ),
+        column("State", ({ state }) => groupState(state), { sort: "state" }),
+        minor(column("Protocol", ({ type }) => muted(words(type)))),
+        !topic && minor(column("Topics", topics)),
+        minor(numberColumn("Members", ({ members }) => count(members), { sort: "members" })),
         ...lagColumns(page.data),
       ], none()),
     ]),

@@ -3,15 +3,11 @@
 import { get, optional } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { compact, count, duration } from "../../core/format.js";
-import { href } from "../../core/router.js";
-import { legend, lineChart } from "../../ui/chart.js";
-import { button, card, name, notice } from "../../ui/widgets.js";
+import { liveChart, SPAN_MIN_MS } from "../../ui/chart.js";
+import { link, name, notice, recordLink, smallButton } from "../../ui/widgets.js";
 import { resetOffsets } from "./actions.js";
 
 const HISTORY_MS = 900_000;
-
-/** A chart is at least this wide, and draws no line across a longer time without a sample. */
-const SPAN_MIN_MS = 30_000;
 
 /** Clients commit every five seconds by default, so an offset that stays this long is not just between two commits. */
 const STUCK_MS = 30_000;
@@ -37,6 +33,7 @@ export function observe({ id, lag, offsets }) {
   const time = Date.now();
   const before = seen?.id === id ? seen : null;
   const samples = before?.samples.filter((sample) => sample.time > time - HISTORY_MS) ?? [];
+  // A chart draws no line across a long time without a sample.
   if (time - (samples.at(-1)?.time ?? time) > SPAN_MIN_MS) samples.push({ time: time - 1, lag: null });
   const positions = new Map(offsets.map((offset) => {
     const old = before?.positions.get(key(offset));
@@ -55,12 +52,10 @@ export function observe({ id, lag, offsets }) {
 export function lagCharts() {
   const samples = seen?.samples ?? [];
   const times = samples.map(({ time }) => time);
-  const start = Math.min(times[0], (times.at(-1) ?? 0) - SPAN_MIN_MS);
   /** @param {string} label @param {string} name @param {"records" | "seconds"} measure @param {typeof compact} format */
   function chart(label, name, measure, format) {
     const values = samples.map(({ lag }) => lag === null || lag[measure] === null ? null : Number(lag[measure]));
-    const series = [{ name, values }];
-    return card(label, legend(series, () => format(values.at(-1))), lineChart({ label, times, series, format, start }));
+    return liveChart(label, times, [{ name, values }], format);
   }
   return h(
     "div.columns",
@@ -83,7 +78,7 @@ function heldBack(offset) {
     "p",
     h("strong", `${key(offset)} has an open transaction. `),
     `Consumers with read_committed wait at offset ${count(offset.stable_end)} until it ends. See `,
-    h("a", { href: href("transactions") }, "the transactions"),
+    link("the transactions", "transactions"),
     ".",
   );
 }
@@ -104,7 +99,6 @@ export function stuckPartitions(group, mayReset) {
       if (now - (seen?.positions.get(key(offset))?.openSince ?? Infinity) >= STUCK_MS) return heldBack(offset);
       const { topic, partition, committed, member } = offset;
       const client = group.members.find(({ id }) => id === member);
-      const record = href("topic", { name: topic, partitions: partition, from: "offset", at: committed });
       return h(
         "p",
         h("strong", `${key(offset)} is stuck. `),
@@ -113,9 +107,9 @@ export function stuckPartitions(group, mayReset) {
         client
           ? `Look in the log of ${name(client.client_id)} on ${client.host.replace(/^\//, "")} for a failure on `
           : "No member has this partition. Check that a consumer reads it, and does not fail on ",
-        h("a", { href: record }, "the next record"),
+        recordLink("the next record", topic, partition, committed),
         ". ",
-        mayReset && button("Skip the record", () => skipRecord(group, offset), { kind: "small" }),
+        mayReset && smallButton("Skip the record", () => skipRecord(group, offset)),
       );
     }),
   );

@@ -9,8 +9,19 @@ import { noteProgress } from "../../core/router.js";
 import { plainly } from "../../core/wording.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { empty, failure, loading } from "../../ui/states.js";
-import { table } from "../../ui/table.js";
-import { badge, button, iconButton, mono, muted, notice, status } from "../../ui/widgets.js";
+import { column, minor, numberColumn, table, wideColumn } from "../../ui/table.js";
+import {
+  badge,
+  button,
+  iconButton,
+  linkButton,
+  mono,
+  muted,
+  notice,
+  noticeSlot,
+  smallButton,
+  status,
+} from "../../ui/widgets.js";
 import { exportMatches } from "./export.js";
 import { columnPaths, recordQuery, RecordReader, standard } from "./reader.js";
 import { decodedText, SCHEMA_TYPES, showRecord } from "./record.js";
@@ -30,29 +41,18 @@ function preview(content) {
 }
 
 /** @param {string} path @param {number} index @returns {Column<API.Record>} */
-const fieldColumn = (path, index) => ({
-  title: path,
-  cell: (record) => h("span.clipped.mono", record.columns?.[index]?.slice(0, PREVIEW_LENGTH) ?? muted(MISSING)),
-});
+const fieldColumn = (path, index) =>
+  column(path, (record) => h("span.clipped.mono", record.columns?.[index]?.slice(0, PREVIEW_LENGTH) ?? muted(MISSING)));
 
-/** @param {View} view @param {string} topic @returns {(Column<API.Record> | false)[]} */
+/** @param {View} view @param {string} topic @returns {Columns<API.Record>} */
 const columns = (view, topic) => [
-  {
-    title: "Time",
-    cell: (record) =>
-      h("button.link", { type: "button", onclick: () => showRecord(view, topic, record) }, dateTime(record.timestamp)),
-  },
-  { title: "Partition", kind: "number", minor: true, cell: (record) => record.partition },
-  { title: "Offset", kind: "number", minor: true, cell: (record) => record.offset },
-  { title: "Key", minor: true, cell: (record) => h("span.clipped", preview(record.key)) },
+  column("Time", (record) => linkButton(dateTime(record.timestamp), () => showRecord(view, topic, record))),
+  minor(numberColumn("Partition", (record) => record.partition)),
+  minor(numberColumn("Offset", (record) => record.offset)),
+  minor(column("Key", (record) => h("span.clipped", preview(record.key)))),
   ...columnPaths(view).map(fieldColumn),
-  columnPaths(view).length === 0 && { title: "Value", kind: "wide", cell: (record) => preview(record.value) },
-  {
-    title: "Size",
-    kind: "number",
-    minor: true,
-    cell: (record) => muted(record.value ? bytes(record.value.size) : "Tombstone"),
-  },
+  columnPaths(view).length === 0 && wideColumn("Value", (record) => preview(record.value)),
+  minor(numberColumn("Size", (record) => muted(record.value ? bytes(record.value.size) : "Tombstone"))),
 ];
 
 /** Saves the records of the list as JSON lines. @param {string} topic @param {RecordReader} reader */
@@ -96,7 +96,7 @@ function controls(view, topic, reader) {
         () => openDialog("The same with curl", "form", h("div.body", command())),
       ),
       iconButton("download", "Download these records", () => save(topic, reader), records.length === 0),
-      !isTail && button("Export all", () => exportMatches(topic, query), { kind: "small" }),
+      !isTail && smallButton("Export all", () => exportMatches(topic, query)),
       isReading
         ? button(isTail ? "Pause" : "Stop", () => reader.stop(), { kind: "small", icon: "pause" })
         : button(isTail ? "Resume" : "Follow live", isTail ? () => reader.read() : follow, {
@@ -129,19 +129,14 @@ function results(view, topic, reader) {
     const hint = "Follow it live to see new ones. An open transaction holds back all records from its start on.";
     return isAll ? empty("This topic has no records to read", hint) : empty("No records match");
   };
-  const more = button(records.length > 0 ? "Load more" : "Continue", () => reader.read(), { kind: "small" });
+  const more = smallButton(records.length > 0 ? "Load more" : "Continue", () => reader.read());
   return [
-    h("div.slot", error && notice("bad", error.message)),
-    h("div.slot", reader.warning && notice("warn", reader.warning)),
-    h(
-      "div.slot",
+    noticeSlot("bad", error && error.message),
+    noticeSlot("warn", reader.warning),
+    noticeSlot(
+      "warn",
       failed.length > 0 &&
-        notice(
-          "warn",
-          `Partitions ${failed.map((one) => one.partition).join(", ")} cannot be read: ${
-            plainly(failed[0].error ?? "")
-          }`,
-        ),
+        `Partitions ${failed.map((one) => one.partition).join(", ")} cannot be read: ${plainly(failed[0].error ?? "")}`,
     ),
     h(
       "div.card.records",

@@ -7,22 +7,18 @@ import { h } from "../../core/dom.js";
 import { plural } from "../../core/format.js";
 import { integer, pairs } from "../../core/input.js";
 import { tokens, tree, Verbatim } from "../../core/json.js";
-import { change } from "../../ui/change.js";
+import { change, post } from "../../ui/change.js";
 import { indented } from "../../ui/code.js";
 import { openDialog } from "../../ui/dialog.js";
 import { loading } from "../../ui/states.js";
 import { outlinesOfTopic } from "../schemas/outline.js";
 
-/** JSON is sent as text, so that its numbers and spaces arrive as they were typed. @type {[string, string][]} */
+/** JSON is sent as text, so that its numbers and spaces arrive as they were typed. @type {Choices} */
 const TYPES = [["STRING", "Text or JSON"], ["SCHEMA", "JSON for a schema"], ["BINARY", "Base64"], ["", "Null"]];
 
 /** @param {string} topic @param {object} body @returns {Call} */
 function produceCall(topic, body) {
-  return {
-    method: "POST",
-    path: `/v3/clusters/${cluster.overview?.cluster_id}/topics/${encodeURIComponent(topic)}/records`,
-    body,
-  };
+  return post(`/v3/clusters/${cluster.overview?.cluster_id}/topics/${encodeURIComponent(topic)}/records`, body);
 }
 
 /** The status of the response is 200 also if the record was refused. @param {API.ProduceResponse} result */

@@ -131,24 +131,18 @@ export class RecordReader {
   scanned = { records: 0, bytes: 0 };
   isDone = false;
   hasSkipped = false;
-  /** @type {string | undefined} */
-  #cursor;
   /** @type {AbortController | null} */
   #run = null;
 
   /** @param {Query} query @param {() => void} changed @param {string} [cursor] Where an earlier read has ended. */
   constructor(query, changed, cursor) {
-    this.#cursor = cursor;
+    this.cursor = cursor;
     this.query = query;
     this.changed = changed;
   }
 
   get isTail() {
     return this.query.from === "latest";
-  }
-
-  get cursor() {
-    return this.#cursor;
   }
 
   get isReading() {
@@ -228,16 +222,16 @@ export class RecordReader {
     this.#prepend(
       records.filter((one) => BigInt(one.offset) >= from(one.partition) && BigInt(one.offset) < to(one.partition)),
     );
-    this.#cursor = end.cursor;
+    this.cursor = end.cursor;
     this.hasSkipped = true;
   }
 
   /** @param {Query} limits @param {AbortSignal} signal */
   async #next(limits, signal) {
-    const page = await get("records", { ...this.query, ...limits, cursor: this.#cursor, ...PREVIEW }, {
+    const page = await get("records", { ...this.query, ...limits, cursor: this.cursor, ...PREVIEW }, {
       signal,
     });
-    this.#cursor = page.cursor;
+    this.cursor = page.cursor;
     this.scanned.records += Number(page.scanned.records);
     this.scanned.bytes += Number(page.scanned.bytes);
     if (!this.isIncomplete && (page.warning || page.records.length > 0)) this.warning = page.warning;

@@ -9,8 +9,8 @@ import { href } from "../../core/router.js";
 import { highlighted } from "../../ui/code.js";
 import { copyable, openDialog } from "../../ui/dialog.js";
 import { failure, loading } from "../../ui/states.js";
-import { table } from "../../ui/table.js";
-import { button, facts, iconButton, mono, muted, name, notice } from "../../ui/widgets.js";
+import { table, textColumn } from "../../ui/table.js";
+import { button, facts, iconButton, link, mono, muted, name, notice } from "../../ui/widgets.js";
 import { editAndSend, produceAgain } from "./produce.js";
 import { readings, standard, whole } from "./reader.js";
 
@@ -28,8 +28,8 @@ export function decodedText({ decoded: { data, schema_id, truncated } = {} }) {
 
 /** @param {API.DecodedData} decoded */
 function schemaLink({ subject, version, message }) {
-  const url = href("subject", { name: subject, version, message });
-  return subject !== undefined && h("a", { href: url }, `${name(subject)}, version ${version}`);
+  return subject !== undefined &&
+    link(`${name(subject)}, version ${version}`, "subject", { name: subject, version, message });
 }
 
 /** @param {string} title @param {API.RecordBytes | null} content @param {string} file The name of its download. */
@@ -85,8 +85,8 @@ function details(topic, record) {
     record.headers.length > 0 && h(
       "div.card",
       table("Headers", record.headers, [
-        { title: "Header", kind: "text", cell: (header) => headerText(header.name) },
-        { title: "Value", kind: "text", cell: (header) => headerText(header.value) },
+        textColumn("Header", (header) => headerText(header.name)),
+        textColumn("Value", (header) => headerText(header.value)),
       ]),
     ),
   ];

@@ -5,7 +5,7 @@ import { go } from "../../core/router.js";
 import { fields } from "../../ui/form.js";
 import { badge } from "../../ui/widgets.js";
 
-/** @type {[string, string][]} */
+/** @type {Choices} */
 const READINGS = [
   ["", "Automatic"],
   ["integer", "Integer"],

@@ -6,8 +6,8 @@ import { count, duration, percent } from "../../core/format.js";
 import { href } from "../../core/router.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, table } from "../../ui/table.js";
-import { badge, card, heading, iconButton, stats } from "../../ui/widgets.js";
+import { localPage, numberColumn, pagedTable, table, wideColumn } from "../../ui/table.js";
+import { badge, card, heading, iconButton, link, stats } from "../../ui/widgets.js";
 
 /** @param {number | null} measured @param {API.AvailabilityTarget | null} target @returns {Tone | false} */
 export function availabilityTone(measured, target) {
@@ -67,9 +67,9 @@ function month(view, { month, time_zone, target, total, today, allowed_downtime_
     zones.length > 1 && h(
       "div.card",
       table("Zones", zones, [
-        { title: "Probed from", kind: "wide", cell: ({ zone }) => zone || "Without a zone" },
-        { title: "Availability", kind: "number", cell: (zone) => percent(zone.percent) },
-        { title: "Downtime", kind: "number", cell: (zone) => duration(zone.downtime_seconds) },
+        wideColumn("Probed from", ({ zone }) => zone || "Without a zone"),
+        numberColumn("Availability", (zone) => percent(zone.percent)),
+        numberColumn("Downtime", (zone) => duration(zone.downtime_seconds)),
       ]),
     ),
   ];
@@ -89,16 +89,13 @@ export function reportsPage(view) {
       view,
       () => get("reports"),
       ({ data }) =>
-        pagedTable(view, "reports", localPage(view, data, ({ date }) => date), [
-          {
-            title: "Daily report",
-            kind: "wide",
-            cell: (
-              { date, complete },
-            ) => [h("a", { href: href("report", { date }) }, date), !complete && badge("So far")],
-          },
-          { title: "Availability", kind: "number", cell: (report) => percent(report.availability_percent) },
-          { title: "Findings", kind: "number", cell: (report) => count(report.findings) },
+        pagedTable(view, "reports", localPage(view, data), [
+          wideColumn(
+            "Daily report",
+            ({ date, complete }) => [link(date, "report", { date }), !complete && badge("So far")],
+          ),
+          numberColumn("Availability", (report) => percent(report.availability_percent)),
+          numberColumn("Findings", (report) => count(report.findings)),
         ], empty("No reports yet")),
       { seconds: 60 },
     ),

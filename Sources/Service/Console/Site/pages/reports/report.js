@@ -7,7 +7,7 @@ import { legend, lineChart } from "../../ui/chart.js";
 import { saveResponse } from "../../ui/dialog.js";
 import { live } from "../../ui/live.js";
 import { allClear } from "../../ui/states.js";
-import { table } from "../../ui/table.js";
+import { numberColumn, tableCard, wideColumn } from "../../ui/table.js";
 import { button, card, groupLink, heading, mono, notice, stats } from "../../ui/widgets.js";
 import { diskUse } from "../brokers/list.js";
 import { findingList } from "../findings.js";
@@ -68,31 +68,15 @@ function content(report) {
     card("Findings", null, findings.length > 0 ? findingList(findings) : allClear("No findings on this day")),
     h(
       "div.columns.halves",
-      disks.length > 0 && card(
-        "Disks",
-        null,
-        table("Disks", disks, [
-          { title: "Directory", kind: "wide", cell: ({ broker, path }) => [`Broker ${broker} `, mono(path)] },
-          {
-            title: "Used",
-            kind: "number",
-            cell: (disk) => diskUse(Number(disk.total_bytes) * disk.used_percent / 100, disk.total_bytes),
-          },
-          {
-            title: "Full in",
-            kind: "number",
-            cell: ({ full_in_hours: hours }) => duration(hours === null ? null : hours * 3600),
-          },
-        ]),
-      ),
-      lags.length > 0 && card(
-        "Largest lag",
-        null,
-        table("Largest lag", lags, [
-          { title: "Group", kind: "wide", cell: ({ group }) => groupLink(group) },
-          { title: "Records", kind: "number", cell: ({ records }) => count(records) },
-        ]),
-      ),
+      disks.length > 0 && tableCard("Disks", null, disks, [
+        wideColumn("Directory", ({ broker, path }) => [`Broker ${broker} `, mono(path)]),
+        numberColumn("Used", (disk) => diskUse(Number(disk.total_bytes) * disk.used_percent / 100, disk.total_bytes)),
+        numberColumn("Full in", ({ full_in_hours: hours }) => duration(hours === null ? null : hours * 3600)),
+      ]),
+      lags.length > 0 && tableCard("Largest lag", null, lags, [
+        wideColumn("Group", ({ group }) => groupLink(group)),
+        numberColumn("Records", ({ records }) => count(records)),
+      ]),
     ),
     advice.length > 0 && card("Advice", null, h("div.body", advice.map(({ text }) => notice("info", text)))),
   ];

@@ -1,8 +1,8 @@
 // The fields of a schema, and an example of its records.
 
 import { get, send } from "../../core/api.js";
-import { table } from "../../ui/table.js";
-import { card, mono, name } from "../../ui/widgets.js";
+import { minor, tableCard, textColumn } from "../../ui/table.js";
+import { mono, name } from "../../ui/widgets.js";
 import { subjectSegment } from "./actions.js";
 
 /** @param {string} subject @param {number | "latest"} version @param {Query} [query] @returns {Promise<API.SchemaOutline>} */
@@ -24,14 +24,10 @@ export async function outlinesOfTopic(topic) {
 
 /** @param {API.SchemaOutline} outline */
 export function fieldsCard({ record_name, fields }) {
-  return fields.length > 0 && card(
-    "Fields",
-    record_name,
-    table("Fields", fields, [
-      { title: "Field", kind: "text", cell: (field) => mono(name(field.path)) },
-      { title: "Type", kind: "text", cell: (field) => field.type },
-      { title: "Default", kind: "text", minor: true, cell: (field) => mono(field.default) },
-      fields.some((field) => field.doc) && { title: "Description", kind: "text", cell: (field) => field.doc },
-    ]),
-  );
+  return fields.length > 0 && tableCard("Fields", record_name, fields, [
+    textColumn("Field", (field) => mono(name(field.path))),
+    textColumn("Type", (field) => field.type),
+    minor(textColumn("Default", (field) => mono(field.default))),
+    fields.some((field) => field.doc) && textColumn("Description", (field) => field.doc),
+  ]);
 }

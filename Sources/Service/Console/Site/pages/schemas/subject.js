@@ -8,8 +8,8 @@ import { href } from "../../core/router.js";
 import { highlighted } from "../../ui/code.js";
 import { copyable } from "../../ui/dialog.js";
 import { live } from "../../ui/live.js";
-import { table } from "../../ui/table.js";
-import { button, card, heading, menu, mono, name, stats } from "../../ui/widgets.js";
+import { numberColumn, tableCard, textColumn } from "../../ui/table.js";
+import { addButton, card, heading, menu, mono, name, stats } from "../../ui/widgets.js";
 import { deleteSchema, EXPLAINED, FORMATS, registerSchema, setLevel, subjectSegment, verdict } from "./actions.js";
 import { fieldsCard, outlineOf } from "./outline.js";
 import { differences } from "./text.js";
@@ -75,7 +75,7 @@ function content(subject, { numbers, summary, shown, outline, other, check, allo
     heading(name(subject), {
       parent: ["schemas", "Schemas"],
       actions: [
-        allows("WRITE") && button("New version", () => registerSchema(shown), { icon: "plus", kind: "primary" }),
+        allows("WRITE") && addButton("New version", () => registerSchema(shown)),
         menu("More actions", [
           allows("ALTER_CONFIGS") && ["Set compatibility", () => setLevel(subject, summary?.compatibility ?? "")],
           allows("DELETE") &&
@@ -102,19 +102,11 @@ function content(subject, { numbers, summary, shown, outline, other, check, allo
       h("summary", "Schema"),
       h("div.body", copyable(shown.schema, "the schema", highlighted(shown.schema))),
     ),
-    references.length > 0 && card(
-      "References",
-      null,
-      table("References", references, [
-        {
-          title: "Name",
-          kind: "text",
-          cell: (one) => h("a", { href: link({ name: one.subject, version: one.version }) }, one.name),
-        },
-        { title: "Subject", kind: "text", cell: (one) => mono(name(one.subject)) },
-        { title: "Version", kind: "number", cell: (one) => one.version },
-      ]),
-    ),
+    references.length > 0 && tableCard("References", null, references, [
+      textColumn("Name", (one) => h("a", { href: link({ name: one.subject, version: one.version }) }, one.name)),
+      textColumn("Subject", (one) => mono(name(one.subject))),
+      numberColumn("Version", (one) => one.version),
+    ]),
     other && card(
       `Changes since version ${other.version}`,
       null,

@@ -6,8 +6,9 @@ import { dictionary, instant, integer, integers } from "../../core/input.js";
 import { go } from "../../core/router.js";
 import { inUnit, unitOf } from "../../core/units.js";
 import { plainly } from "../../core/wording.js";
-import { change, ifAllDone } from "../../ui/change.js";
-import { table } from "../../ui/table.js";
+import { change, ifAllDone, post } from "../../ui/change.js";
+import { chosenBy } from "../../ui/form.js";
+import { column, numberColumn, table } from "../../ui/table.js";
 import { deletedCount, shortRetention } from "./losses.js";
 
 /** Lines of configs with their units converted. What cannot be converted is passed on. @param {string} text */
@@ -33,16 +34,13 @@ export function createTopic() {
     ],
     submit: "Create topic",
     warnings: ({ configs }) => shortRetention(configsIn(configs)["retention.ms"]),
-    call: ({ name, partitions, replicas, configs }) => ({
-      method: "POST",
-      path: "topics",
-      body: {
+    call: ({ name, partitions, replicas, configs }) =>
+      post("topics", {
         name,
         partitions: integer(partitions),
         replication_factor: integer(replicas),
         configs: configsIn(configs),
-      },
-    }),
+      }),
     done(_, { name }) {
       go("topic", { name });
       return `Created ${name}.`;
@@ -104,10 +102,8 @@ export function editNote({ name, remark, tags }) {
 /** @param {string} name */
 export function deleteRecords(name) {
   /** @param {Values} values @param {boolean} isDryRun @returns {Call} */
-  const call = ({ before, offset, time, partitions }, isDryRun) => ({
-    method: "POST",
-    path: `topics/${name}/delete-records`,
-    body: {
+  const call = ({ before, offset, time, partitions }, isDryRun) =>
+    post(`topics/${name}/delete-records`, {
       partitions: integers(partitions),
       ...before === "all"
         ? { all: true }
@@ -115,8 +111,7 @@ export function deleteRecords(name) {
         ? { before_offset: offset.trim() }
         : { before_time: instant(time) },
       dry_run: isDryRun || undefined,
-    },
-  });
+    });
   change({
     title: "Delete records",
     text: "This moves the start of the partitions forward. The records before it cannot be read again.",
@@ -127,22 +122,8 @@ export function deleteRecords(name) {
         short: true,
         options: [["time", "Before a time"], ["offset", "Before an offset"], ["all", "All"]],
       },
-      {
-        name: "time",
-        label: "Time",
-        type: "datetime-local",
-        short: true,
-        required: true,
-        when: (v) => v.before === "time",
-      },
-      {
-        name: "offset",
-        label: "Offset",
-        type: "integer",
-        short: true,
-        required: true,
-        when: (v) => v.before === "offset",
-      },
+      chosenBy("before", { name: "time", label: "Time", type: "datetime-local" }),
+      chosenBy("before", { name: "offset", label: "Offset", type: "integer" }),
       { name: "partitions", label: "Partitions", placeholder: "All", short: true },
     ],
     submit: "Delete records",
@@ -154,13 +135,9 @@ export function deleteRecords(name) {
       ) => [
         h("div.notes", `This deletes up to ${plural(deletedCount(data), "record")}.`),
         table("Preview", data, [
-          { title: "Partition", cell: (row) => row.partition },
-          { title: "Starts at", kind: "number", cell: (row) => count(row.start_offset_before) },
-          {
-            title: "Will start at",
-            kind: "number",
-            cell: (row) => row.error ? plainly(row.error) : count(row.start_offset),
-          },
+          column("Partition", (row) => row.partition),
+          numberColumn("Starts at", (row) => count(row.start_offset_before)),
+          numberColumn("Will start at", (row) => row.error ? plainly(row.error) : count(row.start_offset)),
         ]),
       ],
     },
@@ -187,29 +164,27 @@ export function reassign({ name, replication_factor }) {
     ],
     submit: "Start moving",
     preview: {
-      call: ({ brokers, replicas }) => ({
-        method: "POST",
-        path: "reassignments/plan",
-        body: { topics: [name], brokers: integers(brokers), replication_factor: integer(replicas) },
-      }),
+      call: ({ brokers, replicas }) =>
+        post("reassignments/plan", {
+          topics: [name],
+          brokers: integers(brokers),
+          replication_factor: integer(replicas),
+        }),
       render(/** @type {API.ReassignmentProposal} */ { current, proposed }) {
         const present = new Map(current.map(({ partition, replicas }) => [partition, replicas]));
         return table("Preview", proposed, [
-          { title: "Partition", cell: (row) => row.partition },
-          { title: "Replicas", cell: (row) => present.get(row.partition)?.join(", ") },
-          { title: "Will be", cell: (row) => row.replicas.join(", ") },
+          column("Partition", (row) => row.partition),
+          column("Replicas", (row) => present.get(row.partition)?.join(", ")),
+          column("Will be", (row) => row.replicas.join(", ")),
         ]);
       },
     },
-    call: ({ throttle }, plan) => ({
-      method: "POST",
-      path: "reassignments",
-      body: {
+    call: ({ throttle }, plan) =>
+      post("reassignments", {
         partitions: plan?.proposed.map(({ topic, partition, replicas }) => ({ topic, partition, replicas })),
         throttle: integer(throttle),
         additional: true,
-      },
-    }),
+      }),
     done: ifAllDone(() => `Started to reassign ${name}.`),
   });
 }
@@ -220,7 +195,7 @@ export function electLeaders(topic) {
     title: "Elect preferred leaders",
     text: `The first replica of each partition${topic ? ` of ${topic}` : ""} becomes its leader, if it is in sync.`,
     submit: "Elect leaders",
-    call: () => ({ method: "POST", path: "elections", body: topic ? { topics: [topic] } : { all: true } }),
+    call: () => post("elections", topic ? { topics: [topic] } : { all: true }),
     done: ifAllDone((data) => `Changed ${plural(data.filter(({ changed }) => changed).length, "leader")}.`),
   });
 }

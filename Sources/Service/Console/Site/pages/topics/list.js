@@ -5,8 +5,18 @@ import { byteRate, bytes, count, duration, words } from "../../core/format.js";
 import { mayCreateTopics } from "../../core/rights.js";
 import { live } from "../../ui/live.js";
 import { allClear, empty } from "../../ui/states.js";
-import { choice, pagedTable, pageQuery, searchField, toolbar } from "../../ui/table.js";
-import { badge, button, heading, muted, status, topicLink } from "../../ui/widgets.js";
+import {
+  choice,
+  column,
+  minor,
+  numberColumn,
+  pagedTable,
+  pageQuery,
+  searchField,
+  toolbar,
+  wideColumn,
+} from "../../ui/table.js";
+import { addButton, badge, heading, muted, status, topicLink } from "../../ui/widgets.js";
 import { createTopic } from "./actions.js";
 
 /** Figures that are older than this say so. */
@@ -23,46 +33,26 @@ export function figuresAge({ figures_age_seconds: age }) {
   return age !== null && age > FRESH_SECONDS && `${duration(age)} ago`;
 }
 
-/** @param {API.Topic[]} rows @returns {(Column<API.Topic> | false)[]} */
+/** @param {API.Topic[]} rows @returns {Columns<API.Topic>} */
 const columns = (rows) => [
-  {
-    title: "Topic",
-    kind: "wide",
-    sort: "name",
-    cell: (topic) => [
-      topicLink(topic.name),
-      topic.internal && badge("Internal"),
-      topic.read_only && badge("Read-only"),
-      topic.storage !== "local" && badge(words(topic.storage), "info"),
-      topic.remark && muted(` · ${topic.remark}`),
-    ],
-  },
-  { title: "Health", cell: topicHealth },
-  {
-    title: "Partitions",
-    kind: "number",
-    sort: "partitions",
-    minor: true,
-    cell: (topic) => count(topic.partition_count),
-  },
-  { title: "Replicas", kind: "number", minor: true, cell: (topic) => topic.replication_factor },
-  { title: "Records", kind: "number", sort: "records", minor: true, cell: (topic) => count(topic.records) },
-  {
-    title: "Size",
-    kind: "number",
+  wideColumn("Topic", (topic) => [
+    topicLink(topic.name),
+    topic.internal && badge("Internal"),
+    topic.read_only && badge("Read-only"),
+    topic.storage !== "local" && badge(words(topic.storage), "info"),
+    topic.remark && muted(` · ${topic.remark}`),
+  ], { sort: "name" }),
+  column("Health", topicHealth),
+  minor(numberColumn("Partitions", (topic) => count(topic.partition_count), { sort: "partitions" })),
+  minor(numberColumn("Replicas", (topic) => topic.replication_factor)),
+  minor(numberColumn("Records", (topic) => count(topic.records), { sort: "records" })),
+  numberColumn("Size", (topic) => [figuresAge(topic) && muted(`${figuresAge(topic)}: `), bytes(topic.bytes)], {
     sort: "bytes",
-    cell: (topic) => [figuresAge(topic) && muted(`${figuresAge(topic)}: `), bytes(topic.bytes)],
-  },
+  }),
   rows.some((topic) => topic.remote_bytes) &&
-  { title: "In the store", kind: "number", minor: true, cell: (topic) => bytes(topic.remote_bytes) },
-  { title: "In", kind: "number", sort: "bytes_in", minor: true, cell: (topic) => byteRate(topic.bytes_in_per_second) },
-  {
-    title: "Out",
-    kind: "number",
-    sort: "bytes_out",
-    minor: true,
-    cell: (topic) => byteRate(topic.bytes_out_per_second),
-  },
+  minor(numberColumn("In the store", (topic) => bytes(topic.remote_bytes))),
+  minor(numberColumn("In", (topic) => byteRate(topic.bytes_in_per_second), { sort: "bytes_in" })),
+  minor(numberColumn("Out", (topic) => byteRate(topic.bytes_out_per_second), { sort: "bytes_out" })),
 ];
 
 /** @param {View} view */
@@ -73,7 +63,7 @@ export function topicsPage(view) {
       : empty("No topics yet", "Topics that you may describe appear here.");
   return [
     heading("Topics", {
-      actions: mayCreateTopics() && button("Create topic", createTopic, { icon: "plus", kind: "primary" }),
+      actions: mayCreateTopics() && addButton("Create topic", createTopic),
     }),
     toolbar(
       searchField(view, "Filter topics"),

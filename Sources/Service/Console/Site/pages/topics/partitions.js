@@ -4,12 +4,11 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { bytes, count, MISSING } from "../../core/format.js";
 import { may } from "../../core/rights.js";
-import { href } from "../../core/router.js";
-import { change } from "../../ui/change.js";
+import { change, post } from "../../ui/change.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { pagedTable, pageQuery, table } from "../../ui/table.js";
-import { badge, brokerLink, button, card, meter, mono, relative, status } from "../../ui/widgets.js";
+import { actionsColumn, column, minor, numberColumn, pagedTable, pageQuery, table } from "../../ui/table.js";
+import { badge, brokerLink, card, link, meter, mono, relative, smallButton, status } from "../../ui/widgets.js";
 
 /** A replica's broker as a chip. @param {number} id @param {string} role @param {Tone | "leader"} look */
 export function replica(id, role, look) {
@@ -43,31 +42,24 @@ function abortTransaction(topic, partition, start) {
       "Do this only for a hanging transaction: its other partitions are not changed.",
     submit: "Abort transaction",
     destructive: true,
-    call: () => ({
-      method: "POST",
-      path: `topics/${topic}/partitions/${partition}/abort-transaction`,
-      body: { start_offset: start },
-    }),
+    call: () => post(`topics/${topic}/partitions/${partition}/abort-transaction`, { start_offset: start }),
     done: () => "Aborted the transaction.",
   });
 }
 
 /** @param {View} view @param {string} topic @param {string} partition */
 function producers(view, topic, partition) {
-  const back = () => h("a", { href: href("topic", { name: topic, tab: "partitions" }) }, "All partitions");
+  const back = () => link("All partitions", "topic", { name: topic, tab: "partitions" });
   /** @type {Column<API.Producer>[]} */
   const columns = [
-    { title: "Producer id", cell: (producer) => mono(producer.producer_id) },
-    { title: "Epoch", kind: "number", cell: (producer) => producer.producer_epoch },
-    { title: "Last write", cell: (producer) => relative(producer.last_write) },
-    { title: "Open transaction at", kind: "number", cell: (producer) => producer.transaction_start_offset ?? MISSING },
-    {
-      title: "Actions",
-      kind: "actions",
-      cell: ({ transaction_start_offset: start }) =>
-        start !== null && may.onCluster("ALTER") &&
-        button("Abort", () => abortTransaction(topic, partition, start), { kind: "small" }),
-    },
+    column("Producer id", (producer) => mono(producer.producer_id)),
+    numberColumn("Epoch", (producer) => producer.producer_epoch),
+    column("Last write", (producer) => relative(producer.last_write)),
+    numberColumn("Open transaction at", (producer) => producer.transaction_start_offset ?? MISSING),
+    actionsColumn(({ transaction_start_offset: start }) =>
+      start !== null && may.onCluster("ALTER") &&
+      smallButton("Abort", () => abortTransaction(topic, partition, start))
+    ),
   ];
   const none = () => empty("No producers", "Idempotent and transactional producers appear here when they write.");
   return live(
@@ -81,31 +73,23 @@ function producers(view, topic, partition) {
 /** @param {View} view @param {string} topic */
 export function partitionsTab(view, topic) {
   if (view.get("producers")) return producers(view, topic, view.get("producers"));
-  const link = (/** @type {string} */ text, /** @type {Query} */ query) =>
-    h("a", { href: href("topic", { name: topic, ...query }) }, text);
   return live(view, () => get("topics/{topic}/partitions", { topic, ...pageQuery(view) }), (page) => {
     const isRemote = page.data.some((one) => one.remote_bytes);
     const largest = Math.max(...page.data.map((one) => Number(one.bytes)));
     return pagedTable(view, "partitions", page, [
-      { title: "Partition", cell: ({ partition }) => link(String(partition), { partitions: partition }) },
-      { title: "Health", cell: condition },
-      { title: "Leader", minor: true, cell: ({ leader }) => brokerLink(leader) },
-      { title: "Replicas", cell: replicas },
-      { title: "Epoch", kind: "number", minor: true, cell: (one) => one.leader_epoch },
-      { title: "Start offset", kind: "number", minor: true, cell: (one) => count(one.start_offset) },
-      { title: "End offset", kind: "number", cell: (one) => count(one.end_offset) },
-      {
-        title: isRemote ? "On disk" : "Size",
-        kind: "number",
-        cell: (one) => [bytes(one.bytes), meter(Number(one.bytes) / largest)],
-      },
-      isRemote && { title: "In the store", kind: "number", minor: true, cell: (one) => bytes(one.remote_bytes) },
-      isRemote && { title: "Upload lag", kind: "number", minor: true, cell: (one) => bytes(one.upload_lag_bytes) },
-      {
-        title: "Actions",
-        kind: "actions",
-        cell: ({ partition }) => link("Producers", { tab: "partitions", producers: partition }),
-      },
+      column("Partition", ({ partition }) => link(partition, "topic", { name: topic, partitions: partition })),
+      column("Health", condition),
+      minor(column("Leader", ({ leader }) => brokerLink(leader))),
+      column("Replicas", replicas),
+      minor(numberColumn("Epoch", (one) => one.leader_epoch)),
+      minor(numberColumn("Start offset", (one) => count(one.start_offset))),
+      numberColumn("End offset", (one) => count(one.end_offset)),
+      numberColumn(isRemote ? "On disk" : "Size", (one) => [bytes(one.bytes), meter(Number(one.bytes) / largest)]),
+      isRemote && minor(numberColumn("In the store", (one) => bytes(one.remote_bytes))),
+      isRemote && minor(numberColumn("Upload lag", (one) => bytes(one.upload_lag_bytes))),
+      actionsColumn(({ partition }) =>
+        link("Producers", "topic", { name: topic, tab: "partitions", producers: partition })
+      ),
     ], empty("No partitions"));
   });
 }

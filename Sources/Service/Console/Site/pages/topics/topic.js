@@ -4,9 +4,8 @@ import { get } from "../../core/api.js";
 import { h } from "../../core/dom.js";
 import { byteRate, bytes, count, plural, words } from "../../core/format.js";
 import { may, rightsOn } from "../../core/rights.js";
-import { href } from "../../core/router.js";
 import { live } from "../../ui/live.js";
-import { badge, button, heading, menu, notice, stats, tabs } from "../../ui/widgets.js";
+import { addButton, badge, heading, link, menu, notice, stats, tabs } from "../../ui/widgets.js";
 import { configsTab } from "../configs.js";
 import { groupList } from "../groups/list.js";
 import { recordsTab } from "../records/browser.js";
@@ -21,7 +20,7 @@ function actions(topic, allows) {
   const mayChange = (/** @type {Right} */ right) => !topic.internal && allows(right);
   return [
     !topic.read_only && mayChange("WRITE") &&
-    button("Produce", () => produce(topic.name), { icon: "plus", kind: "primary" }),
+    addButton("Produce", () => produce(topic.name)),
     menu("More actions", [
       // Saving replaces the note, so it must be known.
       allows("ALTER_CONFIGS") && topic.tags !== null && ["Edit remark and tags", () => editNote(topic)],
@@ -36,7 +35,7 @@ function actions(topic, allows) {
 
 /** Only a user who may describe the cluster learns the mirror's name. @param {API.Topic} topic */
 function readOnlyNotice({ mirror }) {
-  const owner = mirror ? ["The mirror ", h("a", { href: href("mirror", { name: mirror }) }, mirror)] : "A mirror";
+  const owner = mirror ? ["The mirror ", link(mirror, "mirror", { name: mirror })] : "A mirror";
   return notice("info", "This topic is read-only. ", owner, " writes it until the topic is promoted.");
 }
 
