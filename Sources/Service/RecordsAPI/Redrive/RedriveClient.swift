@@ -187,7 +187,9 @@ struct RedriveClient: Sendable {
         return .unknown
     }
 
-    private func fetch(_ partition: TopicPartition, from offset: Offset, readsCommitted: Bool) async throws -> FetchResponse.PartitionData {
+    private func fetch(_ partition: TopicPartition, from offset: Offset, readsCommitted: Bool) async throws
+        -> FetchResponse.PartitionData
+    {
         var entry = FetchRequest.FetchPartition()
         entry.partition = partition.partition
         entry.fetchOffset = offset

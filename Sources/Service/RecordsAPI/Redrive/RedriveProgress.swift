@@ -33,7 +33,8 @@ package struct RedriveProgress: Equatable, Sendable {
             guard let epoch = Int16(exactly: try reader.readVarlong()), epoch >= 0 else { return nil }
             let earliest = Offset(try reader.readVarlong())
             let letters = try OffsetRanges(from: &reader)
-            self.attempt = Attempt(producer: producer, epoch: ProducerEpoch(epoch), earliest: earliest, letters: letters)
+            self.attempt = Attempt(
+                producer: producer, epoch: ProducerEpoch(epoch), earliest: earliest, letters: letters)
         } catch {
             return nil
         }
