@@ -12,6 +12,8 @@ extension MirrorLink.Storage: ReportPart {}
 
 extension MirrorTopic.State: ReportPart {}
 
+extension MirrorLink.Reversal.Phase: ReportPart {}
+
 extension LossReport: ConfigPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.trigger = try Trigger(from: &reader)
@@ -161,6 +163,12 @@ extension MirrorLink: ConfigPart {
         self.throttle = try Int64?(from: &reader)
         self.storage = try Storage?(from: &reader)
         self.replicationFactor = try Int32?(from: &reader)
+        self.formerIDs = try reader.tagged("MirrorLink.0", or: [] as [Int64])
+        self.reversal = try reader.tagged("MirrorLink.1", or: nil as Reversal?)
+        self.start = try reader.tagged("MirrorLink.2", or: .beginning as Start)
+        self.hasStarted = try reader.tagged("MirrorLink.3", or: false as Bool)
+        self.reservedTopics = try reader.tagged("MirrorLink.4", or: [] as [String])
+        self.copiesQueues = try reader.tagged("MirrorLink.5", or: false as Bool)
     }
     package func encode(into writer: inout PartWriter) {
         (self.name as String).encode(into: &writer)
@@ -176,6 +184,51 @@ extension MirrorLink: ConfigPart {
         (self.throttle as Int64?).encode(into: &writer)
         (self.storage as Storage?).encode(into: &writer)
         (self.replicationFactor as Int32?).encode(into: &writer)
+        writer.put(self.formerIDs as [Int64], tagged: "MirrorLink.0")
+        writer.put(self.reversal as Reversal?, tagged: "MirrorLink.1")
+        writer.put(self.start as Start, tagged: "MirrorLink.2")
+        writer.put(self.hasStarted as Bool, tagged: "MirrorLink.3")
+        writer.put(self.reservedTopics as [String], tagged: "MirrorLink.4")
+        writer.put(self.copiesQueues as Bool, tagged: "MirrorLink.5")
+    }
+}
+
+extension MirrorLink.Reversal: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try Int64(from: &reader)
+        self.file = try String(from: &reader)
+        self.phase = try Phase(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as Int64).encode(into: &writer)
+        (self.file as String).encode(into: &writer)
+        (self.phase as Phase).encode(into: &writer)
+    }
+}
+
+extension MirrorLink.Start: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        switch try Int(from: &reader) {
+        case 0:
+            self = .beginning
+        case 1:
+            self = .end
+        case 2:
+            let time = try Timestamp(from: &reader)
+            self = .time(time)
+        default: throw reader.unknownLayout
+        }
+    }
+    package func encode(into writer: inout PartWriter) {
+        switch self {
+        case .beginning:
+            (0 as Int).encode(into: &writer)
+        case .end:
+            (1 as Int).encode(into: &writer)
+        case let .time(time):
+            (2 as Int).encode(into: &writer)
+            (time as Timestamp).encode(into: &writer)
+        }
     }
 }
 
@@ -195,6 +248,9 @@ extension MirrorTopic: ConfigPart {
         if !reader.isAtEnd {
             self.gaps = try CopyGaps(from: &reader)
         }
+        self.sharedEnds = try reader.tagged("MirrorTopic.0", or: [] as [Offset])
+        self.starts = try reader.tagged("MirrorTopic.1", or: [] as [Offset])
+        self.cuts = try reader.tagged("MirrorTopic.2", or: [] as [LogCut])
     }
     package func encode(into writer: inout PartWriter) {
         (self.link as String).encode(into: &writer)
@@ -207,6 +263,73 @@ extension MirrorTopic: ConfigPart {
         (self.promotedEnds as Int64?).encode(into: &writer)
         writer.put(name: self.cause as MirrorCause?)
         (self.gaps as CopyGaps).encode(into: &writer)
+        writer.put(self.sharedEnds as [Offset], tagged: "MirrorTopic.0")
+        writer.put(self.starts as [Offset], tagged: "MirrorTopic.1")
+        writer.put(self.cuts as [LogCut], tagged: "MirrorTopic.2")
+    }
+}
+
+extension LogCut: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.partition = try PartitionIndex(from: &reader)
+        self.offset = try Offset(from: &reader)
+        self.leaderEpoch = try LeaderEpoch(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.partition as PartitionIndex).encode(into: &writer)
+        (self.offset as Offset).encode(into: &writer)
+        (self.leaderEpoch as LeaderEpoch).encode(into: &writer)
+    }
+}
+
+extension TurningLog: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try TopicIDPartition(from: &reader)
+        self.broker = try NodeID(from: &reader)
+        self.isLeader = try Bool(from: &reader)
+        self.leaderEpoch = try LeaderEpoch(from: &reader)
+        self.isStopped = try Bool(from: &reader)
+        self.startOffset = try Offset(from: &reader)
+        self.highWatermark = try Offset(from: &reader)
+        self.endOffset = try Offset(from: &reader)
+        self.openProducers = try [ProducerID](from: &reader)
+        self.cutFloor = try Offset(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as TopicIDPartition).encode(into: &writer)
+        (self.broker as NodeID).encode(into: &writer)
+        (self.isLeader as Bool).encode(into: &writer)
+        (self.leaderEpoch as LeaderEpoch).encode(into: &writer)
+        (self.isStopped as Bool).encode(into: &writer)
+        (self.startOffset as Offset).encode(into: &writer)
+        (self.highWatermark as Offset).encode(into: &writer)
+        (self.endOffset as Offset).encode(into: &writer)
+        (self.openProducers as [ProducerID]).encode(into: &writer)
+        (self.cutFloor as Offset).encode(into: &writer)
+    }
+}
+
+extension TurningLog.Query: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        switch try Int(from: &reader) {
+        case 0:
+            let id = try Int64(from: &reader)
+            self = .link(id)
+        case 1:
+            let ids = try [TopicID](from: &reader)
+            self = .topics(ids)
+        default: throw reader.unknownLayout
+        }
+    }
+    package func encode(into writer: inout PartWriter) {
+        switch self {
+        case let .link(id):
+            (0 as Int).encode(into: &writer)
+            (id as Int64).encode(into: &writer)
+        case let .topics(ids):
+            (1 as Int).encode(into: &writer)
+            (ids as [TopicID]).encode(into: &writer)
+        }
     }
 }
 
@@ -271,6 +394,20 @@ extension MirrorChange: ReportPart {
             let gaps = try CopyGaps(from: &reader)
             let topic = try TopicID(from: &reader)
             self = .note(gaps, topic: topic)
+        case 7:
+            let link = try MirrorLink(from: &reader)
+            self = .beginTurn(link)
+        case 8:
+            let topics = try [StoppedTopic](from: &reader)
+            let link = try Int64(from: &reader)
+            self = .stop(topics, link: link)
+        case 9:
+            let link = try Int64(from: &reader)
+            self = .release(link: link)
+        case 10:
+            let entries = try [AccessControlEntry](from: &reader)
+            let link = try Int64(from: &reader)
+            self = .adopt(entries, link: link)
         default: throw reader.unknownLayout
         }
     }
@@ -304,7 +441,32 @@ extension MirrorChange: ReportPart {
             (6 as Int).encode(into: &writer)
             (gaps as CopyGaps).encode(into: &writer)
             (topic as TopicID).encode(into: &writer)
+        case let .beginTurn(link):
+            (7 as Int).encode(into: &writer)
+            (link as MirrorLink).encode(into: &writer)
+        case let .stop(topics, link: link):
+            (8 as Int).encode(into: &writer)
+            (topics as [StoppedTopic]).encode(into: &writer)
+            (link as Int64).encode(into: &writer)
+        case let .release(link: link):
+            (9 as Int).encode(into: &writer)
+            (link as Int64).encode(into: &writer)
+        case let .adopt(entries, link: link):
+            (10 as Int).encode(into: &writer)
+            (entries as [AccessControlEntry]).encode(into: &writer)
+            (link as Int64).encode(into: &writer)
         }
+    }
+}
+
+extension StoppedTopic: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try TopicID(from: &reader)
+        self.sourceID = try TopicID(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as TopicID).encode(into: &writer)
+        (self.sourceID as TopicID).encode(into: &writer)
     }
 }
 
@@ -315,6 +477,7 @@ extension FollowedTopic: ReportPart {
         self.partitionCount = try Int32(from: &reader)
         self.configs = try [Config]?(from: &reader)
         self.safeSince = try Timestamp?(from: &reader)
+        self.starts = try reader.tagged("FollowedTopic.0", or: [] as [Offset])
     }
     package func encode(into writer: inout PartWriter) {
         (self.name as String).encode(into: &writer)
@@ -322,6 +485,7 @@ extension FollowedTopic: ReportPart {
         (self.partitionCount as Int32).encode(into: &writer)
         (self.configs as [Config]?).encode(into: &writer)
         (self.safeSince as Timestamp?).encode(into: &writer)
+        writer.put(self.starts as [Offset], tagged: "FollowedTopic.0")
     }
 }
 
@@ -340,10 +504,12 @@ extension MovedTopic: ReportPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.id = try TopicID(from: &reader)
         self.move = try MirrorMove(from: &reader)
+        self.sharedEnds = try reader.tagged("MovedTopic.0", or: [] as [Offset])
     }
     package func encode(into writer: inout PartWriter) {
         (self.id as TopicID).encode(into: &writer)
         (self.move as MirrorMove).encode(into: &writer)
+        writer.put(self.sharedEnds as [Offset], tagged: "MovedTopic.0")
     }
 }
 
@@ -364,6 +530,26 @@ extension MirrorMove: ReportPart {
             self = .promote(ends: ends)
         case 5:
             self = .failOver
+        case 6:
+            self = .seal
+        case 7:
+            let cuts = try [LogCut](from: &reader)
+            self = .cut(cuts)
+        case 8:
+            let cuts = try [LogCut](from: &reader)
+            self = .endCut(cuts)
+        case 9:
+            let partitionCount = try Int32(from: &reader)
+            self = .recopy(partitionCount: partitionCount)
+        case 10:
+            let safeSince = try Timestamp(from: &reader)
+            self = .join(safeSince: safeSince)
+        case 11:
+            let ends = try Int64(from: &reader)
+            let reversal = try Int64(from: &reader)
+            self = .takeOver(ends: ends, reversal: reversal)
+        case 12:
+            self = .hold
         default: throw reader.unknownLayout
         }
     }
@@ -383,6 +569,26 @@ extension MirrorMove: ReportPart {
             (ends as Int64).encode(into: &writer)
         case .failOver:
             (5 as Int).encode(into: &writer)
+        case .seal:
+            (6 as Int).encode(into: &writer)
+        case let .cut(cuts):
+            (7 as Int).encode(into: &writer)
+            (cuts as [LogCut]).encode(into: &writer)
+        case let .endCut(cuts):
+            (8 as Int).encode(into: &writer)
+            (cuts as [LogCut]).encode(into: &writer)
+        case let .recopy(partitionCount: partitionCount):
+            (9 as Int).encode(into: &writer)
+            (partitionCount as Int32).encode(into: &writer)
+        case let .join(safeSince: safeSince):
+            (10 as Int).encode(into: &writer)
+            (safeSince as Timestamp).encode(into: &writer)
+        case let .takeOver(ends: ends, reversal: reversal):
+            (11 as Int).encode(into: &writer)
+            (ends as Int64).encode(into: &writer)
+            (reversal as Int64).encode(into: &writer)
+        case .hold:
+            (12 as Int).encode(into: &writer)
         }
     }
 }

@@ -22,7 +22,9 @@ extension MetadataImage {
         if resource.kind == .topic, key == MirrorTopic.key {
             self.decodedMirrorTopics[resource] = text.map(Decoded<MirrorTopic>.init(hexadecimal:))
         } else if resource == MirrorLink.resource {
-            self.decodedMirrorLinks[key] = text.map(Decoded<MirrorLink>.init(hexadecimal:))
+            let prefix = MirrorLink.extendedPrefix
+            let digits: String? = text.map { $0.hasPrefix(prefix) ? String($0.dropFirst(prefix.count)) : $0 }
+            self.decodedMirrorLinks[key] = digits.map(Decoded<MirrorLink>.init(hexadecimal:))
         } else if resource == QuorumLineage.resource, key == QuorumLineage.key {
             self.quorumLineage = text.flatMap(QuorumLineage.init(hexadecimal:)) ?? QuorumLineage()
         } else if resource == LossReportStore.resource {

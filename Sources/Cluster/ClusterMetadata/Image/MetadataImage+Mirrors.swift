@@ -40,7 +40,8 @@ extension MetadataImage {
         switch decoded.value?.state {
         case .promoted: return .clients
         case .promoting: return .mirrorUntilPromoted
-        case .mirroring, .failed, nil: return .mirror
+        case .stopping: return .nobody
+        case .mirroring, .failed, .stopped, nil: return .mirror
         }
     }
 }
@@ -54,10 +55,29 @@ extension MirrorLink {
     }
 }
 
-/// The feature that a broker with `apus.mirror.credentials.dir` registers. It is never finalized.
+/// The feature that controllers and the brokers with `apus.mirror.credentials.dir` register. It is never finalized.
 package enum MirrorFeature {
     package static let name = "apus.mirror"
-    package static let range = FeatureRange(min: 0, max: 2)
+    /// From this level on, a node knows failbacks, reversals and extended links.
+    package static let turnLevel: Int16 = 3
+    package static let range = FeatureRange(min: 0, max: Self.turnLevel)
+
+    /// Why the cluster cannot have an extended link; nil if it can.
+    package static func turnRefusal(in image: MetadataImage) -> String? {
+        func isOld(_ features: [String: FeatureRange]?) -> Bool {
+            features?[Self.name]?.contains(Self.turnLevel) != true
+        }
+        let remedy = "needs a later release than Apus 0.3.0 for this; upgrade it, or unregister it if it is gone"
+        if let broker = Self.lacking(in: image).first { return Self.refusal(for: broker) }
+        if let broker = image.brokerIDs.first(where: { isOld(image.brokers[$0]?.features) }) {
+            return "broker \(broker) \(remedy)"
+        }
+        if let version = image.metadataVersion, version < .controllerRegistration {
+            return "metadata.version is too old to show the releases of the controllers; run 'apus features upgrade'"
+        }
+        let controller = image.controllers.values.filter { isOld($0.features) }.map(\.id).min()
+        return controller.map { "controller \($0) \(remedy)" }
+    }
 
     /// Whether all group coordinators know `LeaderEpoch.copied` and `rewound`. Those of 0.3.0 would pass them to consumers.
     package static func marksCommits(in image: MetadataImage) -> Bool {

@@ -3,7 +3,7 @@ package import Authorization
 
 /// A change that a broker asks of the controller. Each can be repeated.
 ///
-/// The reply has an optional `MirrorRefusal` for each topic of `follow` and `move`, and one for the others.
+/// The reply has an optional `MirrorRefusal` for each topic of `follow`, `move` and `stop`, and one for the others.
 package enum MirrorChange: Equatable, Sendable {
     case create(MirrorLink)
     /// Fails if the link has changed meanwhile.
@@ -17,6 +17,14 @@ package enum MirrorChange: Equatable, Sendable {
     case grant([AccessControlEntry], link: Int64)
     /// Adds to the gaps of a topic. A controller of 0.3.0 refuses it.
     case note(CopyGaps, topic: TopicID)
+    /// Creates the link as `turning`, in place of an ended link with the same name and source.
+    case beginTurn(MirrorLink)
+    /// Gives writable topics to a turning link, as `stopping`.
+    case stop([StoppedTopic], link: Int64)
+    /// Makes the topics of a turning link writable again, and deletes it. All of them must still be `stopping`.
+    case release(link: Int64)
+    /// Makes the link the owner of those of the ACLs that exist and belong to no link, so that `grant` can remove them.
+    case adopt([AccessControlEntry], link: Int64)
 
     /// The most partitions that one change adds, and the most topics that it has. Its records must fit into a batch.
     package static let partitionsMax = 4000
@@ -32,6 +40,8 @@ package struct FollowedTopic: Equatable, Sendable {
     package var configs: [Config]?
     /// A later value of `MirrorTopic.safeSince`.
     package var safeSince: Timestamp?
+    /// The `MirrorTopic.starts` of a new topic.
+    package var starts: [Offset] = []
 
     package struct Config: Equatable, Sendable {
         package var name: String
@@ -48,6 +58,17 @@ package struct FollowedTopic: Equatable, Sendable {
     }
 }
 
+/// A topic of this cluster that becomes the mirror of a topic of the source.
+package struct StoppedTopic: Hashable, Sendable {
+    package var id: TopicID
+    package var sourceID: TopicID
+
+    package init(id: TopicID, sourceID: TopicID) {
+        self.id = id
+        self.sourceID = sourceID
+    }
+}
+
 /// A cause of a transition of `MirrorTopic`.
 package enum MirrorMove: Equatable, Sendable {
     case fail(reason: String)
@@ -57,6 +78,20 @@ package enum MirrorMove: Equatable, Sendable {
     /// See `MirrorTopic.promotedEnds`.
     case promote(ends: Int64)
     case failOver
+    /// Ends the appends of markers.
+    case seal
+    /// Stores the cuts, and raises the leader epochs of their partitions in the same batch.
+    case cut([LogCut])
+    /// Clears the stored cuts, which must equal these, with their epochs.
+    case endCut([LogCut])
+    /// Replaces the topic by an empty one with a new id, and with the same configs and replication factor.
+    case recopy(partitionCount: Int32)
+    /// Lets the link copy to a stopped topic.
+    case join(safeSince: Timestamp)
+    /// Like `promote`, but only while the reversal with this id is switching.
+    case takeOver(ends: Int64, reversal: Int64)
+    /// Stops the copy, and lets markers end the open transactions.
+    case hold
 }
 
 package struct MovedTopic: Equatable, Sendable {
@@ -64,6 +99,8 @@ package struct MovedTopic: Equatable, Sendable {
     package var move: MirrorMove
     /// Of a failure. The causes follow all topics in the payload, because 0.3.0 neither sends nor reads them.
     package var cause: MirrorCause?
+    /// The `MirrorTopic.sharedEnds` of a move that promotes. The controller keeps as many as fit.
+    package var sharedEnds: [Offset] = []
 
     package init(_ id: TopicID, _ move: MirrorMove, cause: MirrorCause? = nil) {
         (self.id, self.move, self.cause) = (id, move, cause)

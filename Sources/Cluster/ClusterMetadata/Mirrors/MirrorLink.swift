@@ -25,12 +25,51 @@ package struct MirrorLink: Hashable, Sendable {
     /// Of new topics; nil for the cluster's default.
     package var storage: Storage?
     package var replicationFactor: Int32?
+    /// The ids of the links that this one has succeeded by a failback or a reversal, newest first.
+    package var formerIDs: [Int64] = []
+    /// The latest attempt to make the source a mirror of this cluster.
+    package var reversal: Reversal?
+    package var start = Start.beginning
+    /// Whether the first topics exist. `Start.end` does not apply to later ones.
+    package var hasStarted = false
+    /// Regular expressions for the names with two leading underscores that may be copied.
+    package var reservedTopics: [String] = []
+    /// Whether it copies the configs of groups, and the start offsets of share groups.
+    package var copiesQueues = false
 
     /// The raw values are stored.
     package enum State: String, CaseIterable, Sendable {
         case active, paused
         /// All its topics are promoted, and it copies nothing any more.
         case ended
+        /// A failback or a reversal is making topics of this cluster its mirrors. It copies nothing yet.
+        case turning
+    }
+
+    /// Where the copy of a new topic begins.
+    package enum Start: Hashable, Sendable {
+        case beginning, end
+        case time(Timestamp)
+    }
+
+    /// A planned switch of the direction, as the cluster that takes over stores it.
+    package struct Reversal: Hashable, Sendable {
+        /// The id of the new link at the source.
+        package var id: Int64
+        /// The client file at the source that leads to this cluster.
+        package var file: String
+        package var phase: Phase
+
+        /// The raw values are stored.
+        package enum Phase: String, CaseIterable, Sendable {
+            case switching, undoing, undone, done
+        }
+
+        package init(id: Int64, file: String, phase: Phase) {
+            self.id = id
+            self.file = file
+            self.phase = phase
+        }
     }
 
     /// The raw values are stored.
@@ -40,7 +79,11 @@ package struct MirrorLink: Hashable, Sendable {
 
     package static let resource = ConfigResource.broker(-2)
     package static let countMax = 20
+    /// Each comparison of two producers hashes them with all former ids.
+    package static let formerIDsMax = 16
     static let keyPrefix = "apus.mirror.link."
+    /// Precedes the stored value of an extended link. Release 0.3.0 takes it for an unknown version.
+    static let extendedPrefix = "03"
 
     package init(name: String, id: Int64, file: String) {
         self.name = name
@@ -61,7 +104,19 @@ package struct MirrorLink: Hashable, Sendable {
     package var key: String { Self.keyPrefix + self.name }
 
     /// The record that stores the link.
-    package var record: ConfigRecord { Self.resource.record(key: self.key, value: self.hexadecimal) }
+    package var record: ConfigRecord {
+        Self.resource.record(key: self.key, value: (self.isExtended ? Self.extendedPrefix : "") + self.hexadecimal)
+    }
+
+    /// Whether a reversal has begun, and is neither done nor undone.
+    package var isReversing: Bool { self.reversal?.phase == .switching || self.reversal?.phase == .undoing }
+
+    /// Whether it relies on fields that release 0.3.0 would ignore. All nodes then need `MirrorFeature.turnLevel`.
+    package var isExtended: Bool {
+        guard self.state != .ended else { return false }
+        if self.state == .turning || !self.formerIDs.isEmpty || self.reversal != nil { return true }
+        return self.start != .beginning || !self.reservedTopics.isEmpty || self.copiesQueues
+    }
 
     /// The configs of a new topic that choose its storage.
     package var storageConfigs: [String: String] {
@@ -74,9 +129,20 @@ package struct MirrorLink: Hashable, Sendable {
     }
 
     /// The id that a producer of the source has in our logs. Negative ids mean none, and stay.
-    package func producerID(of source: ProducerID) -> ProducerID {
+    package func producerID(of source: ProducerID) -> ProducerID { Self.mirrored(source, link: self.id) }
+
+    /// Whether one id is the copy of the other, made by this link or a former one. True if both mean no producer.
+    package func isSameProducer(_ one: ProducerID, _ other: ProducerID) -> Bool {
+        guard one >= 0, other >= 0 else { return one < 0 && other < 0 }
+        func isCopy(by link: Int64) -> Bool {
+            Self.mirrored(one, link: link) == other || Self.mirrored(other, link: link) == one
+        }
+        return isCopy(by: self.id) || self.formerIDs.contains(where: isCopy)
+    }
+
+    private static func mirrored(_ source: ProducerID, link: Int64) -> ProducerID {
         guard source >= 0 else { return source }
-        var hash = SeededRandom(seed: UInt64(bitPattern: self.id ^ source.rawValue))
+        var hash = SeededRandom(seed: UInt64(bitPattern: link ^ source.rawValue))
         return .firstMirrored + Int64(hash.next() >> 2)
     }
 }

@@ -2,7 +2,7 @@ package import ApusCore
 import KafkaPrimitives
 package import KafkaStoredMessages
 
-/// What a link knows about a topic that it has created.
+/// What a link knows about a topic that it has created or stopped.
 ///
 /// It is a config of the topic, so it is created and deleted with it. No request shows or changes that config. Its value is
 /// the payload in hexadecimal digits.
@@ -14,7 +14,12 @@ package import KafkaStoredMessages
 /// | mirroring, promoting | promoting | a promotion begins, or goes on |
 /// | promoting | mirroring | it has found differences, or was abandoned |
 /// | promoting | promoted | it has found none |
-/// | any but promoted | promoted | a failover |
+/// | any but promoted, without cuts | promoted | a failover |
+/// | (an ordinary topic), promoted | stopping | a failback or a reversal begins, and replaces the whole value |
+/// | stopping | (an ordinary topic) | the reversal is undone |
+/// | stopping | stopped | all its transactions have ended, and all its records are replicated |
+/// | stopped, without cuts | mirroring | its logs are prefixes of the source's |
+/// | any but promoted, without cuts | stopping | a failover must abort transactions that a cut has reopened |
 package struct MirrorTopic: Hashable, Sendable {
     package var link: String
     /// Zero if the source has no topic ids, as before Kafka 2.8.
@@ -31,13 +36,22 @@ package struct MirrorTopic: Hashable, Sendable {
     /// The sum of the source's end offsets at a promotion, which later writes there exceed.
     package var promotedEnds: Int64?
     package var gaps = CopyGaps()
+    /// The high watermarks just before its promotion or failover, by partition; -1 or missing if unknown. A failback looks
+    /// for the divergence there first.
+    package var sharedEnds: [Offset] = []
+    /// Where the copy of each partition begins; 0 if missing. Empty after the promotion.
+    package var starts: [Offset] = []
+    /// The cuts that replicas may still have to make. Empty unless it is stopped.
+    package var cuts: [LogCut] = []
 
     /// The raw values are stored.
     package enum State: String, CaseIterable, Sendable {
-        case mirroring, failed, promoting, promoted
+        case mirroring, failed, promoting, promoted, stopping, stopped
     }
 
     package static let key = "apus.mirror"
+    /// The most `starts` and `cuts`. They must fit into the value of a config.
+    package static let offsetsMax = 500
 
     package init(link: String, sourceID: TopicID, followsConfigs: Bool, at time: Timestamp) {
         self.link = link
@@ -54,6 +68,9 @@ package struct MirrorTopic: Hashable, Sendable {
 
     /// Whether its records, partitions, configs and group offsets follow the source, unless the link is paused.
     package var isFollowing: Bool { self.state == .mirroring || self.state == .promoting }
+
+    /// Whether neither clients nor the link add records to it.
+    package var isTurning: Bool { self.state == .stopping || self.state == .stopped }
 
     /// The value of `safeSince` after a change of `delete.retention.ms`. A higher one brings no tombstone back, so the copy
     /// gets no more time than it had.
@@ -77,18 +94,55 @@ package struct MirrorTopic: Hashable, Sendable {
             (next.state, next.reason) = (.mirroring, nil)
         case (.beginPromotion, .mirroring), (.beginPromotion, .promoting):
             next.state = .promoting
-        case (.promote(let ends), .promoting):
+        case (.promote(let ends), .promoting), (.takeOver(let ends, _), .promoting):
             (next.state, next.promotedEnds) = (.promoted, ends)
-        case (.failOver, .mirroring), (.failOver, .failed), (.failOver, .promoting):
+        case (.failOver, .mirroring), (.failOver, .failed), (.failOver, .promoting), (.failOver, .stopping),
+            (.failOver, .stopped):
             (next.state, next.reason) = (.promoted, nil)
+        case (.hold, .mirroring), (.hold, .failed), (.hold, .promoting), (.hold, .stopped):
+            next.state = .stopping
+            next.reason = nil
+        case (.seal, .stopping):
+            next.state = .stopped
+        case (.cut(let cuts), .stopped):
+            guard self.cuts.isEmpty else { return self.cuts.elementsEqual(cuts, by: LogCut.isSamePlace) ? self : nil }
+            next.cuts = cuts
+        case (.endCut(let cuts), .stopped):
+            guard self.cuts == cuts else { return self.cuts.isEmpty ? self : nil }
+            next.cuts = []
+        case (.recopy, .stopped):
+            next.cuts = []
+        case (.join(let safeSince), .stopped):
+            next.state = .mirroring
+            next.safeSince = safeSince
         case (.fail, .failed), (.retry, .mirroring), (.endPromotion, .mirroring), (.promote, .promoted),
-            (.failOver, .promoted):
+            (.failOver, .promoted), (.takeOver, .promoted), (.hold, .stopping), (.seal, .stopped), (.join, .mirroring):
             // The response to an earlier attempt was lost.
             return self
-        case (.fail, .promoted), (.retry, _), (.endPromotion, _), (.beginPromotion, _), (.promote, _):
+        case (.fail, _), (.retry, _), (.endPromotion, _), (.beginPromotion, _), (.promote, _), (.takeOver, _),
+            (.hold, _), (.seal, _), (.cut, _), (.endCut, _), (.recopy, _), (.join, _):
             return nil
         }
-        return next
+        if next.state == .promoted { next.starts = [] }
+        // An in-sync replica may still have the records beyond a cut.
+        return next.cuts.isEmpty || next.state == .stopped ? next : nil
+    }
+}
+
+/// An order to all replicas of a partition: remove the records from `offset` on before taking `leaderEpoch` or a later one.
+package struct LogCut: Hashable, Sendable {
+    package var partition: PartitionIndex
+    package var offset: Offset
+    /// The controller sets it. Records of this epoch and later ones stay.
+    package var leaderEpoch = LeaderEpoch.unknown
+
+    package init(partition: PartitionIndex, offset: Offset) {
+        self.partition = partition
+        self.offset = offset
+    }
+
+    fileprivate static func isSamePlace(_ one: LogCut, _ other: LogCut) -> Bool {
+        one.partition == other.partition && one.offset == other.offset
     }
 }
 
@@ -98,6 +152,8 @@ package enum TopicWriters: Sendable {
     case mirror
     /// The mirror, and soon clients. They should try again.
     case mirrorUntilPromoted
+    /// The topic takes only the markers of its open transactions.
+    case nobody
 }
 
 /// The configs of a mirror topic that are the source's. Those of replication, flushing and storage stay ours.

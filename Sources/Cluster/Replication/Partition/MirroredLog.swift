@@ -6,6 +6,8 @@ package struct MirroredLog: Equatable, Sendable {
     package var highWatermark: Offset
     /// The first offset of the oldest transaction without a marker.
     package var openTransaction: Offset?
+    /// The producers of all such transactions, the oldest first.
+    package var openProducers: [ProducerID] = []
     /// Why nothing can be appended now, or `noError`.
     package var refusal: ErrorCode
 
