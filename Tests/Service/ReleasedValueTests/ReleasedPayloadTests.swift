@@ -60,7 +60,7 @@ struct ReleasedPayloadTests {
                 positions: [ReportedQueue(id: "q", entries: [QueuePosition(start: place, finishedCount: 5)])],
                 deliveries: [ReportedQueue(id: "q", entries: [delivery])]),
             is: "00020202027101020000000000000001000000000000000206080a020271010200000000000000010000000000000002"
-                + "060c000e00", appending: "01")
+                + "060c000e00", appending: "01ff00020e51756575655265706f72742e3002030001")
     }
 
     @Test("A report of liveness keeps its fixed widths") func liveness() throws {
@@ -106,24 +106,25 @@ struct ReleasedPayloadTests {
         link.storage = .cloud
         try self.check(
             MirrorChange.create(link), is: "0000026c0e026600076163746976650202610102032e2a010001100106636c6f756400",
- appending: "ff00070d4d6972726f724c696e6b2e30020300010d4d6972726f724c696e6b2e31020300000d4d6972726f724c"
- + "696e6b2e32020300000d4d6972726f724c696e6b2e33020300000d4d6972726f724c696e6b2e34020300010d4d"
- + "6972726f724c696e6b2e3502030000")
+            appending: "ff00070d4d6972726f724c696e6b2e30020300010d4d6972726f724c696e6b2e31020300000d4d6972726f724c"
+                + "696e6b2e32020300000d4d6972726f724c696e6b2e33020300000d4d6972726f724c696e6b2e34020300010d4d"
+                + "6972726f724c696e6b2e3502030000")
         var topic = MirrorTopic(link: "l", sourceID: self.id.topicID, followsConfigs: true, at: 5)
         topic.safeSince = 4
         try self.check(
             topic, is: "00026c00000000000000010000000000000002010a0a6d6972726f72696e67000800",
- appending: "01010000ff00040e4d6972726f72546f7069632e30020300010e4d6972726f72546f7069632e31020300010e4d"
- + "6972726f72546f7069632e3202030001")
+            appending: "01010000ff00040e4d6972726f72546f7069632e30020300010e4d6972726f72546f7069632e31020300010e4d"
+                + "6972726f72546f7069632e3202030001")
         let followed = FollowedTopic(
             name: "t", sourceID: self.id.topicID, partitionCount: 2, configs: [.init("k", "v")])
         try self.check(
-            MirrorChange.follow([followed], link: 7), is: "000602027400000000000000010000000000000002040102026b0276000e",
- appending: "ff000210466f6c6c6f776564546f7069632e3002030001")
+            MirrorChange.follow([followed], link: 7),
+            is: "000602027400000000000000010000000000000002040102026b0276000e",
+            appending: "ff000210466f6c6c6f776564546f7069632e3002030001")
         try self.check(
             MirrorChange.move([MovedTopic(self.id.topicID, .promote(ends: 9))], link: 7),
             is: "0008020000000000000001000000000000000208120e",
- appending: "0201ff00020d4d6f766564546f7069632e3002030001")
+            appending: "0201ff00020d4d6f766564546f7069632e3002030001")
         try self.check(MirrorChange.self, keeps: "000a02020274030270022a04030e")
         try self.check(
             MirrorReport.self,

@@ -40,7 +40,7 @@ extension MetadataImage {
         switch decoded.value?.state {
         case .promoted: return .clients
         case .promoting: return .mirrorUntilPromoted
-        case .stopping: return .nobody
+        case .stopping: return .coordinators
         case .mirroring, .failed, .stopped, nil: return .mirror
         }
     }

@@ -153,7 +153,7 @@ package enum TopicWriters: Sendable {
     /// The mirror, and soon clients. They should try again.
     case mirrorUntilPromoted
     /// The topic takes only the markers of its open transactions.
-    case nobody
+    case coordinators
 }
 
 /// The configs of a mirror topic that are the source's. Those of replication, flushing and storage stay ours.

@@ -140,6 +140,11 @@ extension Controller {
                 "Unable to register because the broker does not support finalized version \(level) of \(name). "
                     + "The broker wants a version between \(range.min) and \(range.max), inclusive.")
         }
+        if features[MirrorFeature.name]?.contains(MirrorFeature.turnLevel) == false,
+            let link = self.image.mirrorLinks.first(where: { $0.isExtended })
+        {
+            throw ControllerError(.unsupportedVersion, "Mirror '\(link.name)' needs a later release than Apus 0.3.0.")
+        }
         return features
     }
 

@@ -9,9 +9,7 @@ extension Controller {
     mutating func follow(
         _ source: FollowedTopic, of link: MirrorLink, in draft: inout RecordDraft, context: ControllerContext
     ) throws(ControllerError) {
-        guard draft.records.count <= RecordDraft.userRecordsMax / 2 else {
-            throw ControllerError(.throttlingQuotaExceeded, "it waits for the topics before it")
-        }
+        try draft.checkRoomForTopic()
         guard let topic = draft.image.topic(named: source.name) else {
             return try self.createMirror(source, of: link, in: &draft, context: context)
         }
@@ -34,11 +32,46 @@ extension Controller {
         }
     }
 
+    /// Replaces a stopped topic by an empty one in one batch, so that no client can create a topic of its name in between.
+    mutating func recopy(
+        _ id: TopicID, partitionCount: Int32, of link: MirrorLink, in draft: inout RecordDraft,
+        context: ControllerContext
+    ) throws(ControllerError) {
+        // An earlier attempt may have replaced it.
+        guard let topic = draft.image.topic(id: id) else { return }
+        let move = MirrorMove.recopy(partitionCount: partitionCount)
+        try link.checkAllows(move)
+        try draft.checkRoomForTopic()
+        guard let mirror = draft.image.mirrorTopic(named: topic.name)?.moved(by: move, at: context.time),
+            mirror.link == link.name
+        else { throw ControllerError(.policyViolation, "the topic is not stopped") }
+        var configs = draft.image.configuration(of: .topic(topic.name))
+        configs[MirrorTopic.key] = nil
+        // The default storage may have changed since the topic was created.
+        if configs[CloudConfigKey.storage] == nil { configs[CloudConfigKey.storage] = "local" }
+        let creation = CreateTopicsRequest.CreatableTopic(
+            mirror: topic.name, partitionCount: partitionCount, configs: configs,
+            replicationFactor: topic.partitions.first.map { Int32($0.replicationFactor) })
+        // The old topic stays if the new one is refused.
+        var trial = draft
+        var removal = RemoveTopicRecord()
+        removal.topicId = id
+        trial.append(.removeTopic(removal))
+        var collisions = self.collisions
+        var charge = context.charge(strictFrom: 0)
+        _ = try self.createPlaced(creation, in: &trial, collisions: &collisions, charge: &charge)
+        trial.append(.config(mirror.record(topic: topic.name)))
+        draft = trial
+    }
+
     /// The topic gets its mirror state in the same batch, so clients can never write to it before its promotion.
     private mutating func createMirror(
         _ source: FollowedTopic, of link: MirrorLink, in draft: inout RecordDraft, context: ControllerContext
     ) throws(ControllerError) {
         try draft.checkBrokersCanMirror()
+        guard source.starts.count <= MirrorTopic.offsetsMax, source.starts.allSatisfy({ $0 >= 0 }) else {
+            throw ControllerError(.invalidRequest, "its start offsets are negative or too many")
+        }
         // The name may also collide with a topic that this command has just created.
         var collisions = self.collisions
         let key = TopicName.collisionKey(source.name)
@@ -47,8 +80,9 @@ extension Controller {
         }
         var charge = context.charge(strictFrom: 0)
         _ = try self.createPlaced(source.creation(by: link), in: &draft, collisions: &collisions, charge: &charge)
-        let mirror = MirrorTopic(
+        var mirror = MirrorTopic(
             link: link.name, sourceID: source.sourceID, followsConfigs: source.configs != nil, at: context.time)
+        mirror.starts = source.starts
         draft.append(.config(mirror.record(topic: source.name)))
     }
 }
@@ -62,17 +96,24 @@ extension FollowedTopic {
         // Our default retention would delete at the promotion what the source has kept.
         var configs = self.configsByName ?? ["retention.ms": "-1", "retention.bytes": "-1"]
         configs.merge(link.storageConfigs) { _, storage in storage }
-        var topic = CreateTopicsRequest.CreatableTopic()
-        topic.name = self.name
-        topic.numPartitions = min(max(self.partitionCount, 1), Int32(MirrorChange.partitionsMax))
-        topic.replicationFactor = Int16(clamping: link.replicationFactor ?? -1)
-        topic.configs = configs.map { name, value in
+        return CreateTopicsRequest.CreatableTopic(
+            mirror: self.name, partitionCount: self.partitionCount, configs: configs,
+            replicationFactor: link.replicationFactor)
+    }
+}
+
+extension CreateTopicsRequest.CreatableTopic {
+    fileprivate init(mirror name: String, partitionCount: Int32, configs: [String: String], replicationFactor: Int32?) {
+        self.init()
+        self.name = name
+        self.numPartitions = min(max(partitionCount, 1), Int32(MirrorChange.partitionsMax))
+        self.replicationFactor = Int16(clamping: replicationFactor ?? -1)
+        self.configs = configs.map { name, value in
             var config = CreateTopicsRequest.CreatableTopicConfig()
             config.name = name
             config.value = value
             return config
         }
-        return topic
     }
 }
 

@@ -37,10 +37,24 @@ extension Controller {
             for topic in topics { try self.follow(topic, of: link, in: &draft, context: context) }
         case .move(let topics, let id):
             let link = try draft.link(id)
-            for topic in topics { try draft.move(topic, of: link, at: context.time) }
+            for topic in topics {
+                if case .recopy(let count) = topic.move {
+                    try self.recopy(topic.id, partitionCount: count, of: link, in: &draft, context: context)
+                } else {
+                    try draft.move(topic, of: link, at: context.time)
+                }
+            }
         case .grant(let entries, let id):
             let link = try draft.activeLink(id)
             try self.grant(entries, for: link, in: &draft)
+        case .beginTurn(let link): try draft.beginTurn(link)
+        case .stop(let topics, let id):
+            let link = try draft.link(id)
+            for topic in topics { try draft.stop(topic, for: link, at: context.time) }
+        case .release(let id): try draft.releaseLink(id)
+        case .adopt(let entries, let id):
+            let link = try draft.link(id)
+            try self.adopt(entries, for: link, in: &draft)
         }
     }
 
@@ -51,6 +65,14 @@ extension Controller {
         guard !changed.contains(MirrorTopic.key) else {
             throw ControllerError(.invalidConfig, "Unknown topic config name: \(MirrorTopic.key)")
         }
+        // These decide whether a log can be cut.
+        let fixed = [CloudConfigKey.storage, CloudConfigKey.tiering, "cleanup.policy"]
+        if let mirror = image.mirrorTopic(named: change.resource.name), mirror.isTurning,
+            let name = changed.first(where: { fixed.contains($0) })
+        {
+            throw ControllerError(
+                .policyViolation, "\(name) of this topic cannot change until mirror '\(mirror.link)' has turned.")
+        }
         guard let mirror = image.mirrorTopic(named: change.resource.name), mirror.followsConfigs,
             mirror.state != .promoted, let name = changed.first(where: FollowedConfigs.names.contains)
         else { return }
@@ -58,6 +80,25 @@ extension Controller {
             .policyViolation,
             "\(name) of this topic follows the source of mirror '\(mirror.link)'. Change it there, or promote the topic."
         )
+    }
+
+    /// Gives ACLs new ids. Each is removed and added in the same batch, so no broker is ever without it.
+    private mutating func adopt(
+        _ entries: [AccessControlEntry], for link: MirrorLink, in draft: inout RecordDraft
+    ) throws(ControllerError) {
+        let wanted = Set(entries)
+        let links = draft.image.mirrorLinks
+        let found = draft.image.accessControl.entries.filter { wanted.contains($0.value) }.sorted { $0.key < $1.key }
+        for (old, entry) in found where !links.contains(where: { $0.owns(old) }) {
+            guard draft.records.count + 2 <= RecordDraft.userRecordsMax else {
+                throw ControllerError(.throttlingQuotaExceeded, "further ACLs follow in the next attempt")
+            }
+            var removal = RemoveAccessControlEntryRecord()
+            removal.id = old
+            draft.append(.removeAccessControlEntry(removal))
+            let new = KafkaUUID(high: UInt64(bitPattern: link.id), low: self.random.next())
+            draft.append(.accessControlEntry(entry.record(id: new)))
+        }
     }
 
     /// Adds the missing ACLs of `entries`, and removes all other ACLs that the link has added before.
@@ -97,7 +138,8 @@ extension MirrorChange {
         switch self {
         case .follow(let topics, let link): topics.map { .follow([$0], link: link) }
         case .move(let topics, let link): topics.map { .move([$0], link: link) }
-        case .create, .replace, .delete, .grant, .note: [self]
+        case .stop(let topics, let link): topics.map { .stop([$0], link: link) }
+        case .create, .replace, .delete, .grant, .note, .beginTurn, .release, .adopt: [self]
         }
     }
 }

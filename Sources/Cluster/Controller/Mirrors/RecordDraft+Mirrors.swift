@@ -29,6 +29,7 @@ extension RecordDraft {
             throw ControllerError(.policyViolation, "a cluster has at most \(MirrorLink.countMax) mirrors; delete one")
         }
         try self.checkBrokersCanMirror()
+        if link.isExtended { try self.checkNodesCanTurn() }
         try self.appendUnlessTooLong(link.record)
     }
 
@@ -39,12 +40,21 @@ extension RecordDraft {
             throw ControllerError(.policyViolation, "the mirror was changed meanwhile; try again")
         }
         if new.state == .ended { try self.checkTopicsArePromoted(of: new) }
+        try self.checkTurn(from: old, to: new)
         try self.appendUnlessTooLong(new.record)
     }
 
     mutating func deleteLink(_ id: Int64) throws(ControllerError) {
         guard let link = self.image.mirrorLink(id: id) else { return }
+        if link.isReversing, link.state != .ended, !self.image.mirrorTopics(of: link.name).isEmpty {
+            throw ControllerError.reversing
+        }
         try self.checkTopicsArePromoted(of: link)
+        self.removeLink(link)
+    }
+
+    /// Its topics become ordinary ones, whatever their states are.
+    mutating func removeLink(_ link: MirrorLink) {
         for (topic, _) in self.image.mirrorTopics(of: link.name) {
             self.set(MirrorTopic.key, to: nil, of: .topic(topic.name))
         }
@@ -54,14 +64,24 @@ extension RecordDraft {
     }
 
     mutating func move(_ moved: MovedTopic, of link: MirrorLink, at time: Timestamp) throws(ControllerError) {
-        guard let name = self.image.topic(id: moved.id)?.name, let mirror = self.image.mirrorTopic(named: name),
+        guard let topic = self.image.topic(id: moved.id), let mirror = self.image.mirrorTopic(named: topic.name),
             mirror.link == link.name
         else { throw ControllerError(.unknownTopicID, "the topic was deleted here") }
-        guard let next = mirror.moved(by: moved.move, cause: moved.cause, at: time) else {
+        guard var next = mirror.moved(by: moved.move, cause: moved.cause, at: time) else {
+            guard mirror.cuts.isEmpty else {
+                throw ControllerError(.policyViolation, "the topic is being cut; run 'apus mirror failback' again")
+            }
             let cause = mirror.reason.map { "has failed: \($0)" } ?? "is \(mirror.state)"
             throw ControllerError(.policyViolation, "the topic \(cause)")
         }
-        try self.update(next, ofTopic: name)
+        guard next != mirror else { return }
+        try link.checkAllows(moved.move)
+        if case .cut = moved.move { return try self.beginCuts(of: topic, as: next) }
+        // The logs of an abandoned failback may end with records that the source never had.
+        if next.state == .promoted, !(link.state == .turning && mirror.isTurning) {
+            next.sharedEnds = Array(moved.sharedEnds.prefix(topic.partitions.count))
+        }
+        try self.update(next, ofTopic: topic.name)
     }
 
     mutating func addGaps(_ gaps: CopyGaps, to id: TopicID) throws(ControllerError) {
@@ -72,12 +92,28 @@ extension RecordDraft {
         try self.update(mirror, ofTopic: name)
     }
 
-    /// Stores the state of a mirror topic if it has changed.
+    /// Stores the state of a mirror topic if it has changed. The last `sharedEnds` are dropped if they do not fit.
     mutating func update(_ mirror: MirrorTopic, ofTopic name: String) throws(ControllerError) {
         let before = self.image.mirrorTopic(named: name)
         precondition(before?.link == mirror.link, "a mirror topic never changes its link")
-        precondition(before?.state != .promoted || mirror.state == .promoted, "a promotion is final")
-        if mirror != before { try self.appendUnlessTooLong(mirror.record(topic: name)) }
+        precondition(before?.state != .promoted || mirror.state == .promoted, "only `stop` ends a promotion")
+        precondition(mirror.cuts.isEmpty || mirror.state == .stopped, "only a stopped topic is cut")
+        guard mirror != before else { return }
+        var fitting = mirror
+        while !fitting.sharedEnds.isEmpty {
+            let excess = (fitting.record(topic: name).value?.utf8.count ?? 0) - Int(Int16.max)
+            guard excess > 0 else { break }
+            // An offset has at most 20 hexadecimal digits.
+            fitting.sharedEnds.removeLast(min(fitting.sharedEnds.count, excess / 20 + 1))
+        }
+        try self.appendUnlessTooLong(fitting.record(topic: name))
+    }
+
+    /// The records of one more topic must fit into the batch.
+    func checkRoomForTopic() throws(ControllerError) {
+        guard self.records.count <= Self.userRecordsMax / 2 else {
+            throw ControllerError(.throttlingQuotaExceeded, "it waits for the topics before it")
+        }
     }
 
     func checkBrokersCanMirror() throws(ControllerError) {

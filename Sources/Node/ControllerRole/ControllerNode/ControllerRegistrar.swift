@@ -91,7 +91,7 @@ extension ControllerRegistration {
         }
         self.init(
             id: configuration.nodeID, incarnationID: incarnationID, endpoints: endpoints.sorted { $0.name < $1.name },
-            features: SupportedFeatures.ranges)
+            features: SupportedFeatures.ranges.merging([MirrorFeature.name: MirrorFeature.range]) { _, own in own })
     }
 
     fileprivate var request: ControllerRegistrationRequest {

@@ -1,0 +1,185 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Controller
+import KafkaProtocol
+import KafkaStoredMessages
+import StateMachine
+import Testing
+
+/// Two brokers that can mirror, with the topic `t` and the link `l`.
+private struct TurningSite {
+    var test: TestController
+    var topic = TopicID.zero
+
+    /// The link is turning, and the topic is stopping.
+    init(partitions: Int32 = 2) throws {
+        self.test = try TestController()
+        for broker in [1, 2] as [NodeID] {
+            _ = try self.register(broker, level: 3)
+            try self.test.heartbeat(broker)
+        }
+        self.topic = try self.test.create(
+            TestController.creatable("t", partitions: partitions, factor: 2, configs: [("retention.ms", "5")]))
+        try self.change(.beginTurn(MirrorLink(name: "l", id: 7, file: "f")))
+        try self.stop()
+    }
+
+    var mirror: MirrorTopic? { self.test.image.mirrorTopic(named: "t") }
+
+    mutating func register(_ broker: NodeID, level: Int16) throws -> ErrorCode {
+        var feature = BrokerRegistrationRequest.Feature()
+        feature.name = MirrorFeature.name
+        feature.maxSupportedVersion = level
+        var request = TestController.registration(broker)
+        request.features.append(feature)
+        return try self.test.run { $0.registerBroker(request, context: $1) }.response.errorCode
+    }
+
+    /// Also checks that a refusal writes nothing.
+    mutating func change(_ change: MirrorChange, refusal: ErrorCode? = nil) throws {
+        let result = try self.test.run { $0.change(change, context: $1) }
+        let codes: [ErrorCode?] = result.response.map { $0?.code }
+        #expect(codes == [refusal], "\(String(describing: change))")
+        if refusal != nil { #expect(result.records.isEmpty) }
+    }
+
+    mutating func stop(refusal: ErrorCode? = nil) throws {
+        try self.change(.stop([StoppedTopic(id: self.topic, sourceID: .zero)], link: 7), refusal: refusal)
+    }
+
+    mutating func move(_ move: MirrorMove, ends: [Offset] = [], refusal: ErrorCode? = nil) throws {
+        var moved = MovedTopic(self.topic, move)
+        moved.sharedEnds = ends
+        try self.change(.move([moved], link: 7), refusal: refusal)
+    }
+
+    mutating func activate(_ phase: MirrorLink.Reversal.Phase? = nil, refusal: ErrorCode? = nil) throws {
+        let image = self.test.image
+        let old = try #require(image.mirrorLink(id: 7))
+        var new = old
+        new.state = .active
+        new.reversal = phase.map { MirrorLink.Reversal(id: 8, file: "g", phase: $0) }
+        try self.change(.replace(old, by: new), refusal: refusal)
+    }
+
+    mutating func finishTurn() throws {
+        try self.move(.seal)
+        try self.move(.join(safeSince: 0))
+        try self.activate()
+    }
+}
+
+struct MirrorTurnTests {
+    @Test("A release makes stopping topics writable, and is refused after a seal")
+    func release() throws {
+        var site = try TurningSite()
+        var sealed = site
+        #expect(site.test.image.writers(ofTopic: "t") == .coordinators)
+        for _ in 0..<2 { try site.change(.release(link: 7)) }
+        try site.stop(refusal: .resourceNotFound)
+        #expect(site.test.image.writers(ofTopic: "t") == .clients)
+        try sealed.move(.seal)
+        try sealed.change(.release(link: 7), refusal: .policyViolation)
+        try sealed.activate(refusal: .policyViolation)
+    }
+
+    @Test("A cut raises its leader epoch once, and keeps the topic stopped until it ends")
+    func cut() throws {
+        var site = try TurningSite()
+        var cut = LogCut(partition: 1, offset: 40)
+        try site.move(.cut([cut]), refusal: .policyViolation)
+        try site.move(.seal)
+        try site.move(.cut([cut, LogCut(partition: 2, offset: 0)]), refusal: .invalidRequest)
+        for _ in 0..<2 { try site.move(.cut([cut])) }
+        let epochs: [LeaderEpoch] = site.test.image.topic(named: "t")?.partitions.map { $0.leaderEpoch } ?? []
+        #expect(epochs == [0, 1])
+        for move in [.failOver, .hold, .join(safeSince: 0), .endCut([cut])] as [MirrorMove] {
+            try site.move(move, refusal: .policyViolation)
+        }
+        cut.leaderEpoch = 1
+        #expect(site.mirror?.cuts == [cut])
+        for _ in 0..<2 { try site.move(.endCut([cut])) }
+        try site.finishTurn()
+    }
+
+    @Test("A recopy replaces a stopped topic once, with its configs and replication factor")
+    func recopy() throws {
+        var site = try TurningSite()
+        try site.move(.recopy(partitionCount: 3), refusal: .policyViolation)
+        try site.move(.seal)
+        try site.move(.recopy(partitionCount: 3))
+        let image = site.test.image
+        let topic = try #require(image.topic(named: "t"))
+        let factors: [Int] = topic.partitions.map { $0.replicas.count }
+        #expect(topic.id != site.topic)
+        #expect(factors == [2, 2, 2])
+        #expect(image.configuration(of: .topic("t"))["retention.ms"] == "5")
+        #expect(site.mirror?.state == .stopped)
+        try site.move(.recopy(partitionCount: 3))
+        #expect(site.test.image == image)
+    }
+
+    @Test("The takeover and the undoing of a reversal exclude each other")
+    func takeoverOrUndo() throws {
+        var site = try TurningSite()
+        try site.finishTurn()
+        try site.activate(.switching)
+        try site.move(.beginPromotion)
+        try site.move(.promote(ends: 0), refusal: .policyViolation)
+        try site.move(.takeOver(ends: 0, reversal: 9), refusal: .policyViolation)
+        var undone = site
+        try undone.activate(.undoing)
+        try undone.move(.takeOver(ends: 0, reversal: 8), refusal: .policyViolation)
+        try undone.activate(.switching, refusal: .policyViolation)
+        try site.move(.takeOver(ends: 0, reversal: 8))
+        try site.activate(.undoing, refusal: .policyViolation)
+        try site.change(.delete(link: 7), refusal: .policyViolation)
+    }
+
+    @Test("A failover that abandons a failback stores no shared ends, and a late stop does not undo it")
+    func abandoned() throws {
+        var site = try TurningSite()
+        try site.move(.failOver, ends: [5, 5])
+        try site.stop(refusal: .policyViolation)
+        #expect(site.mirror?.sharedEnds == [])
+    }
+
+    @Test("A failover keeps as many shared ends as fit")
+    func manyEnds() throws {
+        var site = try TurningSite(partitions: 1700)
+        try site.finishTurn()
+        try site.move(.failOver, ends: Array(repeating: Offset(Int64.max), count: 1700))
+        let count = site.mirror?.sharedEnds.count ?? 0
+        #expect(count > 1600 && count < 1700)
+    }
+
+    @Test("A link removes an ACL of another origin only after it has adopted it")
+    func adoption() throws {
+        var site = try TurningSite()
+        try site.finishTurn()
+        let entry = AccessControlEntry(
+            resourceType: .topic, resourceName: "t", patternType: .literal, principal: "User:a", host: "*",
+            operation: .read, permission: .allow)
+        try site.change(.create(MirrorLink(name: "other", id: 9, file: "f")))
+        try site.change(.grant([entry], link: 9))
+        var counts: [Int] = []
+        for change in [.adopt([entry], link: 7), .delete(link: 9), .adopt([entry], link: 7)] as [MirrorChange] {
+            try site.change(change)
+            try site.change(.grant([], link: 7))
+            counts.append(site.test.image.accessControl.entries.count)
+        }
+        #expect(counts == [1, 1, 0])
+    }
+
+    @Test("An extended link and a broker of 0.3.0 exclude each other")
+    func oldBroker() throws {
+        var site = try TurningSite()
+        let refused = try site.register(3, level: 1)
+        try site.change(.release(link: 7))
+        let accepted = try site.register(3, level: 1)
+        #expect(refused == .unsupportedVersion)
+        #expect(accepted == .noError)
+        try site.change(.beginTurn(MirrorLink(name: "l", id: 8, file: "f")), refusal: .policyViolation)
+    }
+}
