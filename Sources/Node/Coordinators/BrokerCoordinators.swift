@@ -108,7 +108,8 @@ package final class BrokerCoordinators: NodeComponent {
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (delta, image) = (publication.delta, publication.image)
         func wasMirror(_ topic: String?) -> Bool {
-            topic.flatMap { image.mirrorTopic(named: $0) }?.state == .promoted
+            let state = topic.flatMap { image.mirrorTopic(named: $0) }?.state
+            return state == .promoted || state == .stopping
         }
         guard self.foreignTimer != nil, image.hasMirrorLinks,
             delta.changedConfigurations.contains(where: { $0.kind == .topic && wasMirror($0.name) })

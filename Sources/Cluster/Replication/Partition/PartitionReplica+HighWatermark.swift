@@ -9,6 +9,14 @@ extension PartitionReplica {
         }
     }
 
+    /// Whether this replica leads, and every replica that a clean election could choose is known to end where it does.
+    ///
+    /// The high watermark does not show that: a follower may have more records of an earlier leader until it has fetched.
+    package var isEndAgreed: Bool {
+        guard let leader = self.leaderRole, !leader.isUnderMinISR(self.policy) else { return false }
+        return leader.replicas.allSatisfy { !$0.isInMaximalISR || $0.logEndOffset == self.log.endOffset }
+    }
+
     func lowWatermark(_ leader: LeaderRole) -> Offset {
         var lowest = self.log.startOffset
         for index in leader.replicas.indices where leader.replicas[index].status.isAlive {

@@ -28,8 +28,12 @@ package final class ReplicaAssigner: Sendable {
     private nonisolated(unsafe) var retired: [LogStore.RetiredLog] = []
     /// The demoted brokers of the last publication. Unsafe like `random`.
     private nonisolated(unsafe) var demoted: Set<NodeID> = []
+    /// The replicas that wait for another attempt at their cut, and the latest image. Unsafe like `random`.
+    private nonisolated(unsafe) var uncut: (ids: Set<TopicIDPartition>, image: MetadataImage)?
     /// Moves replicas between log directories.
     package let mover: ReplicaMover
+
+    private static let cutRetryPause = Interval.seconds(5)
 
     private var localID: NodeID { self.services.configuration.nodeID }
 
@@ -60,6 +64,8 @@ package final class ReplicaAssigner: Sendable {
         self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
         for observer in self.observers.sorted(by: { $0.key < $1.key }) { observer.value.metadataChanged(publication) }
+        self.uncut?.image = image
+        self.closeToClients(delta.changedConfigurations, image)
         for partition in self.services.replicas.partitions(of: delta.deletedTopics.keys) { self.remove(partition) }
         let changed = self.partitions(affectedBy: delta)
         if self.store.hasUntouchedLogs { self.openFound(changed, image) }
@@ -185,7 +191,9 @@ package final class ReplicaAssigner: Sendable {
             let known = self.services.replicas[id]
             let partition = if let known { known } else { try self.openInService(id, topic, state, round.image) }
             round.directories.append((id, state.directory(of: self.localID)))
-            if !self.store.isFailed(id) { self.assign(partition, state, &round) }
+            if !self.store.isFailed(id), self.makeCut(of: partition, round.image) {
+                self.assign(partition, state, &round)
+            }
         } catch {
             self.services.log.error(
                 "cannot open log",
@@ -313,6 +321,56 @@ package final class ReplicaAssigner: Sendable {
                 "cannot rename log",
                 ["partition": LogValue(partition.topicPartition), "error": LogValue(error)])
         }
+    }
+
+    // MARK: - Failbacks and reversals
+
+    /// A replica must not take writes between its election and the configs of the same publication. The previous leader
+    /// may have reported its end as final.
+    private func closeToClients(_ changed: Set<ConfigResource>, _ image: MetadataImage) {
+        let closed = changed.filter { $0.kind == .topic && image.writers(ofTopic: $0.name) != .clients }
+        let partitions = self.services.replicas.partitions(of: closed.compactMap { image.topicIDs[$0.name] })
+        for partition in partitions where image.partition(partition.id)?.leader == self.localID {
+            let policy = self.topics.policy(of: partition.topicPartition.topic, image)
+            partition.policyChanged(policy, now: self.loop.clock.monotonic)
+        }
+    }
+
+    /// Cuts the log if the metadata says so. Returns whether the replica may take its assignment.
+    private func makeCut(of partition: Partition, _ image: MetadataImage) -> Bool {
+        guard image.hasMirrorLinks, let mirror = image.mirrorTopic(named: partition.topicPartition.topic),
+            let cut = mirror.cuts.first(where: { $0.partition == partition.id.partition }),
+            partition.leaderEpoch < cut.leaderEpoch
+        else { return true }
+        self.fetchers.stopFetching(partition.id)
+        let name = LogValue(partition.topicPartition)
+        do throws(LogError) {
+            guard let tail = try partition.perform(cut) else { return true }
+            self.services.log.info(
+                "cut log for a failback, and set its last records aside",
+                ["partition": name, "offset": LogValue(cut.offset), "files": LogValue("*" + tail.suffix)])
+            return true
+        } catch {
+            self.services.log.error(
+                "cannot cut log for a failback; the replica is offline until that succeeds",
+                ["partition": name, "error": LogValue(error)])
+            if self.uncut == nil {
+                self.uncut = (ids: [], image: image)
+                _ = self.loop.schedule(after: Self.cutRetryPause) { [weak self] in self?.retryCuts() }
+            }
+            self.uncut?.ids.insert(partition.id)
+            return false
+        }
+    }
+
+    private func retryCuts() {
+        self.loop.assertInEventLoop()
+        guard let uncut = self.uncut else { return }
+        self.uncut = nil
+        var round = Round(uncut.image)
+        // A log that has failed or is closed is cut when it is opened again.
+        for id in uncut.ids.sorted() where self.services.replicas[id]?.hasFailedLog == false { self.apply(id, &round) }
+        self.moveFetchers(round)
     }
 
     // MARK: - Configurations and brokers

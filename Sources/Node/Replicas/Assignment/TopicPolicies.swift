@@ -58,7 +58,7 @@ final class TopicPolicies: Sendable {
             verifiesTransactions: self.verifiesTransactions(image),
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
-            producerLimits: limits, writers: writers)
+            producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true)
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

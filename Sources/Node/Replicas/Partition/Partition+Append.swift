@@ -27,7 +27,8 @@ package struct AppendReply: Sendable {
             "The broker accepts no new producer for this partition until others expire, because it has reached "
                 + "apus.producers.per.partition.max or apus.producers.per.broker.max."
         case .policyViolation:
-            "The topic is a read-only mirror. Write to its source, or make it writable with 'apus mirror promote'."
+            "The topic is a read-only mirror, or is becoming one in a failback or reversal. Write to its source, or "
+                + "make the mirror writable with 'apus mirror promote'."
         default: nil
         }
     }
@@ -104,7 +105,7 @@ extension Partition {
         let writer = self.writer
         return self.change { state, effects in
             var reply = state.reply()
-            if state.policy.writers != .clients, state.replica.isLeader {
+            if state.policy.writers != .clients, state.replica.isLeader, !state.passesStop(batch.header) {
                 reply.error = state.refuseInMirror(batch.header, waiter: waiter, time: time, effects: &effects)
                 return reply
             }
@@ -206,6 +207,15 @@ extension Partition.State {
         return error == .noError && (isDisputed || writer?.isFull == true) ? .notEnoughReplicas : error
     }
 
+    /// Whether a stopping topic passes a batch to its log: the marker of an open transaction, or the retry of a stored batch.
+    /// So a log without an open transaction does not grow any more.
+    fileprivate func passesStop(_ header: RecordBatchHeader) -> Bool {
+        guard self.policy.writers == .coordinators else { return false }
+        if header.isControl { return self.log.producerStates[header.producerID]?.transactionFirstOffset != nil }
+        guard case .duplicate = self.log.producerStates.check(header, origin: .client) else { return false }
+        return true
+    }
+
     /// The answer of a mirror, in which any other batch than the source's would shift the offsets.
     ///
     /// A transaction of this cluster may include the partition although it has written nothing. Its marker succeeds without
@@ -213,6 +223,16 @@ extension Partition.State {
     fileprivate mutating func refuseInMirror(
         _ header: RecordBatchHeader, waiter: AppendWaiter?, time: Timestamp, effects: inout ReplicaEffects
     ) -> ErrorCode {
+        if header.isControl, self.policy.writers == .coordinators {
+            self.guards.markerAppended(header.producerID)
+            // It may repeat a marker that is not replicated yet.
+            let error = self.replica.produceAdmission(requiredAcks: -1)
+            guard error == .noError, let waiter else { return error }
+            self.replica.awaitReplication(
+                waiter.id, requiredOffset: self.log.logEndOffset, appendEpoch: self.replica.leaderEpoch,
+                deadline: waiter.deadline, effects: &effects)
+            return .noError
+        }
         if header.isControl, header.producerID < .firstMirrored {
             self.guards.markerAppended(header.producerID)
             if let waiter { effects.completedProduces.append(ProduceCompletion(waiter: waiter.id, error: .noError)) }

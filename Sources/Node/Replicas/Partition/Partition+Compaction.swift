@@ -66,7 +66,7 @@ extension Partition {
             try self.withState { (state) throws(LogError) in try state.log.complete(read, with: result) }
         }
         return self.withState { state -> CompactionNeed? in
-            guard state.log.isCompactable else { return nil }
+            guard state.log.isCompactable, !state.policy.isTurning else { return nil }
             return state.log.compactionNeed(lastStableOffset: state.lastStableOffset, now: time)
         }
     }
@@ -90,8 +90,10 @@ extension Partition {
     func beginCompaction(
         durableEnd: Offset, memory: CompactionMemory, secret: (UInt64, UInt64), time: Timestamp
     ) throws(LogError) -> Bool {
-        let ticket = self.withState { state in
-            state.log.prepareCompaction(lastStableOffset: state.lastStableOffset, durableEnd: durableEnd, now: time)
+        let ticket = self.withState { state -> CompactionTicket? in
+            guard !state.policy.isTurning else { return nil }
+            return state.log.prepareCompaction(
+                lastStableOffset: state.lastStableOffset, durableEnd: durableEnd, now: time)
         }
         guard let ticket else { return false }
         // The pass writes files by path, and queued changes may still use the same paths.

@@ -41,7 +41,7 @@ extension Partition {
     }
 
     /// Waits for a truncation that is in progress if the topic is switched between local and tiered.
-    func policyChanged(_ policy: TopicPolicy, now: Instant) {
+    package func policyChanged(_ policy: TopicPolicy, now: Instant) {
         guard policy.log.storage != self.storage else {
             return self.change { state, effects in state.take(policy, now: now, effects: &effects) }
         }

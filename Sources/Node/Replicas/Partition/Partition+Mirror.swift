@@ -11,10 +11,12 @@ extension Partition {
     package func mirroredLog(in epoch: LeaderEpoch) -> MirroredLog? {
         self.withState { state in
             guard state.leadsMirror(in: epoch) else { return nil }
-            return MirroredLog(
+            var log = MirroredLog(
                 bounds: state.bounds, highWatermark: state.replica.highWatermark,
                 openTransaction: state.log.producerStates.firstUndecidedOffset,
                 refusal: state.mirrorAdmission(self.writer))
+            log.openProducers = state.log.producerStates.undecidedProducers
+            return log
         }
     }
 
@@ -61,6 +63,7 @@ extension Partition.State {
     }
 
     fileprivate func leadsMirror(in epoch: LeaderEpoch) -> Bool {
-        self.policy.writers != .clients && self.replica.isLeader && self.replica.leaderEpoch == epoch
+        guard self.policy.writers == .mirror || self.policy.writers == .mirrorUntilPromoted else { return false }
+        return !self.policy.isTurning && self.replica.isLeader && self.replica.leaderEpoch == epoch
     }
 }

@@ -56,7 +56,8 @@ extension Partition {
     private func oldestTransaction(if isWanted: (ProducerStateTable) -> Bool) -> LateTransaction? {
         self.withState { state in
             let producers = state.log.producerStates
-            guard state.replica.isLeader, state.policy.writers == .clients, isWanted(producers),
+            guard state.replica.isLeader, state.policy.writers == .clients || state.policy.writers == .coordinators,
+                isWanted(producers),
                 let first = producers.firstUndecidedOffset, let id = producers.firstUndecidedProducer,
                 let entry = producers[id]
             else { return nil }

@@ -14,6 +14,8 @@ package final class TopicPolicy: Sendable {
     /// `transaction.partition.verification.enable`
     package let verifiesTransactions: Bool
     package let writers: TopicWriters
+    /// Whether a failback may cut the log, so that its last records must not replace earlier ones in a compaction.
+    let isTurning: Bool
     let producerLimits: ProducerLimits
     /// `leader.replication.throttled.replicas`
     package let throttledAsLeader: ThrottledPartitions
@@ -24,9 +26,10 @@ package final class TopicPolicy: Sendable {
         log: LogStorage.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
-        producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients
+        producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false
     ) {
         self.writers = writers
+        self.isTurning = isTurning
         self.log = log
         self.replica = replica
         self.validation = validation

@@ -44,6 +44,12 @@ package struct LogTruncation: Sendable {
                 let offset: Offset? = if case .end(let offset) = self.target { offset } else { nil }
                 try log.keepTail(from: offset, as: tail)
             }
+        } catch {
+            // No file of the log has changed yet, so the truncation can be tried again.
+            if !error.isDirectoryFailure { log.isFailed = self.state.isFailed }
+            return Outcome(state: log.image, failure: error)
+        }
+        do throws(LogError) {
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
             case .restart(let offset):

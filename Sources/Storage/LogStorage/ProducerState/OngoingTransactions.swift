@@ -14,6 +14,9 @@ struct OngoingTransactions: Hashable, Sendable {
     /// The transaction with the lowest first offset.
     var first: Transaction? { self.queue.first }
 
+    /// The producers of all transactions, by first offset.
+    var producerIDs: [ProducerID] { self.queue.compactMap { self.open.contains($0) ? $0.producerID : nil } }
+
     init() {}
 
     init(of producers: [ProducerID: ProducerEntry]) {

@@ -88,6 +88,9 @@ extension ProducerStateTable {
     /// The producer of the first transaction without a marker.
     package var firstUndecidedProducer: ProducerID? { self.ongoing.first?.producerID }
 
+    /// The producers of all transactions without a marker, the oldest first. Allocates nothing if there are none.
+    package var undecidedProducers: [ProducerID] { self.ongoing.producerIDs }
+
     /// Whether the oldest transaction has been idle for longer than the maximum timeout plus five minutes, so that its
     /// coordinator no longer knows it. Times are in milliseconds.
     package func hasLateTransaction(now: Timestamp, transactionTimeoutMaxMs: Int64) -> Bool {

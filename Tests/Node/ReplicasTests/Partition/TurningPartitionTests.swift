@@ -1,0 +1,89 @@
+import ApusCore
+import ClusterMetadata
+import FileSystem
+import KafkaPrimitives
+import KafkaRecords
+import LogStorage
+import Replicas
+import Replication
+import SimulatedStorage
+import Testing
+
+struct TurningPartitionTests {
+    private let now = Instant(nanoseconds: 0)
+
+    /// Appends a transactional record of producer 5, or its commit marker if `sequence` is nil.
+    @discardableResult
+    private func append(_ sequence: SequenceNumber?, to partition: Partition) throws -> ErrorCode {
+        var options = RecordBatchBuilder.Options()
+        options.producerID = 5
+        options.producerEpoch = 0
+        options.baseSequence = sequence ?? SequenceNumber.none
+        options.isTransactional = true
+        options.isControl = sequence == nil
+        var builder = RecordBatchBuilder(options)
+        if options.isControl {
+            builder.append(control: .commit, value: EndTransactionMarker(coordinatorEpoch: 0).encoded, timestamp: 0)
+        } else {
+            builder.append(timestamp: 0, key: nil, value: ByteSlice([1]))
+        }
+        let bytes = try builder.finish(scratch: CompressionScratch())
+        let view = try RecordBatchView(at: try #require(bytes))
+        return partition.append(
+            LeaderBatch(header: view.header, records: view.records), requiredAcks: 1, waiter: nil,
+            coordinator: options.isControl ? CoordinatorAppend(leaderEpoch: nil) : nil, now: self.now, time: 0
+        ).error
+    }
+
+    private func set(_ writers: TopicWriters, of partition: Partition) {
+        let policy = TopicPolicy(
+            log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
+            validation: BatchValidator(rules: TopicRecordRules()), verifiesTransactions: false, writers: writers)
+        partition.policyChanged(policy, now: self.now)
+    }
+
+    @Test("A stopping log answers retries, and grows only by the marker of an open transaction")
+    func stopping() throws {
+        let partition = try Partition.leader(on: SimulatedFileSystem(), time: 0)
+        self.set(.clients, of: partition)
+        try self.append(0, to: partition)
+        self.set(.coordinators, of: partition)
+        let sequences: [SequenceNumber?] = [0, 1, nil, nil]
+        let answers: [ErrorCode] = try sequences.map { try self.append($0, to: partition) }
+        #expect(answers == [.noError, .policyViolation, .noError, .noError])
+        let log = try #require(partition.turningLog)
+        #expect(log.endOffset == 2)
+        #expect(log.isStopped && log.openProducers.isEmpty)
+    }
+
+    @Test("A leader is not stopped before its followers have fetched, even if its high watermark is at its end")
+    func silentFollower() throws {
+        let partition = try Partition.leader(on: SimulatedFileSystem(), time: 0, replicas: [1, 2])
+        self.set(.coordinators, of: partition)
+        let log = try #require(partition.turningLog)
+        #expect(log.highWatermark == log.endOffset)
+        #expect(!log.isStopped)
+    }
+
+    @Test("A cut sets committed records aside, reopens their transaction, and spares the records of its own epoch")
+    func cut() throws {
+        let disk = SimulatedFileSystem()
+        let partition = try Partition.leader(on: disk, time: 0)
+        self.set(.clients, of: partition)
+        for sequence in [0, 1, nil] as [SequenceNumber?] { try self.append(sequence, to: partition) }
+        var cut = LogCut(partition: 0, offset: 1)
+        cut.leaderEpoch = 2
+        _ = try partition.perform(cut)
+        let expected = TurningLog(
+            id: partition.id, broker: 1, isLeader: false, leaderEpoch: 1, isStopped: false, startOffset: 0,
+            highWatermark: 1, endOffset: 1, openProducers: [5], cutFloor: 0)
+        #expect(partition.turningLog == expected)
+        let isKept = disk.files(under: "/").contains { $0.hasSuffix(".tail_1_2_3_1.set-aside") }
+        #expect(isKept)
+        let assignment = PartitionAssignment(leader: 1, leaderEpoch: 2, partitionEpoch: 2, replicas: [1], isr: [1])
+        _ = partition.apply(assignment, brokers: [], now: self.now)
+        try self.append(nil, to: partition)
+        _ = try partition.perform(cut)
+        #expect(partition.turningLog?.endOffset == 2)
+    }
+}
