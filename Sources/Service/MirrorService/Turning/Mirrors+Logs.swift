@@ -36,7 +36,7 @@ extension Mirrors {
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         let answers = await brokers.concurrentMap { broker -> [TurningLog] in
             do {
-                let result = await self.call(.mirrorLogs, query.payload, to: broker, timeout: Self.reportTimeout)
+                let result = await self.call(.mirrorLogs, query.payload, to: broker, timeout: .seconds(3))
                 return try [TurningLog](payload: try result.get())
             } catch {
                 // Its replicas count as silent.
