@@ -60,6 +60,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
                 return reply(.failure(.stopping))
             }
         }
+        mirrors.serveLogs(of: replication.replicas)
         self.register(in: metrics)
     }
 
@@ -130,7 +131,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     private func follow(_ id: TopicIDPartition) {
         guard let topic = self.image.topic(id: id.topicID) else { return }
         guard let state = topic[id.partition], state.leader == self.mirrors.localID,
-            let mirror = self.image.mirrorTopic(named: topic.name), mirror.state != .promoted,
+            let mirror = self.image.mirrorTopic(named: topic.name), mirror.isFollowing || mirror.state == .failed,
             let copier = self.copiers[mirror.link], let partition = self.replicas[id]
         else { return self.drop(TopicPartition(topic: topic.name, partition: id.partition)) }
         copier.lead(partition, in: state.leaderEpoch, mirror: mirror)

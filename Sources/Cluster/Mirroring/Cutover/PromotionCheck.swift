@@ -11,16 +11,37 @@ package struct Difference: Equatable, Sendable {
     package init(_ topic: String?, _ partition: PartitionIndex? = nil, _ reason: String, cause: MirrorCause? = nil) {
         (self.topic, self.partition, self.reason, self.cause) = (topic, partition, reason, cause)
     }
+
+    package init(fault: Omission) {
+        let subject = fault.kind == .topic ? "it" : "\(fault.kind.rawValue) '\(fault.name)'"
+        self.init(fault.kind == .topic ? fault.name : nil, nil, "\(subject) is not copied: \(fault.reason)")
+    }
+}
+
+extension MirrorStatus.Topic {
+    /// Nil unless it has failed.
+    package var failure: Difference? {
+        self.mirror.reason.map { Difference(self.name, nil, "it has failed: \($0)", cause: self.mirror.cause) }
+    }
+
+    /// A move that makes it writable, with the ends near which a failback looks for the divergence.
+    package func promoted(by move: MirrorMove) -> MovedTopic {
+        var moved = MovedTopic(self.id, move)
+        moved.sharedEnds = self.partitions.map { $0?.highWatermark ?? Offset.unknown }
+        return moved
+    }
 }
 
 /// Decides whether topics can be promoted: both sides are equal, and the source stands still.
 package struct PromotionCheck: Sendable {
     /// The source's high watermarks by topic and index, and since when each was seen.
     private var ends: [String: [(offset: Offset, since: Instant)?]] = [:]
+    private let isSourceStopped: Bool
 
     package static let stillness = Interval.seconds(10)
 
-    package init() {}
+    /// - Parameter isSourceStopped: whether the source takes no writes, so that its ends are final at once.
+    package init(isSourceStopped: Bool = false) { self.isSourceStopped = isSourceStopped }
 
     /// - Parameter source: the high watermarks that its leaders have just told; nil for a partition without an answer.
     package mutating func differences(
@@ -40,7 +61,7 @@ package struct PromotionCheck: Sendable {
                 continue
             }
             for (index, (ours, end)) in zip(topic.partitions, ends).enumerated() {
-                guard let reason = Self.difference(ours, source: end, now: now) else { continue }
+                guard let reason = self.difference(ours, source: end, now: now) else { continue }
                 differences.append(Difference(topic.name, PartitionIndex(Int32(index)), reason))
             }
         }
@@ -52,7 +73,7 @@ package struct PromotionCheck: Sendable {
 
     package static func sum(_ ends: [Offset?]) -> Int64 { ends.reduce(0) { $0.addingClamped($1?.rawValue ?? 0) } }
 
-    private static func difference(
+    private func difference(
         _ ours: PartitionProgress?, source: (offset: Offset, since: Instant)?, now: Instant
     ) -> String? {
         guard let source else { return "the source does not tell its end" }
@@ -64,6 +85,7 @@ package struct PromotionCheck: Sendable {
         }
         guard ours.isKnown else { return ours.problem?.text ?? "its last records are not compared with the source yet" }
         if let offset = ours.openTransaction { return "a transaction from offset \(offset) on is open at the source" }
+        guard !self.isSourceStopped else { return nil }
         return now - source.since < Self.stillness ? "the source has not stood still for 10 s yet" : nil
     }
 }

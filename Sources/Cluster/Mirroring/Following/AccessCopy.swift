@@ -18,7 +18,9 @@ package struct AccessCopy: Equatable, Sendable {
         let all = image.mirrorTopics(of: link.name)
         let promoted = all.filter { $0.mirror.state == .promoted }.map(\.topic.name)
         let mirrored = Set(all.map(\.topic.name) + new).subtracting(promoted)
-        let own = image.topicIDs.sortedKeys().filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }
+        let own = image.topicIDs.sortedKeys().filter {
+!mirrored.contains($0) && (!TopicPlan.isInternal($0) || image.mirrorTopic(named: $0) != nil)
+}
         let following = mirrored.sorted()
         // Clients may depend on what is copied. It goes only with the source's, and never from a promoted topic.
         let present = Set(source)
@@ -50,6 +52,35 @@ package struct AccessCopy: Equatable, Sendable {
                 self.omissions.append(Omission(.acl, "\(entry)", reason))
             } else {
                 self.entries.append(entry)
+            }
+        }
+    }
+
+    /// Selects those of our ACLs that a turned link takes over, so that they are removed when the new source lacks them.
+    /// The omissions name the ACLs that only we have.
+    ///
+    /// - Parameter turned: the topics that become mirrors, among `all` of ours. Both are in ascending order.
+    package init(
+        adopting ours: [AccessControlEntry], source: [AccessControlEntry], of link: MirrorLink, turned: [String],
+        among all: [String], isGroup: (String) -> Bool
+    ) {
+        let present = Set(source)
+        let mirrored = Set(turned)
+        let own = all.filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }
+        for entry in ours.sorted() {
+            let isOne = entry.patternType == .literal && entry.resourceName != AccessControlEntry.wildcard
+            var isSelected = entry.resourceType == .transactionalID
+            if entry.resourceType == .group { isSelected = isOne ? isGroup(entry.resourceName) : !link.groups.isEmpty }
+            if entry.resourceType == .topic {
+                isSelected = entry.firstCovered(among: turned) != nil && entry.firstCovered(among: own) == nil
+            }
+            if present.contains(entry) {
+                if isSelected { self.entries.append(entry) }
+            } else if isSelected, isOne, entry.permission == .allow, entry.resourceType != .transactionalID {
+                self.entries.append(entry)
+                self.omissions.append(Omission(.acl, "\(entry)", "the new source lacks it, so the mirror removes it"))
+            } else {
+                self.omissions.append(Omission(.acl, "\(entry)", "only the old source has it, and it stays there"))
             }
         }
     }

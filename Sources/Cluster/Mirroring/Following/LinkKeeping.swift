@@ -15,8 +15,8 @@ package struct LinkKeeping: Sendable {
     package static func needsRound(_ link: MirrorLink, in image: MetadataImage) -> Bool {
         switch link.state {
         case .active: true
-        case .paused: false
-        case .ended: image.mirrorTopics(of: link.name).contains { $0.mirror.promotedEnds != nil }
+        case .paused, .turning: false
+        case .ended: !image.mirrorTopics(of: link.name).isEmpty
         }
     }
 

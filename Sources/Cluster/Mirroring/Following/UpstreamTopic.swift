@@ -30,6 +30,8 @@ package struct UpstreamTopic: Equatable, Sendable {
         for topic in earlier where topic.omission(isLast: true) != nil { omitted.insert(topic.name) }
         let isUnchecked = status.round == nil || status.round?.problem != nil
         return status.topics.compactMap { topic -> UpstreamTopic? in
+            // It still has the original records, so it cannot be behind.
+            guard topic.mirror.state != .stopping || status.link.state != .turning else { return nil }
             let gaps = topic.mirror.gaps
             let stored: Int64 = gaps.skips.reduce(0) { $0.addingClamped($1.count) }
             let skipped = max(stored, topic.lag.skippedRecords).addingClamped(gaps.upstreamSkippedCount)

@@ -21,7 +21,7 @@ package struct MirrorChecks {
         var copying = report
         copying.partitions.removeAll { failedIDs.contains($0.id.topicID) }
         return [
-            self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image),
+            self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image), self.turn(image),
             self.progress(copying), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
         ].compactMap(\.self)
     }
@@ -59,6 +59,27 @@ package struct MirrorChecks {
             cause:
                 "It copies none of the partitions that it leads. With Kafka or Apus 0.2 it also accepts writes to them.",
             remedy: "Run it with Apus 0.3 or later and apus.mirror.credentials.dir.")
+    }
+
+    private func turn(_ image: MetadataImage) -> Observation? {
+        guard self.link.isReversing || !self.link.formerIDs.isEmpty else { return nil }
+        let name = self.link.name
+        let topics = image.mirrorTopics(of: name).map(\.mirror)
+        let hasFailedOver = self.link.state == .ended && topics.contains { $0.promotedEnds == nil }
+        let remedy: String
+        if self.link.state == .turning {
+            remedy = "Repeat 'apus mirror failback \(name)' here, or 'apus mirror reverse \(name)' on the other side."
+        } else if self.link.isReversing, !hasFailedOver {
+            remedy = "Continue with 'apus mirror reverse \(name)', or go back with --undo."
+        } else if topics.contains(where: { $0.state == .stopping }) {
+            remedy = "Repeat 'apus mirror failover \(name)'."
+        } else {
+            return nil
+        }
+        return self.observation(
+            "turn", .critical, value: "a change of direction is not finished",
+            cause: "Its command still runs, or was interrupted. Topics may be read-only on both sides, or have no copy.",
+            remedy: remedy, minutes: 2)
     }
 
     private func progress(_ report: MirrorReport) -> Observation? {
@@ -103,9 +124,10 @@ package struct MirrorChecks {
         return self.observation(
             "late writes", .critical,
             value: "\(Self.listed(round.lateTopics)) written at the source after the promotion",
-            cause: "A producer still uses the source, and its records are not copied.",
+            cause: "The source has records beyond those that were copied, and a producer may still use it.",
             remedy:
-                "Move the producer, and copy its records yourself. 'apus mirror delete \(self.link.name)' ends the watch.",
+                "Move the producer. If the source is Apus, 'apus mirror failback \(self.link.name)' there sets the records "
+ + "aside; otherwise copy them yourself. 'apus mirror delete \(self.link.name)' ends the watch, and rules out a failback.",
             topics: round.lateTopics)
     }
 }

@@ -47,7 +47,7 @@ package struct MirrorLag: Equatable, Sendable {
 package struct MirrorStatus: Sendable {
     /// What a person is told about a link or a topic.
     package enum Condition: String, CaseIterable, Sendable {
-        case mirroring, paused, failed, promoting, promoted
+        case mirroring, paused, failed, promoting, promoted, turning
     }
 
     package struct Topic: Sendable {
@@ -103,7 +103,7 @@ package struct MirrorStatus: Sendable {
                 name: topic.name, id: topic.id, mirror: mirror, condition: Condition(mirror.state, link),
                 partitions: partitions)
         }
-        let urgent = [Condition.failed, .promoting].first(where: Set(self.topics.map(\.condition)).contains)
+        let urgent = [Condition.failed, .promoting, .turning].first(where: Set(self.topics.map(\.condition)).contains)
         self.condition = link.state == .ended ? .promoted : urgent ?? Condition(.mirroring, link)
         self.lag = MirrorLag(self.topics.filter { $0.mirror.state != .promoted }.flatMap(\.partitions))
         let ordered = reports.sorted { $0.key < $1.key }.map(\.value)
@@ -151,6 +151,8 @@ package struct MirrorStatus: Sendable {
 extension MirrorStatus.Condition {
     fileprivate init(_ state: MirrorTopic.State, _ link: MirrorLink) {
         switch state {
+        case .stopping, .stopped: self = .turning
+        case .mirroring where link.state == .turning: self = .turning
         case .mirroring: self = link.state == .paused ? .paused : .mirroring
         case .failed: self = .failed
         case .promoting: self = .promoting

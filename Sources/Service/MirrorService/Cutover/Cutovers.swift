@@ -65,9 +65,22 @@ package final class Cutovers: Sendable {
             if status.link.copiesSchemas { omissions.append(Omission(.schema, "all", reason)) }
         }
         omissions = Array(Set(omissions + topics.compactMap(\.schemaOmission)))
-        let others = mirrored.subtracting(topics.map(\.name))
-        return omissions.filter {
-            $0.kind != .config && ($0.kind != .topic || !others.contains($0.name) && !TopicPlan.isInternal($0.name))
+        for topic in topics {
+            if status.link.isReversing {
+                let reason = "a reversal is unfinished, so the source may be writable; run 'apus mirror failback' there"
+                omissions.append(Omission(.topic, topic.name, reason))
+            } else if topic.mirror.state == .stopped {
+                let reason =
+                    "its failback is unfinished, so its last records may be only in an aside topic, and groups may be "
+                    + "beyond its end; check their offsets before producers write"
+                omissions.append(Omission(.topic, topic.name, reason))
+            }
+        }
+        let chosen = Set(topics.map(\.name))
+        return omissions.filter { omission in
+            guard omission.kind == .topic else { return omission.kind != .config }
+            if mirrored.contains(omission.name) { return chosen.contains(omission.name) }
+            return omission.isFault || !TopicPlan.isInternal(omission.name)
         }.sorted()
     }
 
@@ -87,8 +100,18 @@ package final class Cutovers: Sendable {
     package func failOver(_ topics: [MirrorStatus.Topic], of link: MirrorLink, patterns: [String]?)
         async throws(MirrorRefusal)
     {
-        let moves = topics.map { MovedTopic($0.id, .failOver) }
-        _ = try await self.mirrors.release(moves, of: link, patterns: patterns)
+        if let topic = topics.first(where: { !$0.mirror.cuts.isEmpty }) {
+            throw MirrorRefusal(
+                .policyViolation,
+                "topic '\(topic.name)' is being cut; 'apus mirror failback \(link.name)' finishes that, even without the source")
+        }
+        try await self.mirrors.abortReopenedTransactions(in: topics, of: link)
+        let moves = topics.map { $0.promoted(by: .failOver) }
+        let refused = try await self.mirrors.release(moves, of: link, patterns: patterns)
+        for topic in topics {
+            guard let refusal = refused[topic.id], refusal.code != .unknownTopicID else { continue }
+            throw MirrorRefusal(refusal.code, "topic '\(topic.name)' has not failed over: \(refusal)")
+        }
     }
 }
 
@@ -113,11 +136,16 @@ extension Mirrors {
                     error.code, "the topics are writable, but the mirror goes on: \(error); repeat the command")
             }
         }
+        await self.awaitWritable(promoted, of: link)
+        return refused
+    }
+
+    /// Waits until no leader copies these topics any more.
+    func awaitWritable(_ promoted: Set<TopicID>, of link: MirrorLink) async {
         await self.wait {
             await !self.reports(of: link).values.contains {
                 $0.partitions.contains { promoted.contains($0.id.topicID) }
             }
         }
-        return refused
     }
 }

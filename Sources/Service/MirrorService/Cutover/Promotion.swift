@@ -51,11 +51,11 @@ package final class Promotion: Sendable {
     }
 
     private static let lookPause = Interval.milliseconds(500)
-    private static let renewal = Interval.milliseconds(LinkKeeping.promotionMillisecondsMax / 3)
+    static let renewal = Interval.milliseconds(LinkKeeping.promotionMillisecondsMax / 3)
     /// It gives up after this time without a request.
-    private static let attentionSpan = Interval.seconds(10)
+    static let attentionSpan = Interval.seconds(10)
     /// How long one request waits for the end.
-    private static let requestWait = Interval.seconds(2)
+    static let requestWait = Interval.seconds(2)
     private static let partitionsAtOnce = 4
 
     init(_ request: Request, of link: MirrorLink, mirrors: Mirrors) {
@@ -109,11 +109,7 @@ package final class Promotion: Sendable {
         var (verified, copied): ([String: Int64]?, [String: Int64]?)
         while true {
             let topics = Cutovers.topics(self.request.topics, in: await self.mirrors.status(of: self.link))
-            let failed = topics.compactMap { topic in
-                topic.mirror.reason.map {
-                    Difference(topic.name, nil, "it has failed: \($0)", cause: topic.mirror.cause)
-                }
-            }
+            let failed = topics.compactMap(\.failure)
             guard failed.isEmpty else { return failed }
             try await self.hold(topics)
             var differences = await self.look(at: topics, with: &check, clients)
@@ -184,9 +180,7 @@ package final class Promotion: Sendable {
         await self.mirrors.wait { created.allSatisfy { self.mirrors.image.topicIDs[$0] != nil } }
         let isChosen = LinkRound.matcher(self.request.topics ?? [".*"])
         return round.report.omissions.filter { $0.isFault && ($0.kind != .topic || isChosen($0.name)) }.map {
-            $0.kind == .topic
-                ? Difference($0.name, nil, "it is not copied: \($0.reason)")
-                : Difference(nil, nil, "\($0.kind.rawValue) '\($0.name)' is not copied: \($0.reason)")
+            Difference(fault: $0)
         }
     }
 
@@ -226,7 +220,7 @@ package final class Promotion: Sendable {
     }
 
     private func finish(_ topics: [MirrorStatus.Topic], ends: [String: Int64]) async throws -> [Difference] {
-        let moves = topics.map { MovedTopic($0.id, .promote(ends: ends[$0.name] ?? 0)) }
+        let moves = topics.map { $0.promoted(by: .promote(ends: ends[$0.name] ?? 0)) }
         let refused = try await self.mirrors.release(moves, of: self.link, patterns: self.request.topics)
         return topics.compactMap { topic in refused[topic.id].map { Difference(topic.name, nil, $0.description) } }
     }

@@ -8,7 +8,9 @@ import Networking
 
 extension LinkRound {
     /// The groups whose requests are in flight together.
-    private static let groupsAtOnce = 64
+    static let groupsAtOnce = 64
+
+    private var copiesQueues: Bool { self.link.copiesQueues || self.isReversal && self.promoted != nil }
 
     mutating func copyGroups(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
         var ends: [TopicPartition: Offset] = [:]
@@ -31,7 +33,7 @@ extension LinkRound {
         }
         guard !ends.isEmpty, !self.link.groups.isEmpty else { return }
         let copier = GroupCopier(
-            clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil)
+            clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil, isReversal: self.isReversal)
         let (groups, isWhole) = await self.listGroups(on: source.brokers.keys.sorted())
         var related: Set<String> = []
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
@@ -51,6 +53,7 @@ extension LinkRound {
         if self.kind != .dryRun, isWhole {
             let own = await self.findOwnGroups(besides: related, copier)
             self.report.omissions += own
+            if self.copiesQueues { try await self.copyGroupConfigs(of: groups.map(\.listed.id)) }
         }
     }
 
@@ -66,7 +69,7 @@ extension LinkRound {
                 omissions.append(Omission(.group, "those of our broker \(outcome.subject)", error.message))
             }
             let groups: [ListedGroup] = (outcome.value ?? []).filter { group in
-                guard group.type.lowercased() != "share", !InternalTopic.isProbeGroup(group.id) else { return false }
+                guard !group.isShareGroup, !InternalTopic.isProbeGroup(group.id) else { return false }
                 return isChosen(group.id) && !related.contains(group.id)
             }
             for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
@@ -93,8 +96,10 @@ extension LinkRound {
             for group in outcome.value ?? [] {
                 let id = group.listed.id
                 guard isChosen(id), !InternalTopic.isProbeGroup(id) else { continue }
-                if group.listed.type.lowercased() == "share" {
-                    let reason = "it is a share group; set its start with 'apus groups reset-offsets --share'"
+                if group.listed.isShareGroup, !self.copiesQueues {
+                    // The last round of the reversal copies it.
+                    guard !self.isReversal else { continue }
+                    let reason = "it is a share group; set its start with 'apus groups reset-offsets --share', or use --queues"
                     self.report.omissions.append(Omission(.group, id, reason))
                 } else {
                     groups.append(group)
@@ -127,6 +132,8 @@ private struct GroupCopier: Sendable {
     let states: Set<MirrorTopic.State>
     /// Whether the topics are about to be promoted, after which no offset is copied.
     let isLast: Bool
+    /// See `LinkRound.isReversal`.
+    let isReversal: Bool
 
     enum Outcome: Sendable {
         /// It has no offset for a mirrored partition.
@@ -148,6 +155,7 @@ private struct GroupCopier: Sendable {
             }
             guard kind != .dryRun else { return .equal }
             side = "this cluster"
+            if group.isShareGroup { return try await self.copyStarts(source, of: group, kind: kind) }
             var ours = try await self.ownPositions(of: group.id)
             var copy = GroupCopy(source: source, ours: ours, ends: self.ends)
             if !copy.rewinds.isEmpty {
@@ -176,7 +184,7 @@ private struct GroupCopier: Sendable {
             if let name = copy.clamped {
                 // At a promotion, the offset is beyond the source's end too.
                 return omitted(
-                    "its offset in \(name) is beyond what is copied yet", isFault: kind == .whole && !self.isLast)
+                    "its offset in \(name) is beyond what is copied yet", isFault: kind == .whole && !self.isLast && !self.isReversal)
             }
             for (name, theirs) in copy.rewinds.sorted(by: { $0.key < $1.key }) {
                 guard let offset = ours[name]?.offset, offset > theirs.offset else { continue }
@@ -193,6 +201,34 @@ private struct GroupCopier: Sendable {
         } catch {
             return omitted("\(side): \(error)", isFault: true)
         }
+    }
+
+    /// Gives a share group the source's start offsets.
+    private func copyStarts(_ source: [TopicPartition: GroupPosition], of group: ListedGroup, kind: LinkRound.Kind)
+        async throws(ClientError) -> Outcome
+    {
+        var ours: [TopicPartition: Offset] = [:]
+        if try await self.clients.ours.isShareGroup(group.id) {
+            ours = try await self.clients.ours.offsets(of: group.id, isShareGroup: true)
+        }
+        var starts: [TopicPartition: Offset] = [:]
+        var hasJobs = false
+        let image = self.mirrors.image
+        for (name, position) in source {
+            guard let end = self.ends[name], let mirror = image.mirrorTopic(named: name.topic),
+                self.states.contains(mirror.state)
+            else { continue }
+            if position.offset < end { hasJobs = true }
+            if ours[name] != min(position.offset, end) { starts[name] = min(position.offset, end) }
+        }
+        do throws(ClientError) {
+            if !starts.isEmpty { try await self.clients.ours.setOffsets(starts, of: group.id, isShareGroup: true) }
+        } catch {
+            guard error.code == .refused(.nonEmptyGroup) else { throw error }
+            return .omitted(Omission(.group, group.id, "it has members here, which keep their start offsets", isFault: kind == .whole))
+        }
+        guard hasJobs, self.isLast || kind == .parting else { return .equal }
+        return .omitted(Omission(.group, group.id, "jobs that it has finished beyond its start offsets are delivered again"))
     }
 
     /// Names an offset of a group for which the source shows none.
@@ -220,7 +256,7 @@ private struct GroupCopier: Sendable {
 
     private func hasMembers(_ group: SourceGroup) async throws(ClientError) -> Bool {
         // Before Kafka 2.6, the list of groups lacks their states.
-        guard group.listed.state.isEmpty else { return !["empty", "dead"].contains(group.listed.state.lowercased()) }
+        guard group.listed.state.isEmpty else { return group.listed.hasMembers }
         var request = DescribeGroupsRequest()
         request.groups = [group.listed.id]
         return try await self.clients.source.cluster.request(
@@ -229,9 +265,26 @@ private struct GroupCopier: Sendable {
         .groups.contains { !$0.members.isEmpty }
     }
 
+    /// The source's positions, but none before the start of our copy.
     private func positions(of group: SourceGroup) async throws(ClientError) -> [TopicPartition: GroupPosition] {
+        var positions = try await self.fetchPositions(of: group)
+        let image = self.mirrors.image
+        for (name, position) in positions where position.offset >= 0 {
+            let starts = image.mirrorTopic(named: name.topic)?.starts ?? []
+            let index = Int(name.partition.rawValue)
+            if starts.indices.contains(index), position.offset < starts[index] { positions[name] = GroupPosition(starts[index]) }
+        }
+        return positions
+    }
+
+    private func fetchPositions(of group: SourceGroup) async throws(ClientError) -> [TopicPartition: GroupPosition] {
+        if group.listed.isShareGroup {
+            return try await self.clients.source.shareOffsets(of: group.listed.id).mapValues { GroupPosition($0.start) }
+        }
         let cluster = self.clients.source.cluster
         var request = OffsetFetchRequest(group: group.listed.id)
+        // A transaction may have ended in its topics, and not yet in its group. A reversal has no quiet time that covers this.
+        if self.isReversal, self.isLast { request.requireStable = true }
         if group.version < 2 {
             // Before Kafka 0.10.2, the request must name the partitions.
             request.topics = Dictionary(grouping: self.ends.keys.sorted(), by: \.topic).sorted { $0.key < $1.key }.map {
@@ -264,13 +317,7 @@ private struct GroupCopier: Sendable {
         let commits = positions.filter { open.contains($0.key.topic) }
         let isMarked = MirrorFeature.marksCommits(in: image)
         guard !commits.isEmpty, isMarked || mark == .copied else { return true }
-        var request = OffsetCommitRequest(
-            group: group, commits.mapValues(\.offset), metadata: commits.mapValues(\.metadata))
-        for topic in request.topics.indices where isMarked {
-            for index in request.topics[topic].partitions.indices {
-                request.topics[topic].partitions[index].committedLeaderEpoch = mark
-            }
-        }
+        let request = OffsetCommitRequest.copying(commits, of: group, as: isMarked ? mark : .unknown)
         do {
             try await self.clients.ours.commit(request)
             return true
@@ -278,6 +325,19 @@ private struct GroupCopier: Sendable {
             guard error.code == .refused(.unknownMemberID) else { throw error }
             return false
         }
+    }
+}
+
+extension OffsetCommitRequest {
+    /// - Parameter mark: see `LeaderEpoch.copied`.
+    static func copying(_ positions: [TopicPartition: GroupPosition], of group: String, as mark: LeaderEpoch) -> OffsetCommitRequest {
+        var request = OffsetCommitRequest(group: group, positions.mapValues(\.offset), metadata: positions.mapValues(\.metadata))
+        for topic in request.topics.indices {
+            for index in request.topics[topic].partitions.indices {
+                request.topics[topic].partitions[index].committedLeaderEpoch = mark
+            }
+        }
+        return request
     }
 }
 

@@ -17,6 +17,7 @@ struct LinkRound {
         var configured = ""
         var omittedConfigs: [String: [Omission]] = [:]
         var schemas = SchemaCopy()
+        var lateWrites = LateWrites()
     }
 
     enum Kind {
@@ -37,6 +38,8 @@ struct LinkRound {
     var memory = Memory()
     /// The topics of a promotion. Only their offsets are copied then.
     var promoted: Set<String>?
+    /// Whether it prepares a reversal or, with `promoted`, is its last round.
+    var isReversal = false
     var report = RoundReport()
     /// In a dry run, the groups that have offsets for the new topics.
     var foundGroups: [String] = []
@@ -54,7 +57,7 @@ struct LinkRound {
     mutating func run() async {
         do {
             let source = try await self.clients.describeSource(nil, of: self.link)
-            await self.findLateWrites(source)
+            try await self.findLateWrites(source)
             guard self.link.state == .active else { return }
             let status = await self.mirrors.status(of: self.link)
             if self.kind != .parting { try await self.copyTopics(source, status) }
@@ -85,7 +88,7 @@ struct LinkRound {
 
     private mutating func copyTopics(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
         let image = self.mirrors.image
-        let plan = TopicPlan(self.link, source: source.sourceTopics, image: image, isChosen: self.isChosen)
+        let plan = TopicPlan(self.link, source: source.sourceTopics, image: image, isReserved: Self.matcher(self.link.reservedTopics), isChosen: self.isChosen)
         self.report.omissions += plan.omissions
         for topic in status.topics where self.kind == .whole && topic.mirror.state == .failed {
             let reason = "it has failed: \(topic.mirror.reason ?? "")"
@@ -110,7 +113,10 @@ struct LinkRound {
                 FollowedTopic(changing: $0, to: topic, configs: configs?[topic.name], image: image)
             }
         }
-        try await self.follow(self.newTopics.map { FollowedTopic($0, configs: configs?[$0.name]) } + changed)
+        let created = self.newTopics.map { FollowedTopic($0, configs: configs?[$0.name]) }
+        let started = try await self.starting(created, source)
+        try await self.follow(started + changed)
+        try await self.noteStarted()
         try await self.fail(self.memory.absences.failures(in: plan, now: self.mirrors.now), in: image)
     }
 
@@ -124,7 +130,7 @@ struct LinkRound {
             let reason = "it seems to be deleted at the source, but \(error)"
             return self.report.omissions += names.map { Omission(.topic, $0, reason, isFault: true) }
         }
-        let plans = views.map { TopicPlan(self.link, source: $0.sourceTopics, image: image) { _ in false } }
+        let plans = views.map { TopicPlan(self.link, source: $0.sourceTopics, image: image, isChosen: { _ in false }) }
         let certain = failures.filter { topic in
             plans.allSatisfy { $0.absent[topic.id] ?? $0.replaced[topic.id] != nil }
         }
@@ -132,7 +138,7 @@ struct LinkRound {
     }
 
     /// Whether the link's patterns select a topic.
-    private var isChosen: (String) -> Bool {
+    var isChosen: (String) -> Bool {
         let (isIncluded, isExcluded) = (Self.matcher(self.link.topics), Self.matcher(self.link.excludedTopics))
         return { isIncluded($0) && !isExcluded($0) }
     }
@@ -237,13 +243,21 @@ struct LinkRound {
         self.report.omissions.append(Omission(.schema, "all", reason))
     }
 
-    private mutating func findLateWrites(_ source: ClientMetadata) async {
+    private mutating func findLateWrites(_ source: ClientMetadata) async throws {
         let promoted = self.mirrors.image.mirrorTopics(of: self.link.name).filter { topic, mirror in
-            mirror.promotedEnds != nil && source.topics[topic.name].map { mirror.mayBeCopy(of: $0.id) } == true
+            mirror.state == .promoted && source.topics[topic.name].map { mirror.mayBeCopy(of: $0.id) } == true
         }
         let ends = await self.clients.source.offsets(.end, of: promoted.compactMap { source.topics[$0.topic.name] })
-        self.report.lateTopics = promoted.filter { PromotionCheck.sum(ends[$0.name] ?? []) > $1.promotedEnds ?? .max }
-            .map(\.topic.name)
+        self.memory.lateWrites.keep(Set(self.mirrors.image.mirrorTopics(of: self.link.name).map(\.topic.id)))
+        var late: [String] = []
+        for (topic, mirror) in promoted where self.memory.lateWrites.isLate(topic, mirror, ends: ends[topic.name] ?? []) {
+            late.append(topic.name)
+        }
+        guard !late.isEmpty else { return }
+        // After a turn, the source's topics grow because they copy ours.
+        let upstream = try await self.clients.source.upstreamTopics(waitSeconds: 0)
+        let turned = Set(upstream.filter { $0.condition != .promoted }.map(\.name))
+        self.report.lateTopics = late.filter { !turned.contains($0) }
     }
 
     // MARK: - ACLs

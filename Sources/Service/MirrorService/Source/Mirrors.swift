@@ -107,8 +107,9 @@ package struct Mirrors: Sendable {
         await self.wait {
             switch change {
             case .create(let link), .replace(_, let link): self.image.mirrorLink(named: link.name) == link
-            case .delete(let id): self.image.mirrorLink(id: id) == nil
-            case .follow, .move, .grant, .note: true
+            case .beginTurn(let link): self.image.mirrorLink(id: link.id) != nil
+            case .delete(let id), .release(let id): self.image.mirrorLink(id: id) == nil
+            case .follow, .move, .grant, .note, .stop, .adopt: true
             }
         }
     }
@@ -148,7 +149,7 @@ package struct Mirrors: Sendable {
         return Dictionary(uniqueKeysWithValues: zip(brokers, reports)).compactMapValues(\.self)
     }
 
-    private func call(
+    func call(
         _ kind: NodeCallKind, _ payload: ByteSlice, to node: NodeID, asController: Bool = false, timeout: Interval
     ) async -> Result<ByteSlice, NodeCallError> {
         await awaitCompletion(ifDropped: .failure(.stopping)) {

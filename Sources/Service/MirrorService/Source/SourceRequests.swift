@@ -50,6 +50,21 @@ extension DescribeConfigsResponse {
     }
 }
 
+extension ClientError {
+    /// Whether the same request may succeed later, without an operator.
+    var mayPass: Bool {
+        if case .refused(let code) = self.code { return code.isRetriable }
+        return self.code == .timedOut || self.code == .disconnected
+    }
+}
+
+extension ListedGroup {
+    var isShareGroup: Bool { self.type.lowercased() == "share" }
+
+    /// True also if the broker does not tell the state.
+    var hasMembers: Bool { !["empty", "dead"].contains(self.state.lowercased()) }
+}
+
 extension Admin {
     /// The first offsets or the high watermarks of topics, by index; nil for a partition whose leader does not tell it.
     func offsets(_ bound: ListOffsetsRequest.Bound, of topics: [TopicMetadata]) async -> [String: [Offset?]] {

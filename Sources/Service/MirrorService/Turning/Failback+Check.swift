@@ -1,0 +1,122 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import KafkaAdmin
+import KafkaClient
+import Mirroring
+
+/// The checks before a turn. They change nothing.
+extension Failback {
+    mutating func check(_ plan: FailbackPlan, _ lineage: Lineage, _ clients: LinkClients) async throws {
+        let image = self.mirrors.image
+        if let refusal = MirrorFeature.turnRefusal(in: image) { throw TurnHalt.refusal(refusal) }
+        let links = image.configuration(of: MirrorLink.resource)
+        guard links[plan.link.key] != nil || links.count < MirrorLink.countMax else {
+            throw TurnHalt.refusal("a cluster has at most \(MirrorLink.countMax) mirrors; delete one")
+        }
+        let source = try await clients.describeSource(nil, of: plan.link)
+        let names = try Self.copies(of: plan.pairs, in: source).map(\.name)
+        if let name = try await clients.source.unreadable(among: names).first {
+            throw TurnHalt.refusal("the user of \(self.file) lacks Read on it on the other side", topic: name)
+        }
+        // It fails without the right to describe configs.
+        _ = try await clients.source.setting("cleanup.policy", of: names)
+        try await self.checkRound(plan, source, clients)
+        _ = try await self.adoptedACLs(plan, clients)
+        try await self.checkStarts(of: plan.pairs.filter { $0.mirror == nil }, lineage, plan.link, clients)
+        guard self.turn.peer == nil else {
+            return self.turn.note(topics: names.map { TurnedTopic(name: $0, action: .resume) })
+        }
+
+        let topics = try await self.compare(plan, clients)
+        self.turn.note(topics: topics.map(\.verdict))
+        var groups = GroupTurn(link: plan.link, clients: clients, isPlanned: false)
+        groups.shortened = Set(topics.filter { $0.verdict.action != .resume }.map(\.name))
+        try await groups.requireNoReaders()
+        for topic in topics where topic.logs.contains(where: \.hasTail) && self.asideTopic(of: topic.name, plan.link) == nil {
+            let name = AsideTopic.name(of: topic.name, link: plan.link.id)
+            try await clients.ours.createTopic(TopicDraft(name, partitionCount: Int32(topic.logs.count)), validateOnly: true)
+        }
+    }
+
+    /// The other side's topics, in the order of `pairs`.
+    static func copies(of pairs: [FailbackPlan.Pair], in source: ClientMetadata) throws -> [TopicMetadata] {
+        try pairs.map { pair -> TopicMetadata in
+            guard let copy = source.topics[pair.topic.name], copy.id == pair.copy.id else {
+                throw TurnHalt.refusal(
+                    "the other side does not show it; there, give the mirror's user Read, Describe and DescribeConfigs on it",
+                    topic: pair.topic.name)
+            }
+            return copy
+        }
+    }
+
+    /// A mirror follows the start of its source, which would delete the records that a late start has left out.
+    func checkStarts(of pairs: [FailbackPlan.Pair], _ lineage: Lineage, _ link: MirrorLink, _ clients: LinkClients)
+        async throws
+    {
+        guard lineage.link.start != .beginning, !self.turn.request.discardsEarlier else { return }
+        let names = pairs.map(\.topic.name)
+        let copies = try Self.copies(of: pairs, in: try await clients.describeSource(names, of: link))
+        let source = try await clients.source.bounds(of: copies)
+        let ours = try await clients.ours.bounds(of: try await clients.ours.topics(names))
+        let earlier = ours.sorted { $0.key < $1.key }.compactMap { name, own -> Difference? in
+            guard let start = source[name]?.lowerBound, !own.isEmpty, own.lowerBound < start else { return nil }
+            let reason =
+                "the other side lacks the records before offset \(start), so a mirror would delete them; save what "
+                + "you need, and add --discard-earlier"
+            return Difference(name.topic, name.partition, reason)
+        }
+        try TurnHalt.require(none: earlier, isRefusal: true)
+    }
+
+    /// Our ACLs that the link takes over. Those that only we have are listed in the progress.
+    func adoptedACLs(_ plan: FailbackPlan, _ clients: LinkClients) async throws -> [AccessControlEntry] {
+        guard plan.link.copiesACLs else { return [] }
+        let source: [AccessControlEntry]
+        do throws(ClientError) {
+            source = try await clients.source.accessControlEntries()
+        } catch {
+            guard error.code == .refused(.securityDisabled) else { throw error }
+            return []
+        }
+        let image = self.mirrors.image
+        let others = image.mirrorLinks.filter { $0.name != plan.link.name && $0.state != .ended }
+        let ours = image.accessControl.entries.filter { id, _ in !others.contains { $0.owns(id) } }.map(\.value)
+        let adoption = AccessCopy(
+            adopting: ours, source: source, of: plan.link, turned: plan.pairs.map(\.topic.name),
+            among: image.topicIDs.sortedKeys(), isGroup: LinkRound.matcher(plan.link.groups))
+        self.turn.note(omissions: adoption.omissions)
+        return adoption.entries
+    }
+
+    /// Finds missing rights and conflicts of schemas, and lists the topics that do not turn.
+    private func checkRound(_ plan: FailbackPlan, _ source: ClientMetadata, _ clients: LinkClients) async throws {
+        var link = plan.link
+        link.state = .active
+        var round = LinkRound(.dryRun, of: link, self.mirrors, clients)
+        await round.run()
+        if let problem = round.report.problem { throw problem }
+        let image = self.mirrors.image
+        var topics = round.newTopics.map { TurnedTopic(name: $0.name, action: .create) }
+        let following = image.mirrorTopics(of: link.name).filter(\.mirror.isFollowing).map(\.topic.name)
+        let turned = Set(plan.pairs.map(\.topic.name) + following)
+        let isChosen = round.isChosen
+        let isReserved = LinkRound.matcher(link.reservedTopics)
+        for name in image.topicIDs.sortedKeys() where isChosen(name) && !turned.contains(name) {
+            guard !TopicPlan.isInternal(name) || isReserved(name) && !InternalTopic.isInternal(name) else { continue }
+            if source.topics[name] == nil {
+                topics.append(TurnedTopic(name: name, action: .keep, reason: "only the old source has it, and it stays writable"))
+            } else {
+                let reason = "both sides have unrelated topics of this name, which stay writable; delete one, or exclude it"
+                topics.append(TurnedTopic(name: name, action: .conflict, reason: reason))
+            }
+        }
+        // The round takes the turned topics for our own, so what it says about them and their ACLs does not hold.
+        let omissions = round.report.omissions.filter {
+            $0.kind == .topic ? image.topicIDs[$0.name] == nil : $0.kind != .acl || $0.isFault
+        }
+        self.turn.note(topics: topics, omissions: omissions.filter { !$0.isFault && $0.mattersInTurn })
+        try TurnHalt.require(none: omissions.filter(\.isFault).map { Difference(fault: $0) }, isRefusal: true)
+    }
+}

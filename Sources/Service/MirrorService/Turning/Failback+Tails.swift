@@ -1,0 +1,175 @@
+import ApusCore
+import ClusterMetadata
+import KafkaAdmin
+import KafkaClient
+import Mirroring
+import Networking
+
+extension Failback {
+    /// It holds as long as our log has this end and leader epoch.
+    struct KnownDivergence {
+        let offset: Offset
+        let ownEnd: Offset
+        /// Nil after a cut, when nothing can be appended.
+        let leaderEpoch: LeaderEpoch?
+    }
+
+    /// Each holds a fetch of both sides in memory.
+    private static let searchesAtOnce = 8
+
+    /// Sets the tails aside, and then cuts their logs or creates their topics again. Returns false if no topic needs that.
+    ///
+    /// No record is removed before its copy is flushed, so a crash or a power loss at any point loses none.
+    mutating func removeTails(_ plan: FailbackPlan, _ lineage: Lineage, since image: MetadataImage, _ clients: LinkClients)
+        async throws -> Bool
+    {
+        var topics = try await self.compare(plan, clients)
+        let reported = self.shortened
+        self.turn.note(topics: topics.filter { !reported.contains($0.name) }.map(\.verdict))
+        let changed = topics.indices.filter { topics[$0].verdict.action != .resume }
+        guard !changed.isEmpty else { return false }
+        self.turn.reach(.saving)
+        for index in changed { topics[index] = try await self.saveTails(of: topics[index], plan.link, clients) }
+
+        // Saving can take long, and the other side may have deleted a topic meanwhile.
+        let current = try await clients.lineage(of: plan.link.name)
+        guard current == lineage, self.turn.isWanted else { throw TurnHalt.delay("the other side has changed its mirror") }
+        self.turn.reach(.cutting)
+        for index in changed {
+            let id = plan.pairs[index].topic.id
+            var verdict = topics[index].verdict
+            verdict.asideTopic = self.asideTopic(of: verdict.name, plan.link)
+            let isFirst = self.shortened.insert(verdict.name).inserted
+            if isFirst || verdict.action == .recopy { self.turn.note(topics: [verdict]) }
+            let tails = topics[index].logs.filter(\.hasTail).prefix(MirrorTopic.offsetsMax)
+            var move = MirrorMove.cut(tails.map { LogCut(partition: $0.partition, offset: $0.divergence) })
+            if verdict.action == .recopy {
+                move = .recopy(partitionCount: Int32(verdict.partitions.count))
+                let reason = "it is copied anew, so only the groups that the mirror copies get offsets in it again"
+                self.turn.note(omissions: [Omission(.topic, verdict.name, reason)])
+            }
+            try await self.turn.move([MovedTopic(id, move)], of: plan.link, since: image)
+            for log in tails {
+                self.divergences[TopicIDPartition(topicID: id, partition: log.partition)] = KnownDivergence(
+                    offset: log.divergence, ownEnd: log.divergence, leaderEpoch: nil)
+            }
+        }
+        return true
+    }
+
+    /// Compares the logs of all pairs, and returns them in the same order.
+    mutating func compare(_ plan: FailbackPlan, _ clients: LinkClients) async throws -> [ComparedTopic] {
+        let names = plan.pairs.map(\.topic.name)
+        let copies = try Self.copies(of: plan.pairs, in: try await clients.describeSource(names, of: plan.link))
+        let source = try await clients.source.bounds(of: copies)
+        // Replicas report their logs only once the link exists.
+        let ours = try await clients.ours.bounds(of: try await clients.ours.topics(plan.logs.isEmpty ? names : []))
+        let ownPolicies = try await clients.ours.setting("cleanup.policy", of: names)
+        let policies = try await clients.source.setting("cleanup.policy", of: names)
+        let retentions = try await clients.source.setting("delete.retention.ms", of: names)
+        var topics: [ComparedTopic] = []
+        for pair in plan.pairs {
+            let name = pair.topic.name
+            var topic = ComparedTopic(name: name)
+            let isCompactedHere = ownPolicies[name]?.contains("compact") == true
+            topic.isCompacted = isCompactedHere
+            if policies[name]?.contains("compact") == true {
+                let kept: Int64 = retentions[name].flatMap { Int64($0) } ?? 0
+                topic.isCompacted = true
+                topic.mayLackTombstones = self.mirrors.time - pair.copy.safeSince >= kept
+            }
+            let isInStore = CloudConfigKey.needsObjectStore(self.mirrors.image.configuration(of: .topic(name)))
+            for index in pair.topic.partitionIndexes {
+                let partition = TopicPartition(topic: name, partition: index)
+                guard let other = source[partition] else {
+                    let count = pair.topic.partitions.count
+                    throw TurnHalt.refusal("it has \(count) partitions here; add the missing ones on the other side", topic: name)
+                }
+                var own = ours[partition]
+                if let log = plan.leader(of: index, in: pair.topic), log.startOffset >= 0, log.startOffset <= log.endOffset {
+                    own = log.startOffset..<log.endOffset
+                }
+                guard let own else { throw TurnHalt.delay("a leader does not tell its offsets", topic: name) }
+                var log = ComparedTopic.Log(index, ours: own, source: other)
+                let floor = plan.cutFloor(of: index, in: pair.topic, isCompacted: isCompactedHere)
+                log.cutFloor = isInStore ? own.upperBound : max(own.lowerBound, floor)
+                topic.logs.append(log)
+            }
+            topics.append(try await self.findDivergences(in: topic, of: pair, plan, clients))
+        }
+        return topics
+    }
+
+    private mutating func findDivergences(
+        in given: ComparedTopic, of pair: FailbackPlan.Pair, _ plan: FailbackPlan, _ clients: LinkClients
+    ) async throws -> ComparedTopic {
+        var topic = given
+        var unknown: [Int] = []
+        for (index, log) in given.logs.enumerated() {
+            let end = log.ours.upperBound
+            let epoch = pair.topic[log.partition]?.leaderEpoch
+            if let known = self.divergences[TopicIDPartition(topicID: pair.topic.id, partition: log.partition)],
+                known.ownEnd == end, known.leaderEpoch == nil || known.leaderEpoch == epoch,
+                known.offset <= log.source.upperBound
+            {
+                topic.logs[index].divergence = known.offset
+            } else if plan.leader(of: log.partition, in: pair.topic)?.openProducers.isEmpty == false {
+                // Only a cut opens a transaction in a stopped log.
+                topic.logs[index].divergence = end
+            } else {
+                unknown.append(index)
+            }
+        }
+        let reader = TailReader(turn: self.turn, link: plan.link, clients: clients, topic: given)
+        let hints = pair.copy.sharedEnds
+        for start in stride(from: 0, to: unknown.count, by: Self.searchesAtOnce) {
+            let part = unknown[start...].prefix(Self.searchesAtOnce)
+            let results = await part.concurrentMap { index in
+                await reader.divergence(of: given.logs[index], hint: index < hints.count ? hints[index] : Offset.unknown)
+            }
+            for (index, result) in zip(part, results) {
+                let log = given.logs[index]
+                let offset = try result.get()
+                topic.logs[index].divergence = offset
+                self.divergences[TopicIDPartition(topicID: pair.topic.id, partition: log.partition)] = KnownDivergence(
+                    offset: offset, ownEnd: log.ours.upperBound, leaderEpoch: pair.topic[log.partition]?.leaderEpoch)
+            }
+        }
+        return topic
+    }
+
+    /// Returns the topic with the transactions that its cuts revoke.
+    private func saveTails(of given: ComparedTopic, _ link: MirrorLink, _ clients: LinkClients) async throws -> ComparedTopic {
+        var topic = given
+        let reader = TailReader(turn: self.turn, link: link, clients: clients, topic: given)
+        let aside = SetAside(link: link, mirrors: self.mirrors, clients: clients)
+        for (index, log) in given.logs.enumerated() where log.hasTail && !log.ours.isEmpty {
+            let revoked = try await reader.revokedTransactions(in: log)
+            let first = revoked.values.min()
+            topic.logs[index].firstRevoked = first
+            try await aside.save(
+                TopicPartition(topic: given.name, partition: log.partition),
+                from: max(first ?? log.divergence, log.ours.lowerBound),
+                divergence: max(log.divergence, log.ours.lowerBound), end: log.ours.upperBound, aborted: revoked)
+        }
+        return topic
+    }
+}
+
+extension Admin {
+    /// The offsets of all partitions of these topics, up to their high watermarks.
+    func bounds(of topics: [TopicMetadata]) async throws -> [TopicPartition: Range<Offset>] {
+        let starts = await self.offsets(.start, of: topics)
+        let ends = await self.offsets(.end, of: topics)
+        var bounds: [TopicPartition: Range<Offset>] = [:]
+        for name in topics.map(\.name) {
+            for (index, pair) in zip(starts[name] ?? [], ends[name] ?? []).enumerated() {
+                guard let start = pair.0, let end = pair.1, start >= 0, start <= end else {
+                    throw TurnHalt.delay("a leader of partition \(index) does not tell its offsets", topic: name)
+                }
+                bounds[TopicPartition(topic: name, partition: PartitionIndex(Int32(index)))] = start..<end
+            }
+        }
+        return bounds
+    }
+}
