@@ -19,8 +19,8 @@ package struct AccessCopy: Equatable, Sendable {
         let promoted = all.filter { $0.mirror.state == .promoted }.map(\.topic.name)
         let mirrored = Set(all.map(\.topic.name) + new).subtracting(promoted)
         let own = image.topicIDs.sortedKeys().filter {
-!mirrored.contains($0) && (!TopicPlan.isInternal($0) || image.mirrorTopic(named: $0) != nil)
-}
+            !mirrored.contains($0) && (!TopicPlan.isInternal($0) || image.mirrorTopic(named: $0) != nil)
+        }
         let following = mirrored.sorted()
         // Clients may depend on what is copied. It goes only with the source's, and never from a promoted topic.
         let present = Set(source)
@@ -67,7 +67,7 @@ package struct AccessCopy: Equatable, Sendable {
         let present = Set(source)
         let mirrored = Set(turned)
         let own = all.filter { !mirrored.contains($0) && !TopicPlan.isInternal($0) }
-        for entry in ours.sorted() {
+        for entry in ours.sorted() where !entry.resourceName.hasPrefix(AsideTopic.prefix) {
             let isOne = entry.patternType == .literal && entry.resourceName != AccessControlEntry.wildcard
             var isSelected = entry.resourceType == .transactionalID
             if entry.resourceType == .group { isSelected = isOne ? isGroup(entry.resourceName) : !link.groups.isEmpty }

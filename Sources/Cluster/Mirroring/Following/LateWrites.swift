@@ -26,5 +26,7 @@ package struct LateWrites: Sendable {
     }
 
     /// Forgets all other topics.
-    package mutating func keep(_ topics: Set<TopicID>) { self.firstEnds = self.firstEnds.filter { topics.contains($0.key) } }
+    package mutating func keep(_ topics: Set<TopicID>) {
+        self.firstEnds = self.firstEnds.filter { topics.contains($0.key) }
+    }
 }

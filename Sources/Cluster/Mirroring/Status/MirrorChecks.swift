@@ -78,7 +78,8 @@ package struct MirrorChecks {
         }
         return self.observation(
             "turn", .critical, value: "a change of direction is not finished",
-            cause: "Its command still runs, or was interrupted. Topics may be read-only on both sides, or have no copy.",
+            cause:
+                "Its command still runs, or was interrupted. Topics may be read-only on both sides, or have no copy.",
             remedy: remedy, minutes: 2)
     }
 
@@ -127,7 +128,7 @@ package struct MirrorChecks {
             cause: "The source has records beyond those that were copied, and a producer may still use it.",
             remedy:
                 "Move the producer. If the source is Apus, 'apus mirror failback \(self.link.name)' there sets the records "
- + "aside; otherwise copy them yourself. 'apus mirror delete \(self.link.name)' ends the watch, and rules out a failback.",
+                + "aside; otherwise copy them yourself. 'apus mirror delete \(self.link.name)' ends the watch, and rules out a failback.",
             topics: round.lateTopics)
     }
 }

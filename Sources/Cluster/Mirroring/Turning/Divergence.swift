@@ -55,7 +55,8 @@ package struct Divergence: Sendable {
     }
 
     /// - Parameter bytes: empty only if the rest of the log has no records.
-    package mutating func receive(_ bytes: ByteSlice, from side: Side, scratch: CompressionScratch) throws(RecordError) {
+    package mutating func receive(_ bytes: ByteSlice, from side: Side, scratch: CompressionScratch) throws(RecordError)
+    {
         switch side {
         case .ours: try self.ours.add(bytes, scratch: scratch)
         case .source: try self.source.add(bytes, scratch: scratch)

@@ -44,7 +44,7 @@ package struct FailbackPlan: Sendable {
         let bySource = Dictionary(lineage.topics.map { ($0.sourceID, $0) }) { $1 }
         for (topic, mirror) in topics {
             if isStored, let mirror, mirror.link == link.name {
-                guard mirror.state == .stopping || mirror.state == .stopped else { continue }
+                guard mirror.isTurning else { continue }
                 guard let copy = byID[mirror.sourceID] else {
                     throw .refusal(
                         "the other side has deleted it; delete it here, or keep it with 'apus mirror failover --topics'",
@@ -92,7 +92,8 @@ package struct FailbackPlan: Sendable {
             let late = Set(state.isr).subtracting(done.map(\.broker)).union(state.eligibleLeaders)
             guard let broker = late.min() else { continue }
             throw .delay(
-                "broker \(broker) must cut partition \(cut.partition) and be in sync; start it if it is down", topic: topic.name)
+                "broker \(broker) must cut partition \(cut.partition) and be in sync; start it if it is down",
+                topic: topic.name)
         }
         return MovedTopic(topic.id, .endCut(cuts))
     }
@@ -151,9 +152,13 @@ package struct FailbackPlan: Sendable {
         guard let leader = self.leader(of: index, in: pair.topic) else {
             return "its leader does not answer"
         }
-        guard leader.isStopped else { return "its leader still takes writes" }
+        // A follower that is not stopped may still compact its log.
+        if let log = self.replicas(of: index, in: pair.topic).first(where: { !$0.isStopped }) {
+            return "broker \(log.broker) has not stopped it yet; check its in-sync replicas"
+        }
         guard leader.highWatermark == leader.endOffset else {
-            return "its records from offset \(leader.highWatermark) on are not committed yet; check its in-sync replicas"
+            return
+                "its records from offset \(leader.highWatermark) on are not committed yet; check its in-sync replicas"
         }
         if pair.mirror?.state == .stopping, let producer = leader.openProducers.min() {
             return "producer \(producer) has an open transaction, which must end or time out"

@@ -29,9 +29,6 @@ package struct Lineage: Equatable, Sendable {
         }
     }
 
-    /// Each costs a hash when producers are compared.
-    private static let formerIDsMax = 16
-
     package init(clusterID: String, link: MirrorLink, topics: [Topic]) {
         self.clusterID = clusterID
         self.link = link
@@ -41,10 +38,12 @@ package struct Lineage: Equatable, Sendable {
     /// The link in the other direction: `own` if that is one already, or else a new one.
     ///
     /// - Parameter own: the link of the same name in the reader's cluster, whose id is `clusterID`.
-    package func turnedLink(own: MirrorLink?, id: Int64, file: String, clusterID: String) throws(TurnHalt) -> MirrorLink {
+    package func turnedLink(own: MirrorLink?, id: Int64, file: String, clusterID: String) throws(TurnHalt) -> MirrorLink
+    {
         let name = self.link.name
         guard self.link.sourceClusterID == clusterID, self.clusterID != clusterID else {
-            throw .refusal("mirror '\(name)' at \(file) has not copied this cluster; name the file of the cluster that has")
+            throw .refusal(
+                "mirror '\(name)' at \(file) has not copied this cluster; name the file of the cluster that has")
         }
         if let own, own.state != .ended, own.formerIDs.first == self.link.id { return own }
         if let own, own.state != .ended || own.sourceClusterID != self.clusterID {
@@ -66,7 +65,7 @@ package struct Lineage: Equatable, Sendable {
         var former = [self.link.id]
         if let own { former.append(own.id) }
         former += self.link.formerIDs.filter { $0 != own?.id }
-        link.formerIDs = Array(former.prefix(Self.formerIDsMax))
+        link.formerIDs = Array(former.prefix(MirrorLink.formerIDsMax))
         return link
     }
 }

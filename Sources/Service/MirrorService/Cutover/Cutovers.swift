@@ -103,7 +103,8 @@ package final class Cutovers: Sendable {
         if let topic = topics.first(where: { !$0.mirror.cuts.isEmpty }) {
             throw MirrorRefusal(
                 .policyViolation,
-                "topic '\(topic.name)' is being cut; 'apus mirror failback \(link.name)' finishes that, even without the source")
+                "topic '\(topic.name)' is being cut; 'apus mirror failback \(link.name)' finishes that, even without the source"
+            )
         }
         try await self.mirrors.abortReopenedTransactions(in: topics, of: link)
         let moves = topics.map { $0.promoted(by: .failOver) }

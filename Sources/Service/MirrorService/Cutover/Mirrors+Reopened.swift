@@ -54,7 +54,9 @@ extension Mirrors {
             guard let topic = self.image.topic(id: log.id.topicID) else { continue }
             let name = TopicPartition(topic: topic.name, partition: log.id.partition)
             for producer in try await admin.producers(of: name) where log.openProducers.contains(producer.id) {
-                guard producer.id < .firstMirrored, !unsealed.contains(topic.id) || !live.contains(producer.id) else { continue }
+                guard producer.id < .firstMirrored, !unsealed.contains(topic.id) || !live.contains(producer.id) else {
+                    continue
+                }
                 try await admin.abortTransaction(of: producer, in: name)
                 count += 1
             }

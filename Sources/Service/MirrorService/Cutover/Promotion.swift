@@ -194,7 +194,8 @@ package final class Promotion: Sendable {
             return LogComparison(
                 link: self.link, clients: lanes[index % lanes.count],
                 partition: TopicPartition(topic: topic, partition: ours.id.partition), endOffset: ours.highWatermark,
-                isCompacted: policies[topic]?.contains("compact") == true
+                isCompacted: policies[topic]?.contains("compact") == true,
+                firstOffset: self.mirrors.image.mirrorTopic(named: topic)?.firstOffset(of: ours.id.partition) ?? 0
             ) { self.isWanted }
         }
         self.update { ($0.step, $0.verifiedCount, $0.partitionCount) = (.verifying, 0, comparisons.count) }

@@ -42,7 +42,8 @@ extension LinkRound {
         let image = self.mirrors.image
         let ours = image.configuration(of: ConfigResource(kind: .group, name: group))
         if let name = ours.keys.filter({ source[$0] == nil }).min() {
-            self.report.omissions.append(Omission(.group, group, "it has the config \(name) here, and the source shows none"))
+            self.report.omissions.append(
+                Omission(.group, group, "it has the config \(name) here, and the source shows none"))
         }
         let changes = source.filter { ours[$0.key] != $0.value.trimmed }.sorted { $0.key < $1.key }
             .map { SettingChange(.set, $0.key, $0.value) }

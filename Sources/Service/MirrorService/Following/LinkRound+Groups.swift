@@ -33,7 +33,8 @@ extension LinkRound {
         }
         guard !ends.isEmpty, !self.link.groups.isEmpty else { return }
         let copier = GroupCopier(
-            clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil, isReversal: self.isReversal)
+            clients: self.clients, mirrors: self.mirrors, ends: ends, states: states, isLast: self.promoted != nil,
+            isReversal: self.isReversal)
         let (groups, isWhole) = await self.listGroups(on: source.brokers.keys.sorted())
         var related: Set<String> = []
         for start in stride(from: 0, to: groups.count, by: Self.groupsAtOnce) {
@@ -99,7 +100,8 @@ extension LinkRound {
                 if group.listed.isShareGroup, !self.copiesQueues {
                     // The last round of the reversal copies it.
                     guard !self.isReversal else { continue }
-                    let reason = "it is a share group; set its start with 'apus groups reset-offsets --share', or use --queues"
+                    let reason =
+                        "it is a share group; set its start with 'apus groups reset-offsets --share', or use --queues"
                     self.report.omissions.append(Omission(.group, id, reason))
                 } else {
                     groups.append(group)
@@ -184,7 +186,8 @@ private struct GroupCopier: Sendable {
             if let name = copy.clamped {
                 // At a promotion, the offset is beyond the source's end too.
                 return omitted(
-                    "its offset in \(name) is beyond what is copied yet", isFault: kind == .whole && !self.isLast && !self.isReversal)
+                    "its offset in \(name) is beyond what is copied yet",
+                    isFault: kind == .whole && !self.isLast && !self.isReversal)
             }
             for (name, theirs) in copy.rewinds.sorted(by: { $0.key < $1.key }) {
                 guard let offset = ours[name]?.offset, offset > theirs.offset else { continue }
@@ -225,10 +228,13 @@ private struct GroupCopier: Sendable {
             if !starts.isEmpty { try await self.clients.ours.setOffsets(starts, of: group.id, isShareGroup: true) }
         } catch {
             guard error.code == .refused(.nonEmptyGroup) else { throw error }
-            return .omitted(Omission(.group, group.id, "it has members here, which keep their start offsets", isFault: kind == .whole))
+            return .omitted(
+                Omission(
+                    .group, group.id, "it has members here, which keep their start offsets", isFault: kind == .whole))
         }
         guard hasJobs, self.isLast || kind == .parting else { return .equal }
-        return .omitted(Omission(.group, group.id, "jobs that it has finished beyond its start offsets are delivered again"))
+        return .omitted(
+            Omission(.group, group.id, "jobs that it has finished beyond its start offsets are delivered again"))
     }
 
     /// Names an offset of a group for which the source shows none.
@@ -270,9 +276,8 @@ private struct GroupCopier: Sendable {
         var positions = try await self.fetchPositions(of: group)
         let image = self.mirrors.image
         for (name, position) in positions where position.offset >= 0 {
-            let starts = image.mirrorTopic(named: name.topic)?.starts ?? []
-            let index = Int(name.partition.rawValue)
-            if starts.indices.contains(index), position.offset < starts[index] { positions[name] = GroupPosition(starts[index]) }
+            let first: Offset = image.mirrorTopic(named: name.topic)?.firstOffset(of: name.partition) ?? 0
+            if position.offset < first { positions[name] = GroupPosition(first) }
         }
         return positions
     }
@@ -330,8 +335,11 @@ private struct GroupCopier: Sendable {
 
 extension OffsetCommitRequest {
     /// - Parameter mark: see `LeaderEpoch.copied`.
-    static func copying(_ positions: [TopicPartition: GroupPosition], of group: String, as mark: LeaderEpoch) -> OffsetCommitRequest {
-        var request = OffsetCommitRequest(group: group, positions.mapValues(\.offset), metadata: positions.mapValues(\.metadata))
+    static func copying(_ positions: [TopicPartition: GroupPosition], of group: String, as mark: LeaderEpoch)
+        -> OffsetCommitRequest
+    {
+        var request = OffsetCommitRequest(
+            group: group, positions.mapValues(\.offset), metadata: positions.mapValues(\.metadata))
         for topic in request.topics.indices {
             for index in request.topics[topic].partitions.indices {
                 request.topics[topic].partitions[index].committedLeaderEpoch = mark

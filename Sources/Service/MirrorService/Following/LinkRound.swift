@@ -40,6 +40,8 @@ struct LinkRound {
     var promoted: Set<String>?
     /// Whether it prepares a reversal or, with `promoted`, is its last round.
     var isReversal = false
+    /// Whether a new topic waits for the source to tell its start.
+    var awaitsStart = false
     var report = RoundReport()
     /// In a dry run, the groups that have offsets for the new topics.
     var foundGroups: [String] = []
@@ -88,7 +90,9 @@ struct LinkRound {
 
     private mutating func copyTopics(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
         let image = self.mirrors.image
-        let plan = TopicPlan(self.link, source: source.sourceTopics, image: image, isReserved: Self.matcher(self.link.reservedTopics), isChosen: self.isChosen)
+        let plan = TopicPlan(
+            self.link, source: source.sourceTopics, image: image, isReserved: Self.matcher(self.link.reservedTopics),
+            isChosen: self.isChosen)
         self.report.omissions += plan.omissions
         for topic in status.topics where self.kind == .whole && topic.mirror.state == .failed {
             let reason = "it has failed: \(topic.mirror.reason ?? "")"
@@ -104,7 +108,10 @@ struct LinkRound {
         self.memory.omittedConfigs = self.memory.omittedConfigs.filter { kept.contains($0.key) }
         self.report.omissions += self.memory.omittedConfigs.values.joined()
         // A topic that was created without its configs would lose records at its promotion.
-        self.newTopics = new.filter { configs == nil || configs?[$0.name] != nil }
+        let configured = new.filter { configs == nil || configs?[$0.name] != nil }
+        let started = try await self.starting(configured.map { FollowedTopic($0, configs: configs?[$0.name]) }, source)
+        let startedNames = Set(started.map(\.name))
+        self.newTopics = configured.filter { startedNames.contains($0.name) }
         guard self.kind != .dryRun else { return }
 
         let ours = Dictionary(status.topics.map { ($0.name, $0) }) { $1 }
@@ -113,8 +120,6 @@ struct LinkRound {
                 FollowedTopic(changing: $0, to: topic, configs: configs?[topic.name], image: image)
             }
         }
-        let created = self.newTopics.map { FollowedTopic($0, configs: configs?[$0.name]) }
-        let started = try await self.starting(created, source)
         try await self.follow(started + changed)
         try await self.noteStarted()
         try await self.fail(self.memory.absences.failures(in: plan, now: self.mirrors.now), in: image)
@@ -250,7 +255,8 @@ struct LinkRound {
         let ends = await self.clients.source.offsets(.end, of: promoted.compactMap { source.topics[$0.topic.name] })
         self.memory.lateWrites.keep(Set(self.mirrors.image.mirrorTopics(of: self.link.name).map(\.topic.id)))
         var late: [String] = []
-        for (topic, mirror) in promoted where self.memory.lateWrites.isLate(topic, mirror, ends: ends[topic.name] ?? []) {
+        for (topic, mirror) in promoted where self.memory.lateWrites.isLate(topic, mirror, ends: ends[topic.name] ?? [])
+        {
             late.append(topic.name)
         }
         guard !late.isEmpty else { return }

@@ -103,11 +103,18 @@ package struct Mirrors: Sendable {
 
     /// Creates, replaces or deletes a link, and waits until this broker knows that.
     package func commit(_ change: MirrorChange) async throws(MirrorRefusal) {
+        // A controller of 0.3.0 would drop the fields that it does not know.
+        var extends = false
+        if case .create(let link) = change { extends = link.isExtended }
+        if case .replace(let old, let new) = change { extends = new.isExtended && !old.isExtended }
+        if extends, let refusal = MirrorFeature.turnRefusal(in: self.image) {
+            throw MirrorRefusal(.unsupportedVersion, refusal)
+        }
         if case let refusal?? = try await self.send(change).first { throw refusal }
         await self.wait {
             switch change {
-            case .create(let link), .replace(_, let link): self.image.mirrorLink(named: link.name) == link
-            case .beginTurn(let link): self.image.mirrorLink(id: link.id) != nil
+            case .replace(_, let link): self.image.mirrorLink(named: link.name) == link
+            case .create(let link), .beginTurn(let link): self.image.mirrorLink(id: link.id) != nil
             case .delete(let id), .release(let id): self.image.mirrorLink(id: id) == nil
             case .follow, .move, .grant, .note, .stop, .adopt: true
             }

@@ -28,15 +28,15 @@ extension Failback {
             return self.turn.note(topics: names.map { TurnedTopic(name: $0, action: .resume) })
         }
 
-        let topics = try await self.compare(plan, clients)
+        var current = plan
+        current.logs = await self.mirrors.logs(ofTopics: plan.pairs.map(\.topic.id))
+        let topics = try await self.compare(current, clients)
         self.turn.note(topics: topics.map(\.verdict))
         var groups = GroupTurn(link: plan.link, clients: clients, isPlanned: false)
         groups.shortened = Set(topics.filter { $0.verdict.action != .resume }.map(\.name))
         try await groups.requireNoReaders()
-        for topic in topics where topic.logs.contains(where: \.hasTail) && self.asideTopic(of: topic.name, plan.link) == nil {
-            let name = AsideTopic.name(of: topic.name, link: plan.link.id)
-            try await clients.ours.createTopic(TopicDraft(name, partitionCount: Int32(topic.logs.count)), validateOnly: true)
-        }
+        let aside = SetAside(link: plan.link, mirrors: self.mirrors, clients: clients)
+        for topic in topics where topic.logs.contains(where: \.hasTail) { try await aside.check(topic.name) }
     }
 
     /// The other side's topics, in the order of `pairs`.
@@ -106,9 +106,11 @@ extension Failback {
         for name in image.topicIDs.sortedKeys() where isChosen(name) && !turned.contains(name) {
             guard !TopicPlan.isInternal(name) || isReserved(name) && !InternalTopic.isInternal(name) else { continue }
             if source.topics[name] == nil {
-                topics.append(TurnedTopic(name: name, action: .keep, reason: "only the old source has it, and it stays writable"))
+                topics.append(
+                    TurnedTopic(name: name, action: .keep, reason: "only the old source has it, and it stays writable"))
             } else {
-                let reason = "both sides have unrelated topics of this name, which stay writable; delete one, or exclude it"
+                let reason =
+                    "both sides have unrelated topics of this name, which stay writable; delete one, or exclude it"
                 topics.append(TurnedTopic(name: name, action: .conflict, reason: reason))
             }
         }

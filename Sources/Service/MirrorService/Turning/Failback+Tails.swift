@@ -20,7 +20,9 @@ extension Failback {
     /// Sets the tails aside, and then cuts their logs or creates their topics again. Returns false if no topic needs that.
     ///
     /// No record is removed before its copy is flushed, so a crash or a power loss at any point loses none.
-    mutating func removeTails(_ plan: FailbackPlan, _ lineage: Lineage, since image: MetadataImage, _ clients: LinkClients)
+    mutating func removeTails(
+        _ plan: FailbackPlan, _ lineage: Lineage, since image: MetadataImage, _ clients: LinkClients
+    )
         async throws -> Bool
     {
         var topics = try await self.compare(plan, clients)
@@ -33,7 +35,9 @@ extension Failback {
 
         // Saving can take long, and the other side may have deleted a topic meanwhile.
         let current = try await clients.lineage(of: plan.link.name)
-        guard current == lineage, self.turn.isWanted else { throw TurnHalt.delay("the other side has changed its mirror") }
+        guard current == lineage, self.turn.isWanted else {
+            throw TurnHalt.delay("the other side has changed its mirror")
+        }
         self.turn.reach(.cutting)
         for index in changed {
             let id = plan.pairs[index].topic.id
@@ -62,8 +66,6 @@ extension Failback {
         let names = plan.pairs.map(\.topic.name)
         let copies = try Self.copies(of: plan.pairs, in: try await clients.describeSource(names, of: plan.link))
         let source = try await clients.source.bounds(of: copies)
-        // Replicas report their logs only once the link exists.
-        let ours = try await clients.ours.bounds(of: try await clients.ours.topics(plan.logs.isEmpty ? names : []))
         let ownPolicies = try await clients.ours.setting("cleanup.policy", of: names)
         let policies = try await clients.source.setting("cleanup.policy", of: names)
         let retentions = try await clients.source.setting("delete.retention.ms", of: names)
@@ -78,21 +80,18 @@ extension Failback {
                 topic.isCompacted = true
                 topic.mayLackTombstones = self.mirrors.time - pair.copy.safeSince >= kept
             }
-            let isInStore = CloudConfigKey.needsObjectStore(self.mirrors.image.configuration(of: .topic(name)))
             for index in pair.topic.partitionIndexes {
                 let partition = TopicPartition(topic: name, partition: index)
                 guard let other = source[partition] else {
                     let count = pair.topic.partitions.count
-                    throw TurnHalt.refusal("it has \(count) partitions here; add the missing ones on the other side", topic: name)
+                    throw TurnHalt.refusal(
+                        "it has \(count) partitions here; add the missing ones on the other side", topic: name)
                 }
-                var own = ours[partition]
-                if let log = plan.leader(of: index, in: pair.topic), log.startOffset >= 0, log.startOffset <= log.endOffset {
-                    own = log.startOffset..<log.endOffset
-                }
-                guard let own else { throw TurnHalt.delay("a leader does not tell its offsets", topic: name) }
-                var log = ComparedTopic.Log(index, ours: own, source: other)
-                let floor = plan.cutFloor(of: index, in: pair.topic, isCompacted: isCompactedHere)
-                log.cutFloor = isInStore ? own.upperBound : max(own.lowerBound, floor)
+                guard let own = plan.leader(of: index, in: pair.topic), own.startOffset >= 0,
+                    own.startOffset <= own.highWatermark
+                else { throw TurnHalt.delay("the leader of partition \(index) does not answer", topic: name) }
+                var log = ComparedTopic.Log(index, ours: own.startOffset..<own.highWatermark, source: other)
+                log.cutFloor = plan.cutFloor(of: index, in: pair.topic, isCompacted: isCompactedHere)
                 topic.logs.append(log)
             }
             topics.append(try await self.findDivergences(in: topic, of: pair, plan, clients))
@@ -113,7 +112,9 @@ extension Failback {
                 known.offset <= log.source.upperBound
             {
                 topic.logs[index].divergence = known.offset
-            } else if plan.leader(of: log.partition, in: pair.topic)?.openProducers.isEmpty == false {
+            } else if pair.mirror?.state == .stopped, end <= log.source.upperBound,
+                plan.leader(of: log.partition, in: pair.topic)?.openProducers.isEmpty == false
+            {
                 // Only a cut opens a transaction in a stopped log.
                 topic.logs[index].divergence = end
             } else {
@@ -125,7 +126,8 @@ extension Failback {
         for start in stride(from: 0, to: unknown.count, by: Self.searchesAtOnce) {
             let part = unknown[start...].prefix(Self.searchesAtOnce)
             let results = await part.concurrentMap { index in
-                await reader.divergence(of: given.logs[index], hint: index < hints.count ? hints[index] : Offset.unknown)
+                await reader.divergence(
+                    of: given.logs[index], hint: index < hints.count ? hints[index] : Offset.unknown)
             }
             for (index, result) in zip(part, results) {
                 let log = given.logs[index]
@@ -139,7 +141,9 @@ extension Failback {
     }
 
     /// Returns the topic with the transactions that its cuts revoke.
-    private func saveTails(of given: ComparedTopic, _ link: MirrorLink, _ clients: LinkClients) async throws -> ComparedTopic {
+    private func saveTails(of given: ComparedTopic, _ link: MirrorLink, _ clients: LinkClients) async throws
+        -> ComparedTopic
+    {
         var topic = given
         let reader = TailReader(turn: self.turn, link: link, clients: clients, topic: given)
         let aside = SetAside(link: link, mirrors: self.mirrors, clients: clients)

@@ -1,7 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import KafkaAdmin
-import KafkaClient
 import Mirroring
 
 /// Performs the steps of a `FailbackPlan`, for a failback or for the old source's part of a reversal.
@@ -109,10 +107,12 @@ struct Failback {
         guard let peer = self.turn.peer else { return link }
         if peer.action == .finish {
             if link == own, link.id == peer.id || link.state != .turning { return link }
-            throw TurnHalt.refusal("the reversal has not stopped the topics; run 'apus mirror failback \(name)' at the old source")
+            throw TurnHalt.refusal(
+                "the reversal has not stopped the topics; run 'apus mirror failback \(name)' at the old source")
         }
         guard link.id == peer.id, link.state == .turning else {
-            throw TurnHalt.refusal("an earlier turn is left here; end it with 'apus mirror failover \(name)' at the source")
+            throw TurnHalt.refusal(
+                "an earlier turn is left here; end it with 'apus mirror failover \(name)' at the source")
         }
         guard peer.action == .stop, lineage.link.reversal?.phase != .switching else { return link }
         // The undo may have released the topics before this request stopped them.
@@ -137,7 +137,9 @@ struct Failback {
             for (index, end) in zip(pair.topic.partitionIndexes, plan.ends(of: pair)) {
                 groups.ends[TopicPartition(topic: name, partition: index)] = end
             }
-            if self.shortened.contains(name) || self.asideTopic(of: name, plan.link) != nil { groups.shortened.insert(name) }
+            if self.shortened.contains(name) || self.asideTopic(of: name, plan.link) != nil {
+                groups.shortened.insert(name)
+            }
         }
         self.turn.note(omissions: try await groups.correctAll())
         let adopted = try await self.adoptedACLs(plan, clients)
@@ -164,7 +166,8 @@ struct Failback {
 
     /// Names all aside topics, also those that an interrupted command has filled.
     private func finish(_ link: MirrorLink) {
-        let names = self.mirrors.image.mirrorTopics(of: link.name).filter { $0.mirror.state != .promoted }.map(\.topic.name)
+        let names = self.mirrors.image.mirrorTopics(of: link.name).filter { $0.mirror.state != .promoted }.map(
+            \.topic.name)
         self.turn.update { progress in
             var topics = Dictionary(progress.topics.map { ($0.name, $0) }) { $1 }
             for name in names {

@@ -22,7 +22,9 @@ struct GroupTurn: Sendable {
         guard !self.shortened.isEmpty else { return }
         var readers: [Difference] = []
         for group in try await self.groups() where group.hasMembers {
-            if let reader = try await self.reader(group, offsets: try await self.offsets(of: group)) { readers.append(reader) }
+            if let reader = try await self.reader(group, offsets: try await self.offsets(of: group)) {
+                readers.append(reader)
+            }
         }
         try TurnHalt.require(none: readers, isRefusal: true)
     }
@@ -117,7 +119,9 @@ struct GroupTurn: Sendable {
 
     private func sourcePositions(of group: ListedGroup) async throws(ClientError) -> [TopicPartition: GroupPosition] {
         let admin = self.clients.source
-        if group.isShareGroup { return try await admin.shareOffsets(of: group.id).mapValues { GroupPosition($0.start) } }
+        if group.isShareGroup {
+            return try await admin.shareOffsets(of: group.id).mapValues { GroupPosition($0.start) }
+        }
         return try await admin.commits(of: group.id).mapValues { GroupPosition($0.offset, metadata: $0.metadata ?? "") }
     }
 }

@@ -37,7 +37,9 @@ struct LinkReversal {
 
     private mutating func advance(_ clients: LinkClients) async throws {
         let image = self.mirrors.image
-        guard let link = image.mirrorLink(id: self.linkID) else { throw TurnHalt.refusal("the mirror was deleted or replaced") }
+        guard let link = image.mirrorLink(id: self.linkID) else {
+            throw TurnHalt.refusal("the mirror was deleted or replaced")
+        }
         let topics = image.mirrorTopics(of: link.name)
         let states = topics.map(\.mirror.state)
         let plan: ReversalPlan
@@ -123,7 +125,7 @@ struct LinkReversal {
         }
         guard !self.turn.isOver, self.turn.isWanted else { return }
         self.turn.note(omissions: omissions)
-        try await self.turn.move(moves, of: link, since: image)
+        try await self.turn.move(moves, of: link, since: current)
     }
 
     /// Copies all but the records, and returns what is left out. Before the source is stopped, a fault is a refusal.
@@ -142,9 +144,12 @@ struct LinkReversal {
         return report.omissions.filter(\.mattersInTurn)
     }
 
-    private func ask(_ action: PeerRequest.Action, of link: MirrorLink, _ clients: LinkClients) async throws -> TurnProgress {
+    private func ask(_ action: PeerRequest.Action, of link: MirrorLink, _ clients: LinkClients) async throws
+        -> TurnProgress
+    {
         guard let reversal = link.reversal else { preconditionFailure("a request to the source without a reversal") }
-        precondition(action != .release || [.undoing, .undone].contains(reversal.phase), "both sides would be writable")
+        precondition(
+            action != .release || [.undoing, .undone].contains(reversal.phase), "both sides would be writable")
         let request = self.turn.request
         let file = request.file ?? reversal.file
         return try await clients.ask(

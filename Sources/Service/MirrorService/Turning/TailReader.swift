@@ -25,7 +25,8 @@ struct TailReader: Sendable {
                 switch search.next() {
                 case .found(let offset): return .success(offset)
                 case .fetch(let side, let offset, let bytesMax):
-                    let data = try await self.fetch(log, of: side, from: offset, bytesMax: bytesMax, leader: &leaders[side])
+                    let data = try await self.fetch(
+                        log, of: side, from: offset, bytesMax: bytesMax, leader: &leaders[side])
                     try search.receive(data.bytes, from: side, scratch: scratch)
                 }
             }
@@ -37,7 +38,8 @@ struct TailReader: Sendable {
     /// The first offsets of the transactions below the divergence that our tail may commit, and that the other side has not
     /// committed. The producers have ids that `MirrorLink.isSameProducer` maps to ours.
     func revokedTransactions(in log: ComparedTopic.Log) async throws -> [ProducerID: Offset] {
-        guard log.divergence > log.ours.lowerBound, try await self.commits(in: log, from: log.divergence).hasCommit else {
+        guard log.divergence > log.ours.lowerBound, try await self.commits(in: log, from: log.divergence).hasCommit
+        else {
             return [:]
         }
         guard self.topic.sourceListsAborts(in: log) else {
@@ -45,7 +47,8 @@ struct TailReader: Sendable {
             return Dictionary(own.map { (self.link.producerID(of: $0.key), $0.value) }) { min($0, $1) }
         }
         var leader: NodeID?
-        let data = try await self.fetch(log, of: .source, from: log.divergence, bytesMax: 1, isCommitted: true, leader: &leader)
+        let data = try await self.fetch(
+            log, of: .source, from: log.divergence, bytesMax: 1, isCommitted: true, leader: &leader)
         guard !data.bytes.isEmpty || data.lastStableOffset == data.highWatermark else {
             throw TurnHalt.delay(
                 "a transaction from offset \(data.lastStableOffset) of partition \(log.partition) is open on the other side",
@@ -60,7 +63,8 @@ struct TailReader: Sendable {
         let scratch = CompressionScratch()
         var leader: NodeID?
         while commits.position < log.ours.upperBound {
-            let data = try await self.fetch(log, of: .ours, from: commits.position, bytesMax: Self.ownBytesMax, leader: &leader)
+            let data = try await self.fetch(
+                log, of: .ours, from: commits.position, bytesMax: Self.ownBytesMax, leader: &leader)
             try commits.receive(data.bytes, scratch: scratch)
         }
         return commits
@@ -68,7 +72,8 @@ struct TailReader: Sendable {
 
     /// The result has no records only if the log has none to read from `offset` on.
     private func fetch(
-        _ log: ComparedTopic.Log, of side: Divergence.Side, from offset: Offset, bytesMax: Int, isCommitted: Bool = false,
+        _ log: ComparedTopic.Log, of side: Divergence.Side, from offset: Offset, bytesMax: Int,
+        isCommitted: Bool = false,
         leader: inout NodeID?
     ) async throws -> FetchResponse.PartitionData {
         let admin = side == .ours ? self.clients.ours : self.clients.source
@@ -95,7 +100,8 @@ struct TailReader: Sendable {
             }
             code = .requestTimedOut
             let pause = Interval.milliseconds(Int64(max(response.throttleTimeMs, 0)))
-            let step = try patience.receivedNothing(data?.errorCode, pause: pause, askedAt: askedAt, now: admin.cluster.now)
+            let step = try patience.receivedNothing(
+                data?.errorCode, pause: pause, askedAt: askedAt, now: admin.cluster.now)
             if step == .finish, let data { return data }
             guard step == .fetchAgain || step == .findLeader else { break }
             try await admin.cluster.pause(for: max(pause, .milliseconds(100)))

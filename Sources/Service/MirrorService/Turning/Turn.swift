@@ -164,7 +164,9 @@ extension LinkClients {
         let payload = try await self.call("POST", "\(link.name)/peer", body, needs: "Alter")
         guard let progress = TurnProgress(hexadecimal: payload) else { throw Self.unreadable }
         if progress.isOver, progress.step != .refused { return progress }
-        var differences = progress.differences.map { Difference($0.topic, $0.partition, "the source says: \($0.reason)") }
+        var differences = progress.differences.map {
+            Difference($0.topic, $0.partition, "the source says: \($0.reason)")
+        }
         if differences.isEmpty { differences = [Difference(nil, nil, "the source is \(progress.step.rawValue)")] }
         throw TurnHalt(differences, isRefusal: progress.isOver)
     }
@@ -172,7 +174,8 @@ extension LinkClients {
     private static let unreadable = TurnHalt.refusal(
         "the other side's response cannot be read; run the same release on both sides")
 
-    private func call(_ method: String, _ path: String, _ body: ExactJSON?, needs right: String) async throws -> String {
+    private func call(_ method: String, _ path: String, _ body: ExactJSON?, needs right: String) async throws -> String
+    {
         let absence =
             "this command needs Apus on both sides; the other side is Kafka or an older Apus, or lacks "
             + "apus.mirror.credentials.dir"
@@ -182,8 +185,11 @@ extension LinkClients {
         } catch let refusal as RegistryCall.Refusal {
             let text = "the other side says: \(refusal)"
             switch refusal.status {
-            case 403: throw TurnHalt.refusal("\(text); there, give the mirror's user \(right) on the cluster")
-            case 404 where body == nil: throw TurnHalt.refusal("\(text); it needs this release, and the promoted mirror")
+            case 403:
+                throw TurnHalt.refusal(
+                    "\(text); the mirror's user needs \(right) on that cluster, and Describe on its topics")
+            case 404 where body == nil:
+                throw TurnHalt.refusal("\(text); it needs this release, and the promoted mirror")
             case 404, 405: throw TurnHalt.refusal(absence)
             case 429, 500...: throw TurnHalt.delay(text)
             default: throw TurnHalt.refusal(text)

@@ -14,7 +14,7 @@ package struct TurnRequest: Equatable, Sendable {
     /// Whether the old source may delete the records from before the start of the copy.
     package var discardsEarlier = false
     /// The limit of each wait.
-    package var patience = Interval.seconds(120)
+    package var patience: Interval = .seconds(120)
 
     package enum Kind: Equatable, Sendable {
         case failback, reverse, undo
@@ -46,7 +46,8 @@ package final class Turns: Sendable {
 
     /// Whether this broker runs a turn of the link, other than a dry run.
     package func isRunning(_ name: String) -> Bool {
-        self.turns.withLock { turns in turns.contains { $0.request.name == name && !$0.request.isDryRun && $0.isWanted } }
+        self.turns.withLock { turns in turns.contains { $0.request.name == name && !$0.request.isDryRun && $0.isWanted }
+        }
     }
 
     /// Begins a turn, or continues it. Returns within 2 s. The turn takes no further step after 10 s without a request.
@@ -65,7 +66,8 @@ package final class Turns: Sendable {
     package func lineage(of link: MirrorLink, clusterID: String) -> String {
         let image = self.mirrors.image
         let topics = image.mirrorTopics(of: link.name).map { Lineage.Topic($0.topic.id, $0.mirror) }
-        return Lineage(clusterID: clusterID, link: image.mirrorLink(named: link.name) ?? link, topics: topics).hexadecimal
+        return Lineage(clusterID: clusterID, link: image.mirrorLink(named: link.name) ?? link, topics: topics)
+            .hexadecimal
     }
 
     /// Does this cluster's part of a reversal that its mirror runs.
@@ -98,8 +100,10 @@ package final class Turns: Sendable {
             turns.append(new)
             return new
         }
-        guard let turn = found, request.file == nil || turn.request.file == nil || request.file == turn.request.file else {
-            throw MirrorRefusal(.policyViolation, "another failback or reversal is under way; it ends 10 s after its command")
+        guard let turn = found, request.file == nil || turn.request.file == nil || request.file == turn.request.file
+        else {
+            throw MirrorRefusal(
+                .policyViolation, "another failback or reversal is under way; it ends 10 s after its command")
         }
         if turn === new {
             let id = self.random.withLock { Int64(bitPattern: $0.next()) }
