@@ -8,13 +8,16 @@ import Testing
 
 /// A copy with its log, which tests answer in place of a source.
 private struct Copier {
-    var copy = PartitionCopy(safeSince: 0, time: 0)
+    var copy: PartitionCopy
     var rules = CopyRules(
         link: MirrorLink(name: "old", id: 7, file: "old"), leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
     var log: [RecordBatchView] = []
     var seconds: Int64 = 0
 
-    init() { self.copy.prepared(endOffset: 0, tail: []) }
+    init(firstOffset: Offset = 0) {
+        self.copy = PartitionCopy(safeSince: 0, time: 0, firstOffset: firstOffset)
+        self.copy.prepared(endOffset: 0, tail: [])
+    }
 
     var ranges: [String] { self.log.map { "\($0.header.baseOffset)..<\($0.header.nextOffset)" } }
     var failure: String { if case .failed(let reason) = self.copy.phase { reason } else { "" } }
@@ -34,7 +37,7 @@ private struct Copier {
     mutating func restart() throws {
         self.copy.restart()
         let last = try #require(self.log.last)
-        let tail = try RecordPrint.tail(of: last.bytes, scratch: CompressionScratch())
+        let tail = try RecordPrint.tail(of: last.bytes, link: self.rules.link, scratch: CompressionScratch())
         let mayBeLocal = try self.rules.mayBeLocal(last.bytes, scratch: CompressionScratch())
         self.copy.prepared(endOffset: last.header.nextOffset, tail: try #require(tail), mayBeLocal: mayBeLocal)
     }
@@ -70,6 +73,20 @@ func batch(_ offset: Offset, _ letters: String, producer: ProducerID = .none, co
     return try #require(try builder.finish(scratch: CompressionScratch())).array
 }
 
+/// One record of a transaction, or its commit marker.
+private func transactional(_ offset: Offset, producer: ProducerID, isMarker: Bool = false) throws -> [UInt8] {
+    var options = RecordBatchBuilder.Options()
+    options.baseOffset = offset
+    options.producerID = producer
+    options.producerEpoch = 0
+    if !isMarker { options.baseSequence = 0 }
+    options.isTransactional = true
+    options.isControl = isMarker
+    var builder = RecordBatchBuilder(options)
+    builder.append(timestamp: 1, key: ByteSlice([0, 0, 0, 1]), value: ByteSlice([0, 0, 0, 0, 0, 0]))
+    return try #require(try builder.finish(scratch: CompressionScratch())).array
+}
+
 private func legacy(_ bytes: [UInt8], magic: Int8) throws -> [UInt8] {
     var writer = LegacyRecordsWriter(for: .init(magic: magic, firstOffset: 0, bytesMax: 1 << 20, largeMessage: .whole))
     try writer.add(ByteSlice(bytes), scratch: CompressionScratch())
@@ -96,6 +113,49 @@ struct PartitionCopyTests {
         copier.answer(try batch(0, hasRecord ? "ab" : "a") + batch(2, "c"), end: 3)
         #expect(copier.ranges.count == (hasRecord ? 2 : 1))
         #expect(copier.failure.isEmpty == hasRecord)
+    }
+
+    @Test("a transaction that a cut has reopened keeps its producer up to its marker")
+    func reopenedTransaction() throws {
+        var copier = Copier()
+        copier.rules.link.formerIDs = [6]
+        copier.rules.openProducers = [4]
+        let copied = MirrorLink(name: "old", id: 6, file: "old").producerID(of: 4)
+        // The source has handed out the id 4 too.
+        var bytes = try transactional(0, producer: 4)
+        bytes += try transactional(1, producer: copied)
+        bytes += try transactional(2, producer: copied, isMarker: true)
+        bytes += try transactional(3, producer: copied)
+        copier.answer(bytes, end: 4)
+        let link = copier.rules.link
+        let expected: [ProducerID] = [link.producerID(of: 4), 4, 4, link.producerID(of: copied)]
+        #expect(copier.log.map(\.header.producerID) == expected)
+    }
+
+    @Test("only after a turn does the source continue the records of our own clients", arguments: [false, true])
+    func ownTail(isTurned: Bool) throws {
+        var copier = Copier()
+        if isTurned { copier.rules.link.formerIDs = [6] }
+        copier.answer(try batch(0, "ab"), end: 2)
+        copier.log = Array(RecordBatchSequence(ByteSlice(try batch(0, "ab", producer: 4))))
+        try copier.restart()
+        copier.answer(try batch(0, "ab", producer: .firstMirrored) + batch(2, "c"), end: 3)
+        #expect(copier.failure.isEmpty == isTurned)
+        #expect(copier.log.count == (isTurned ? 2 : 1))
+    }
+
+    @Test(
+        "a copy begins at its start, at the source's end or within a batch, and counts no skip",
+        arguments: [false, true])
+    func laterStart(isAtEnd: Bool) throws {
+        var copier = Copier(firstOffset: 5)
+        #expect(copier.copy.position == 5)
+        if isAtEnd { copier.answer([], end: 5) } else { copier.answer(try batch(4, "ab"), end: 6) }
+        #expect(copier.ranges == [isAtEnd ? "4..<5" : "4..<6"])
+        #expect(copier.copy.deletableEnd == 5)
+        #expect(copier.copy.skippedCount == 0)
+        try copier.restart()
+        #expect(copier.copy.position == 5)
     }
 
     @Test("in a cloud topic, empty batches fill the gaps")

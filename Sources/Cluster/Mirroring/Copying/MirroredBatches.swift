@@ -12,6 +12,8 @@ package struct CopyRules: Sendable {
     package var fillsGaps: Bool
     /// `delete.retention.ms` of a compacted topic; nil for others.
     package var tombstoneMilliseconds: Int64?
+    /// The producers with an open transaction at the end of our log. Only a link that has turned needs them.
+    package var openProducers: [ProducerID] = []
 
     package init(link: MirrorLink, leaderEpoch: LeaderEpoch, fillsGaps: Bool, tombstoneMilliseconds: Int64?) {
         self.link = link
@@ -52,6 +54,7 @@ package struct MirroredBatches: Equatable, Sendable {
         var scanner = LogEntryScanner(fetched)
         // The batches that stay where they are, and have not been added to the pieces.
         var run = 0..<0
+        var open = rules.openProducers
         while true {
             let (entry, batch): (LogEntry, RecordBatchView)
             do {
@@ -76,7 +79,8 @@ package struct MirroredBatches: Equatable, Sendable {
                 self.hasHoles = true
             }
             if needsFiller { try self.fill(upTo: header.baseOffset, rules) }
-            batch.overwrite(producerID: rules.link.producerID(of: header.producerID), leaderEpoch: rules.leaderEpoch)
+            let producer = Self.producer(of: header, rules.link, open: &open)
+            batch.overwrite(producerID: producer, leaderEpoch: rules.leaderEpoch)
             if isInPlace { run = run.lowerBound..<place.upperBound } else { self.pieces.append(batch.bytes) }
             self.endOffset = header.nextOffset
             self.recordCount += Int(header.recordCount)
@@ -92,6 +96,18 @@ package struct MirroredBatches: Equatable, Sendable {
         self.hasHoles = true
         try self.fill(upTo: gap.upperBound, rules)
         self.join()
+    }
+
+    /// Our id for the producer of a batch. A failback can cut off the marker of a transaction. The rest of that transaction
+    /// then comes from the source, and must get the id under which the transaction is open here.
+    private static func producer(of header: RecordBatchHeader, _ link: MirrorLink, open: inout [ProducerID])
+        -> ProducerID
+    {
+        let usual = link.producerID(of: header.producerID)
+        guard header.isTransactional, !open.contains(usual),
+            let index = open.firstIndex(where: { link.isSameProducer($0, header.producerID) })
+        else { return usual }
+        return header.isControl ? open.remove(at: index) : open[index]
     }
 
     /// The checked part of an entry that our log lacks; nil if there is none.

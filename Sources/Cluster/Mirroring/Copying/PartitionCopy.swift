@@ -43,7 +43,7 @@ package struct PartitionCopy: Sendable {
     package private(set) var position: Offset = 0
     /// The size of a batch that the source has returned only in part; 0 if there is none.
     package private(set) var fragmentSize = 0
-    /// The last that is known of the source.
+    /// The last that is known of the source. Records before `firstOffset` count as deleted there.
     package private(set) var sourceStart: Offset?
     package private(set) var sourceEnd: Offset?
     /// The offsets that the source has deleted before they were copied.
@@ -51,6 +51,8 @@ package struct PartitionCopy: Sendable {
     package private(set) var skippedEnd: Offset = 0
     package private(set) var currency: Currency
 
+    /// Where the operator wants the copy to begin.
+    private let firstOffset: Offset
     /// The last records of our log; nil unless they were read since the last append.
     private var tail: [RecordPrint]?
     /// The offset of our last record, until the source has shown that it is a copy.
@@ -69,7 +71,11 @@ package struct PartitionCopy: Sendable {
     private static let configDelayMilliseconds: Int64 = 120_000
 
     /// - Parameter safeSince: see `MirrorTopic.safeSince`.
-    package init(safeSince: Timestamp, time: Timestamp) { self.currency = Currency(safeSince: safeSince, time: time) }
+    package init(safeSince: Timestamp, time: Timestamp, firstOffset: Offset = 0) {
+        precondition(firstOffset >= 0, "a copy begins at a negative offset")
+        self.currency = Currency(safeSince: safeSince, time: time)
+        self.firstOffset = firstOffset
+    }
 
     /// The offset up to which our log may follow the source's start.
     package var deletableEnd: Offset? { self.phase == .copying ? self.sourceStart : nil }
@@ -83,7 +89,7 @@ package struct PartitionCopy: Sendable {
         (self.emptySince, self.isVerified) = (nil, false)
         self.check?.reset()
         self.phase = self.tail == nil ? .preparing : .verifying
-        self.position = self.tail?.first?.offset ?? self.endOffset
+        self.position = max(self.tail?.first?.offset ?? self.endOffset, self.firstOffset)
     }
 
     /// - Parameter mayBeLocal: see `CopyRules.mayBeLocal`.
@@ -176,7 +182,7 @@ package struct PartitionCopy: Sendable {
         guard answer.errorCode == .noError, answer.highWatermark >= 0 else { return .reroute(answer.errorCode) }
         self.sourceEnd = answer.highWatermark
         // A fetch tells the start since Kafka 0.11.
-        if answer.logStartOffset >= 0 { self.sourceStart = answer.logStartOffset }
+        if answer.logStartOffset >= 0 { self.sourceStart = max(answer.logStartOffset, self.firstOffset) }
         let isEmpty = answer.bytes.isEmpty && answer.highWatermark > self.position
         self.emptySince = isEmpty ? self.emptySince ?? now : nil
         self.fragmentSize = answer.bytes.sizeOfFragment ?? (answer.bytes.isEmpty ? self.fragmentSize : 0)
@@ -220,11 +226,12 @@ package struct PartitionCopy: Sendable {
     ///
     /// - Parameter hasOpenTransaction: whether our log has one.
     package mutating func located(start: Offset, hasOpenTransaction: Bool) {
-        self.sourceStart = start
+        self.sourceStart = max(start, self.firstOffset)
         guard self.phase == .locating else { return }
         guard start > self.position else {
+            let end = max(self.endOffset, self.firstOffset)
             return self.fail(
-                "the source ends before offset \(self.endOffset), up to which it was copied; it was truncated or created again"
+                "the source ends before offset \(end), up to which it was copied; it was truncated or created again"
             )
         }
         if let offset = self.doubtedOffset, offset < start { return self.endVerification() }
@@ -233,7 +240,9 @@ package struct PartitionCopy: Sendable {
                 "the source has deleted offsets \(self.endOffset) to \(start - 1) before they were copied, which may have "
                     + "ended an open transaction")
         }
-        if self.endOffset > 0 { self.skippedCount += max(0, start - max(self.endOffset, self.skippedEnd)) }
+        if self.endOffset > 0 {
+            self.skippedCount += max(0, start - max(self.endOffset, self.skippedEnd, self.firstOffset))
+        }
         self.skippedEnd = max(self.skippedEnd, start)
         self.position = start
         self.phase = self.isVerified ? .copying : .verifying
@@ -265,7 +274,7 @@ package struct PartitionCopy: Sendable {
             guard batch.hasValidChecksum else {
                 throw RecordError(.corruptBatch, "the batch at offset \(batch.header.baseOffset) is damaged")
             }
-            let producer = rules.link.producerID(of: batch.header.producerID)
+            let producer = rules.link.comparedProducer(rules.link.producerID(of: batch.header.producerID))
             var records = try RecordIterator(batch, scratch: scratch)
             while let record = try records.next() {
                 if record.offset == self.doubtedOffset, record.offset >= self.position { self.doubtedOffset = nil }
@@ -321,6 +330,14 @@ package struct PartitionCopy: Sendable {
             self.fail("the source's records cannot be copied: \(error.message)")
         }
         return .none
+    }
+}
+
+extension MirrorTopic {
+    /// The offset at which the copy of a partition begins.
+    package func firstOffset(of partition: PartitionIndex) -> Offset {
+        let index = Int(partition.rawValue)
+        return self.starts.indices.contains(index) ? max(self.starts[index], 0) : 0
     }
 }
 

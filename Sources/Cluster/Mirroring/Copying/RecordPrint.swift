@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 package import KafkaPrimitives
 package import KafkaRecords
 
@@ -24,7 +24,9 @@ package struct RecordPrint: Equatable, Sendable {
     }
 
     /// The prints of the last records in the first batch of `bytes`, which are from our log. Nil if there is no batch.
-    package static func tail(of bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) -> [RecordPrint]? {
+    package static func tail(of bytes: ByteSlice, link: MirrorLink, scratch: CompressionScratch) throws(RecordError)
+        -> [RecordPrint]?
+    {
         var scanner = LogEntryScanner(bytes)
         guard let batch = try scanner.next()?.asBatch(scratch: scratch) else { return nil }
         var records = try RecordIterator(batch, scratch: scratch)
@@ -34,20 +36,27 @@ package struct RecordPrint: Equatable, Sendable {
             if skipped > 0 {
                 skipped -= 1
             } else {
-                prints.append(RecordPrint(record, producer: batch.header.producerID))
+                prints.append(RecordPrint(record, producer: link.comparedProducer(batch.header.producerID)))
             }
         }
         return prints
     }
 }
 
+extension MirrorLink {
+    /// The producer by which a record of our log is compared. After a turn there is none, because either side may have
+    /// written the record, and its ids then differ in another way.
+    package func comparedProducer(_ id: ProducerID) -> ProducerID { self.formerIDs.isEmpty ? id : ProducerID.none }
+}
+
 extension CopyRules {
     /// Whether a client may have written the first batch of `bytes` to our log, after a failover that the metadata has lost.
-    /// Without a producer id, that holds for any batch from before a recovery of the quorum.
+    /// Without a producer id, or after a turn, that holds for any batch from before a recovery of the quorum.
     package func mayBeLocal(_ bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) -> Bool {
         var scanner = LogEntryScanner(bytes)
         guard let batch = try scanner.next()?.asBatch(scratch: scratch) else { return false }
-        if batch.header.producerID >= 0 { return batch.header.producerID < ProducerID.firstMirrored }
+        if batch.header.producerID >= ProducerID.firstMirrored { return false }
+        if batch.header.producerID >= 0, self.link.formerIDs.isEmpty { return true }
         let age = Int64(self.leaderEpoch.rawValue) - Int64(batch.header.leaderEpoch.rawValue)
         return age >= Int64(MetadataLeap.epochs / 2)
     }

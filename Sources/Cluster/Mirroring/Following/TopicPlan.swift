@@ -29,14 +29,19 @@ package struct TopicPlan: Equatable, Sendable {
     /// Mirrors whose source is missing or has fewer partitions. One answer does not prove that; see `Absences`.
     package private(set) var absent: [TopicID: String] = [:]
 
-    /// - Parameter isChosen: whether the link's patterns select a name.
-    package init(_ link: MirrorLink, source: [SourceTopic], image: MetadataImage, isChosen: (String) -> Bool) {
+    /// - Parameters:
+    ///   - isReserved: whether the link may copy a name although it begins with `__`.
+    ///   - isChosen: whether the link's patterns select a name.
+    package init(
+        _ link: MirrorLink, source: [SourceTopic], image: MetadataImage, isReserved: (String) -> Bool = { _ in false },
+        isChosen: (String) -> Bool
+    ) {
         var unseen = Dictionary(image.mirrorTopics(of: link.name).map { ($0.topic.name, $0) }) { $1 }
         for topic in source.sorted(by: { $0.name < $1.name }) {
             if let (ours, mirror) = unseen.removeValue(forKey: topic.name) {
                 if mirror.isFollowing { self.compare(topic, with: ours, mirror) }
             } else if isChosen(topic.name) {
-                self.consider(topic, image)
+                self.consider(topic, image, isReserved: isReserved(topic.name))
             }
         }
         for (ours, mirror) in unseen.values where mirror.isFollowing {
@@ -54,9 +59,12 @@ package struct TopicPlan: Equatable, Sendable {
         }
     }
 
-    private mutating func consider(_ topic: SourceTopic, _ image: MetadataImage) {
-        if topic.isInternal || Self.isInternal(topic.name) {
+    private mutating func consider(_ topic: SourceTopic, _ image: MetadataImage, isReserved: Bool) {
+        if topic.isInternal || InternalTopic.isInternal(topic.name) || topic.name.hasPrefix("__apus_") {
             self.omissions.append(Omission(.topic, topic.name, "it is internal"))
+        } else if Self.isInternal(topic.name), !isReserved {
+            self.omissions.append(
+                Omission(.topic, topic.name, "it is internal by its name; --reserved-topics copies it"))
         } else if image.topic(named: topic.name) != nil {
             let other = image.mirrorTopic(named: topic.name).map { "it belongs to mirror '\($0.link)'; exclude it" }
             let reason = other ?? "a topic of this name exists here; exclude it, or delete it here if it is not needed"

@@ -48,7 +48,8 @@ struct CopiedPartition {
         self.id = id
         self.mirror = mirror
         self.rules = rules
-        self.copy = PartitionCopy(safeSince: mirror.safeSince, time: time)
+        self.copy = PartitionCopy(
+            safeSince: mirror.safeSince, time: time, firstOffset: mirror.firstOffset(of: id.name.partition))
         self.answeredAt = time
         self.recallSkips()
     }
@@ -134,6 +135,10 @@ struct CopiedPartition {
         -> PartitionCopy.Action
     {
         precondition(self.route != nil, "a partition without a route is in a session")
+        if !self.rules.link.formerIDs.isEmpty {
+            guard let log = view.log(of: self.id) else { return .none }
+            self.rules.openProducers = log.openProducers
+        }
         if self.answeringRoute?.leader != self.route?.leader { self.copy.sourceLeaderChanged() }
         self.answeringRoute = self.route
         if answer.errorCode == .noError {
@@ -173,7 +178,7 @@ struct CopiedPartition {
         self.isReadingTail = false
         do {
             let bytes = try result.get()
-            guard let tail = try RecordPrint.tail(of: bytes, scratch: scratch) else { return }
+            guard let tail = try RecordPrint.tail(of: bytes, link: self.rules.link, scratch: scratch) else { return }
             let mayBeLocal = try self.rules.mayBeLocal(bytes, scratch: scratch)
             self.copy.prepared(endOffset: endOffset, tail: tail, mayBeLocal: mayBeLocal)
         } catch {

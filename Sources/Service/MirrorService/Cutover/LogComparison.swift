@@ -15,6 +15,8 @@ struct LogComparison: Sendable {
     let partition: TopicPartition
     let endOffset: Offset
     let isCompacted: Bool
+    /// Where the copy has begun.
+    var firstOffset: Offset = 0
     /// Whether anyone still waits for the result.
     let isWanted: @Sendable () -> Bool
 
@@ -34,7 +36,7 @@ struct LogComparison: Sendable {
             do {
                 // Ours first, because it follows that of the source. It matters only once a side has lacked an offset.
                 let ourStart = attempt == 0 ? 0 : try await self.start(self.clients.ours, "its leader here")
-                let start = try await self.start(self.clients.source, "the source")
+                let start = max(try await self.start(self.clients.source, "the source"), self.firstOffset)
                 guard ourStart <= start else {
                     return found(
                         "the source begins at offset \(start), and the copy at \(ourStart), as after a deletion that "
@@ -140,7 +142,7 @@ struct LogComparison: Sendable {
             guard filter.accepts(batch.header, control: control) else { continue }
             while let record = try records.next() {
                 guard record.offset >= position, record.offset < self.endOffset else { continue }
-                digest.add(record, producer: producer(batch.header.producerID))
+                digest.add(record, producer: self.link.comparedProducer(producer(batch.header.producerID)))
             }
         }
         return next
