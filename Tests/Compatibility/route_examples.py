@@ -86,6 +86,8 @@ EXAMPLES = {operation: examples for operations, *examples in [
     ("changeBalancer", {"mode": "off"}),
     ("changeFeatures", {"levels": {"group.version": 1}, "dry_run": True}),
     ("addVoter removeVoter", {"id": 2}),
+    ("failBackMirror reverseMirror", {"dry_run": True}),
+    ("answerMirrorPeer", {"payload": "00"}),
     ("deleteUser", {"name": "dora"}),
     ("setAddressList", {"account": "erin", "allow": ADDRESSES, "deny": ADDRESSES}),
     ("changeQuotas", {"user": "erin", "values": {"producer_byte_rate": 1}}),
@@ -111,7 +113,8 @@ EXAMPLES = {operation: examples for operations, *examples in [
 # The routes that need more nodes, or look up what the test's node lacks, with their status for a caller who has the right.
 OBSTACLES = dict.fromkeys(["addVoter", "removeVoter", "drainZone", "emptyLogDir", "decommissionBrokers", "unregisterBroker"], 400) \
     | dict.fromkeys(["getClientMetrics", "getDecommission", "getKafkaReassignment", "getTransaction", "abortTransaction",
-                     "getKafkaConsumer", "listKafkaConsumerAssignment", "getKafkaConsumerAssignment", "getVersionWithMetadata"], 404)
+                     "getKafkaConsumer", "listKafkaConsumerAssignment", "getKafkaConsumerAssignment", "getVersionWithMetadata"], 404) \
+    | {"answerMirrorPeer": 409}
 
 # These routes come last and in this order, because they take away what others need.
 LAST = {operation: index for index, operation in enumerate([

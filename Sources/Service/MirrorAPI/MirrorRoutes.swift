@@ -12,15 +12,16 @@ import Synchronization
 
 /// `/apus/v1/mirrors`
 package final class MirrorRoutes: Sendable {
+    let turns: Turns
     private let mirrors: Mirrors
     private let cutovers: Cutovers
     /// For the ids of links.
     private let random: Mutex<SeededRandom>
 
-    private static let tag = "Mirrors"
+    static let tag = "Mirrors"
     private static let throttle = Input<Int64>.int64(1024...(1 << 40))
 
-    private static let name = Input<String>.text(1...100).map { text throws(APIError) in
+    static let name = Input<String>.text(1...100).map { text throws(APIError) in
         guard MirrorLink.isName(text) else {
             throw .invalid(
                 "must be a name without a path: ASCII letters, digits, '.', '_' and '-', and no dot at its start")
@@ -35,23 +36,39 @@ package final class MirrorRoutes: Sendable {
         return text
     }
 
+    private static let start = Input<String>.text(1...100).map { text throws(APIError) -> MirrorLink.Start in
+        if text == "beginning" { return .beginning }
+        if text == "end" { return .end }
+        if let milliseconds = Int64(text), milliseconds >= 0 { return .time(Timestamp(milliseconds)) }
+        guard let time = InternetTime.timestamp(ofISO8601: text) else {
+            throw .invalid("must be beginning, end, a time such as 2026-11-21T10:00:00Z, or milliseconds since 1970")
+        }
+        return .time(time)
+    }
+
+    private static let reserved = "The chosen topics to copy although their names begin with __."
+    private static let queues = "Also copy the configs of groups, and the start offsets of share groups."
+
     package init(_ mirrors: Mirrors, seed: UInt64) {
         self.mirrors = mirrors
         self.cutovers = Cutovers(mirrors)
+        // Another sequence, so that a turn does not repeat the id of a link.
+        self.turns = Turns(mirrors, seed: seed ^ 0x7475_726e)
         self.random = Mutex(SeededRandom(seed: seed))
     }
 
     package var all: [Route] {
         [
             self.list, self.create, self.show, self.alter, self.delete, self.pause, self.resume, self.synchronize,
-            self.promote, self.failOver, self.upstream, self.readOnlyTopics,
+            self.promote, self.failOver, self.upstream, self.readOnlyTopics, self.failBack, self.reverse, self.lineage,
+            self.peer,
         ]
     }
 
     /// A route of one link.
     ///
     /// - Parameter declare: gets the function that finds the link.
-    private func route(
+    func route(
         _ method: Route.Method, _ tail: String = "", id: String, _ summary: String,
         _ declare: (inout RouteDeclaration, _ find: @escaping @Sendable (Call) throws -> MirrorLink) -> Route.Handler
     ) -> Route {
@@ -76,6 +93,12 @@ package final class MirrorRoutes: Sendable {
         }
         var changed = link
         change(&changed)
+        // Both sites have agreed on what a turn covers.
+        var allowed = link
+        allowed.file = changed.file
+        allowed.throttle = changed.throttle
+        if link.state == .paused { allowed.state = changed.state }
+        if changed != allowed { try Self.requireNoTurn(link) }
         if !link.copiesACLs { try Self.checkAuthorizer(for: changed, call) }
         if changed.file != link.file { try await self.mirrors.checkSource(of: changed) }
         try await call.audit("mirror:\(link.name)") { try await self.mirrors.commit(.replace(link, by: changed)) }
@@ -157,6 +180,9 @@ package final class MirrorRoutes: Sendable {
             let throttle = r.field("throttle", optional: Self.throttle, "Bytes per second for each broker.")
             let storage = r.field("storage", optional: Input<MirrorLink.Storage>.cases())
             let factor = r.field("replication_factor", optional: .int32(1...Int32(Int16.max)))
+            let start = r.field("start", optional: Self.start, "beginning (the default), end, or a time.")
+            let reserved = r.field("reserved_topics", Self.pattern.list(0...100), default: [], Self.reserved)
+            let queues = r.field("queues", .bool, default: false, Self.queues)
             let isDryRun = r.field("dry_run", .bool, default: false, "Only tell what would be copied.")
             r.authorize { call in try call.require(.alter, on: .cluster) }
             return r.returns(MirrorShapes.preview) { call in
@@ -165,12 +191,16 @@ package final class MirrorRoutes: Sendable {
                 (link.topics, link.excludedTopics, link.groups) = (call[topics], call[excluded], call[groups])
                 (link.copiesACLs, link.copiesSchemas, link.throttle) = (call[acls], call[schemas], call[throttle])
                 (link.storage, link.replicationFactor) = (call[storage], call[factor])
+                link.start = call[start] ?? .beginning
+                link.reservedTopics = call[reserved]
+                link.copiesQueues = call[queues]
                 try await Self.check(new: link, call)
                 let preview = try await self.mirrors.preview(link, clusterID: call.node.clusterID)
                 guard !call[isDryRun] else { return (preview, false) }
                 try await call.audit("mirror:\(link.name)") { try await self.mirrors.commit(.create(preview.link)) }
                 var created = preview
                 created.omissions += await self.mirrors.awaitRegistry()
+                created.omissions += await self.mirrors.awaitStart(of: preview.link)
                 return (created, true)
             }
         }
@@ -183,6 +213,11 @@ package final class MirrorRoutes: Sendable {
         }
         if let broker = MirrorFeature.lacking(in: call.node.image).first {
             throw APIError.conflict(MirrorFeature.refusal(for: broker))
+        }
+        if link.start != .beginning || !link.reservedTopics.isEmpty || link.copiesQueues,
+            let refusal = MirrorFeature.turnRefusal(in: call.node.image)
+        {
+            throw APIError.conflict(refusal)
         }
         try Self.checkAuthorizer(for: link, call)
         var draft = TopicDraft(
@@ -213,6 +248,8 @@ package final class MirrorRoutes: Sendable {
             let groups = r.field("groups", optional: Self.pattern.list(0...100))
             let (acls, schemas) = (r.field("acls", optional: .bool), r.field("schemas", optional: .bool))
             let throttle = r.field("throttle", optional: Self.throttle, "Bytes per second for each broker.")
+            let reserved = r.field("reserved_topics", optional: Self.pattern.list(0...100), Self.reserved)
+            let queues = r.field("queues", optional: .bool, Self.queues)
             let isUnthrottled = r.field("no_throttle", .bool, default: false)
             return r.returns(MirrorShapes.summary) { call in
                 let link = try await self.replace(try find(call), call) { link in
@@ -224,6 +261,8 @@ package final class MirrorRoutes: Sendable {
                         call[acls] ?? link.copiesACLs, call[schemas] ?? link.copiesSchemas
                     )
                     link.throttle = call[throttle] ?? (call[isUnthrottled] ? nil : link.throttle)
+                    link.reservedTopics = call[reserved] ?? link.reservedTopics
+                    link.copiesQueues = call[queues] ?? link.copiesQueues
                 }
                 return await self.mirrors.status(of: link)
             }
@@ -255,8 +294,21 @@ package final class MirrorRoutes: Sendable {
         }
     }
 
+    private static func requireNoTurn(_ link: MirrorLink) throws(APIError) {
+        if link.state == .turning {
+            throw .conflict(
+                "mirror '\(link.name)' is turning; first repeat the command that began the turn: 'apus mirror failback' here, "
+                    + "or 'apus mirror reverse' at the other site")
+        }
+        if link.isReversing {
+            throw .conflict(
+                "mirror '\(link.name)' is being reversed; first repeat 'apus mirror reverse', or add --undo to it")
+        }
+    }
+
     private static func requireActive(_ link: MirrorLink) throws(APIError) {
         guard link.state != .active else { return }
+        try Self.requireNoTurn(link)
         throw .conflict("mirror '\(link.name)' is " + (link.state == .paused ? "paused; resume it first" : "promoted"))
     }
 
@@ -295,6 +347,7 @@ package final class MirrorRoutes: Sendable {
             let seconds = r.field("wait_seconds", .int(1...86_400), default: 60, "How long the sides may differ.")
             return r.returns(MirrorShapes.promotion) { call in
                 let link = try find(call)
+                try Self.requireNoTurn(link)
                 if link.state == .paused { try Self.requireActive(link) }
                 try Self.requireMatch(call[topics], of: link, call)
                 let request = Promotion.Request(

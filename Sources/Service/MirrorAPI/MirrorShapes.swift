@@ -23,6 +23,17 @@ enum MirrorShapes {
         o.field("throttle", .int64.orNull, "Bytes per second for each broker.") { $0.throttle }
         o.field("storage", Output<MirrorLink.Storage>.cases().orNull) { $0.storage }
         o.field("replication_factor", .int32.orNull) { $0.replicationFactor }
+        o.field("start", .string, "beginning, end, or milliseconds since 1970.") { Self.text(of: $0.start) }
+        o.field("reserved_topics", .string.list, "Patterns for names that begin with __.") { $0.reservedTopics }
+        o.field("queues", .bool) { $0.copiesQueues }
+    }
+
+    private static func text(of start: MirrorLink.Start) -> String {
+        switch start {
+        case .beginning: "beginning"
+        case .end: "end"
+        case .time(let time): String(time.rawValue)
+        }
     }
 
     private static let lag = Output<MirrorLag>.object("MirrorLag") { o in
@@ -73,6 +84,7 @@ enum MirrorShapes {
         o.include(Self.link) { $0.link }
         o.field("state", .cases(), "Failed or promoting if one of its topics is.") { $0.condition }
         o.field("paused", .bool) { $0.link.state == .paused }
+        o.field("reversal", Output<MirrorLink.Reversal.Phase>.cases().orNull) { $0.link.reversal?.phase }
         o.field("topic_count", .int) { $0.topics.count }
         o.include(Self.lag) { $0.lag }
         o.field("bytes_per_second", .int64) { $0.bytesPerSecond }
@@ -103,16 +115,19 @@ enum MirrorShapes {
         o.field("omissions", Self.omission.list) { $0.preview.omissions }
     }
 
+    private static let difference = Output<Difference>.object("MirrorDifference") { o in
+        o.field("topic", .string.orNull) { $0.topic }
+        o.field("partition", .partition.orNull) { $0.partition }
+        o.field("reason", .string) { $0.reason }
+        o.field("cause", Self.cause, "Null unless it has a remedy of its own.") { $0.cause }
+    }
+
     static let promotion = Output<Promotion.Progress>.object("MirrorPromotion") { o in
-        let difference = Output<Difference>.object("MirrorDifference") { o in
-            o.field("topic", .string.orNull) { $0.topic }
-            o.field("partition", .partition.orNull) { $0.partition }
-            o.field("reason", .string) { $0.reason }
-            o.field("cause", Self.cause, "Null unless it has a remedy of its own.") { $0.cause }
-        }
         o.field("step", .cases(), "Repeat the request while it is waiting or verifying.") { $0.step }
         o.field("topics", .string.list) { $0.topics }
-        o.field("differences", difference.list, "At most 1,000.") { Array($0.differences.prefix(Self.differencesMax)) }
+        o.field("differences", Self.difference.list, "At most 1,000.") {
+            Array($0.differences.prefix(Self.differencesMax))
+        }
         o.field("difference_count", .int) { $0.differences.count }
         o.field("verified_partitions", .int) { $0.verifiedCount }
         o.field("partitions_to_verify", .int) { $0.partitionCount }
@@ -125,6 +140,34 @@ enum MirrorShapes {
         o.field("failed_over", .bool, "False in a dry run.") { $0.isDone }
         o.field("topics", Self.topic.list, "As they were just before, with what may be missing.") { $0.topics }
         o.field("omissions", Self.omission.list, "What else is not as at the source.") { $0.omissions }
+    }
+
+    private static let parting = Output<Parting>.object("MirrorDivergence") { o in
+        o.field("partition", .partition) { $0.partition }
+        o.field("diverged_at", .offset, "The logs are equal below this offset.") { $0.divergence }
+        o.field("own_end", .offset, "At the site that becomes the mirror.") { $0.ownEnd }
+        o.field("source_end", .offset) { $0.sourceEnd }
+    }
+
+    private static let turnedTopic = Output<TurnedTopic>.object("MirrorTurnedTopic") { o in
+        o.field("topic", .string) { $0.name }
+        o.field("action", Output<TurnedTopic.Action>.cases()) { $0.action }
+        o.field("reason", .string.orNull) { $0.reason }
+        o.field("aside_topic", .string.orNull, "It keeps the records that the other site lacks.") { $0.asideTopic }
+        o.field("partitions", Self.parting.list) { $0.partitions }
+    }
+
+    static let turn = Output<TurnProgress>.object("MirrorTurn") { o in
+        o.field("step", Output<TurnProgress.Step>.cases()) { $0.step }
+        o.field("topics", Self.turnedTopic.list) { $0.topics }
+        o.field("differences", Self.difference.list, "What it waits for, or why it is refused; at most 1,000.") {
+            Array($0.differences.prefix(Self.differencesMax))
+        }
+        o.field("omissions", Self.omission.list) { $0.omissions }
+    }
+
+    static let payload = Output<String>.object("MirrorPayload") { o in
+        o.field("payload", .string, "Hexadecimal digits, which only brokers read.") { $0 }
     }
 
     static let readOnlyTopic = Output<(name: String, mirror: String?)>.object("ReadOnlyTopic") { o in

@@ -59,7 +59,8 @@ struct RouteWalkTests {
     /// Valid bodies, by the end of the method and the path. A change that has none here needs none.
     private static let bodies: KeyValuePairs = [
         "/mirrors": #"{"name":"new","source":"source.properties"}"#, "{mirror}": "{}", "/promote": "{}",
-        "/failover": "{}",
+        "/failover": "{}", "/failback": #"{"dry_run":true}"#, "/reverse": #"{"dry_run":true}"#,
+        "/peer": #"{"payload":"00"}"#, "/redrive": #"{"all":true}"#,
         "v1/topics": #"{"name":"acme.a"}"#, "/topics": #"{"topic_name":"acme.b"}"#, "{topic}": #"{"partitions":2}"#,
         "{topic_name}": #"{"partitions_count":2}"#, "/delete-records": #"{"all":true}"#, "/records": "{}",
         ":batch": #"{"entries":[{"id":"a"}]}"#, "/abort-transaction": #"{"start_offset":1}"#,
@@ -94,7 +95,7 @@ struct RouteWalkTests {
     /// The routes that cannot succeed on a single node, with the status for a caller who has the right.
     private static let obstacles = [
         "getClientMetrics": 404, "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400,
-        "removeVoter": 400,
+        "removeVoter": 400, "answerMirrorPeer": 409, "redriveLetters": 400,
         "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400,
     ]
 
