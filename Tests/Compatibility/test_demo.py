@@ -25,4 +25,5 @@ def test_the_mirror_demo_moves_every_record_and_offset(apus, tmp_path):
                           "--stop"], capture_output=True, text=True, timeout=180)
     assert out.returncode == 0, out.stdout + out.stderr
     assert "partitions that differ 0 " in out.stdout and "every record once" in out.stdout, out.stdout
+    assert re.search(r"records set aside +25 ", out.stdout) and out.stdout.count("reversed the mirror") == 2, out.stdout
     assert not any(is_listening(port + distance + node) for node in range(3) for distance in (0, 10))

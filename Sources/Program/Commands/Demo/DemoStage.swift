@@ -39,6 +39,11 @@ struct DemoStage {
         ]
     }
 
+    /// The directory of the whole demo.
+    func directory() throws -> String {
+        try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
+    }
+
     /// - Parameters:
     ///   - zoneCount: nil for one zone per node.
     ///   - hasStore: whether the cluster has an object store in its directory. An earlier demo may have added brokers then.
@@ -49,7 +54,7 @@ struct DemoStage {
         nodeCount: Int, zoneCount: Int? = nil, hasStore: Bool = false, properties: [String] = [],
         part: (name: String, portDistance: Int)? = nil, alwaysStops: Bool = false
     ) throws -> LocalCluster {
-        let base = try self.parsed.value("--dir").map(ClusterCommand.absolute) ?? DemoFolder.path(self.folder)
+        let base = try self.directory()
         let folder = part.map { "\(base)/\($0.name)" } ?? base
         let program = try ClusterCommand.program(self.parsed)
         try ClusterCommand.lock(folder, self.terminal)

@@ -20,14 +20,17 @@ struct MirrorDemoCommand {
     /// From the first port of the old cluster to that of the new one.
     private static let portDistance = 10
     private static let patience = Duration.seconds(60)
+    /// The records that each cluster gets after the promotion.
+    private static let lateCount = 25
 
     private static let declaration = CommandDeclaration(
         "demo-mirror", "Move a busy cluster to another, and check every record and offset.",
         discussion: """
             Starts two clusters of three nodes in DIR/old and DIR/new. While records are written to the old one and a \
             group reads them, the new one begins to mirror it, and the group moves there. Then \
-            the mirror is promoted. Exits with 1 if a record differs or has another offset, or if the group has skipped \
-            or repeated one. The old cluster is stopped, and the new one keeps running on the ports from PORT + 10.
+            the mirror is promoted. Both clusters get further records, the old one fails back and sets its own aside, and the \
+            two swap their roles twice. Exits with 1 if a record differs or has another offset, or if the group has \
+            skipped or repeated one. The old cluster is stopped, and the new one keeps running on the ports from PORT + 10.
             """,
         options: DemoStage.options(folder: MirrorDemoCommand.folder))
 
@@ -36,14 +39,22 @@ struct MirrorDemoCommand {
 
     private func run() throws -> Int32 {
         let stage = DemoStage(self.parsed, self.terminal, folder: Self.folder)
-        let old = try stage.startCluster(nodeCount: Self.nodeCount, part: ("old", 0), alwaysStops: true)
+        let key = "apus.mirror.credentials.dir"
+        let properties = ["\(key)=\(try stage.directory())/old"]
+        let old = try stage.startCluster(
+            nodeCount: Self.nodeCount, properties: properties, part: ("old", 0), alwaysStops: true)
         defer { old.stop(old.nodes) }
-        try Data("bootstrap.servers=\(old.layout.bootstrapServers)\n".utf8)
-            .write(to: URL(filePath: "\(old.folder)/old.properties"))
+        guard old.config(key, of: 0) != nil else {
+            throw CommandFailure("\(old.folder) has a cluster that cannot mirror; specify another directory with --dir")
+        }
         let new = try stage.startCluster(
-            nodeCount: Self.nodeCount, properties: ["apus.mirror.credentials.dir=\(old.folder)"],
+            nodeCount: Self.nodeCount, properties: properties,
             part: ("new", Self.portDistance))
         defer { if self.parsed.has("--stop") { new.stop(new.nodes) } }
+        for (name, cluster) in [("old", old), ("new", new)] {
+            try Data("bootstrap.servers=\(cluster.layout.bootstrapServers)\n".utf8)
+                .write(to: URL(filePath: "\(old.folder)/\(name).properties"))
+        }
         let source = try ClientSession(self.parsed, bootstrapServers: old.layout.bootstrapServers)
         defer { source.close() }
         let target = try ClientSession(self.parsed, bootstrapServers: new.layout.bootstrapServers)
@@ -61,6 +72,11 @@ struct MirrorDemoCommand {
             numbers.allSatisfy { $0.elementsEqual(0..<$0.count) } && numbers.joined().count == writer.recordCount
         self.terminal.line("partitions that differ \(differing) (in any offset, time or value)")
         self.terminal.line("the group has read     \(isExact ? "every record once" : "records twice, or not at all")")
+        try self.failBack(topic, old: source, new: target)
+        try self.reverse(topic, at: source, named: "old", other: target)
+        try self.reverse(topic, at: target, named: "new", other: source)
+        _ = try self.call("/\(topic)/failover", [:], source)
+        for session in [target, source] { _ = try self.call("/\(topic)", nil, session, method: "DELETE") }
         try stage.tellHowToGoOn(topic, new)
         return verdict.isGood && written.failed == 0 && differing == 0 && isExact ? 0 : 1
     }
@@ -97,12 +113,52 @@ struct MirrorDemoCommand {
         guard promotion.text("step") == "promoted" else {
             throw CommandFailure(MirrorText.promotion(promotion).trimmed)
         }
-        _ = try self.call("/\(topic)", nil, target, method: "DELETE")
         self.terminal.line("promoted topic \(topic)")
         let rest = writer.recordCount - before.current.readCount
         try after.wait(for: "read all records", seconds: 60) { $0.readCount >= rest }
         try after.leave()
         return zip(before.current.numbers, after.current.numbers).map(+)
+    }
+
+    /// Lets the logs diverge, and makes the old cluster a mirror of the new one.
+    private func failBack(_ topic: String, old: ClientSession, new: ClientSession) throws {
+        for session in [old, new] {
+            let client = session.makeCluster()
+            defer { client.close() }
+            let writer = try DemoWriter(
+                topic: topic, partitionCount: DemoStage.partitionCount, recordCount: Self.lateCount,
+                recordsPerSecond: 1000, cluster: client)
+            writer.start()
+            _ = writer.ended.wait()
+        }
+        self.terminal.line("wrote \(Self.lateCount) more records to each cluster; failing the old one back")
+        let turned = try self.turn("failback", topic, file: "new.properties", old)
+        guard let aside = turned["topics"]?.array?.compactMap({ $0.text("aside_topic") }).first else {
+            throw CommandFailure("the failback has set no record aside")
+        }
+        let client = old.makeCluster()
+        defer { client.close() }
+        let count = try OneShot.run { try await AsideExport.export(aside, Admin(client)) { _ in }.printed }
+        self.terminal.line("records set aside      \(count) (in topic \(aside))")
+        guard count == Self.lateCount else { throw CommandFailure("\(Self.lateCount) records should be set aside") }
+    }
+
+    private func reverse(_ topic: String, at mirror: ClientSession, named name: String, other: ClientSession) throws {
+        _ = try self.turn("reverse", topic, file: "\(name).properties", mirror)
+        guard try self.digests(of: topic, mirror) == self.digests(of: topic, other) else {
+            throw CommandFailure("the clusters have different records after the switch")
+        }
+        self.terminal.line("reversed the mirror: the \(name) cluster takes writes, and both have the same records")
+    }
+
+    private func turn(_ action: String, _ name: String, file: String, _ session: ClientSession) throws -> JSONValue {
+        let json = try self.repeating("/\(name)/\(action)", ["source": .string(file)], session) {
+            MirrorText.turnStep($0) == nil
+        }
+        guard json.text("step") == "done" else {
+            throw CommandFailure(MirrorText.turn(json, isFailback: action == "failback").trimmed)
+        }
+        return json
     }
 
     private func call(

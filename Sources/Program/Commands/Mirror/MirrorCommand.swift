@@ -37,6 +37,9 @@ enum MirrorCommand {
                 },
                 Command(self.promoteDeclaration) { try self.promote($0, $1) },
                 Command(self.failoverDeclaration) { try self.failOver($0, $1) },
+                Command(self.failbackDeclaration) { try self.turn("failback", $0, $1) },
+                Command(self.reverseDeclaration) { try self.turn("reverse", $0, $1) },
+                Command(AsideExport.declaration) { try AsideExport.run($0, $1) },
                 self.plain(
                     "delete", "Delete a mirror whose topics are all promoted.", "DELETE", "",
                     "is deleted; its topics stay"),
@@ -68,6 +71,9 @@ enum MirrorCommand {
                 "--groups", "The groups whose offsets are copied; '' for none" + (isNew ? "; default: all." : ".")),
             .flag("--acls", "Also copy the ACLs of topics, groups and transactional ids."),
             .flag("--schemas", "Also import the source's schemas into the registry, with their ids."),
+            .flag("--queues", "Also copy the configs of groups, and the start offsets of share groups."),
+            self.patterns(
+                "--reserved-topics", "The chosen topics to copy although their names begin with __; '' for none."),
             OptionDeclaration("--throttle", value: "BYTES_PER_SECOND", "What each broker may fetch from the source."),
         ]
     }
@@ -79,6 +85,9 @@ enum MirrorCommand {
                 "--storage", value: "KIND", completion: .choices(["local", "tiered", "cloud"]),
                 "local, tiered or cloud; default: that of new topics."),
             OptionDeclaration("--replication-factor", value: "COUNT", "Default: that of new topics."),
+            OptionDeclaration(
+                "--start", value: "WHERE",
+                "beginning, end, or a time such as \(TimeInput.example) in UTC; default: beginning."),
             .flag("--dry-run", "Only list what would be copied, what would not and why, and the missing rights."),
         ])
 
@@ -93,7 +102,12 @@ enum MirrorCommand {
             .flag("--no-throttle", "Remove the throttle."),
             .flag("--no-acls", "Stop copying ACLs. The copied ones stay."),
             .flag("--no-schemas", "Stop importing schemas."),
-        ], exclusive: [["--throttle", "--no-throttle"], ["--acls", "--no-acls"], ["--schemas", "--no-schemas"]])
+            .flag("--no-queues", "Stop copying the configs of groups and the offsets of share groups."),
+        ],
+        exclusive: [
+            ["--throttle", "--no-throttle"], ["--acls", "--no-acls"], ["--schemas", "--no-schemas"],
+            ["--queues", "--no-queues"],
+        ])
 
     private static let promoteDeclaration = Self.declaration(
         "promote", "Make topics writable once both sides are equal. Exits with 1 if they differ.",
@@ -112,11 +126,40 @@ enum MirrorCommand {
 
     private static let failoverDeclaration = Self.declaration(
         "failover", "Make topics writable now, without the source, and tell what may be missing.",
-        discussion: "Open transactions are aborted. It cannot be undone.",
+        discussion:
+            "Open transactions are aborted. It cannot be undone, but an Apus source can follow with 'failback'.",
         options: [
             Self.patterns("--topics", "Only these topics. The mirror goes on for the others."),
             .flag("--dry-run", "Only tell what may be missing."),
         ])
+
+    private static func turnOptions(source: String) -> [OptionDeclaration] {
+        [
+            OptionDeclaration("--source", value: "FILE", source + " Not needed to continue."),
+            .flag("--dry-run", "Only check, and tell what would happen to each topic."),
+            .flag("--discard-earlier", "Let the old source delete its records from before the mirror's --start."),
+            OptionDeclaration("--wait", value: "SECONDS", "How long each step may wait; default: 120."),
+        ]
+    }
+
+    private static let failbackDeclaration = Self.declaration(
+        "failback", "After a failover, make the old source a mirror of the new one. Exits with 1 if refused.",
+        discussion: """
+            Run it at the old source, with the name of the mirror at the other site. Both must run Apus. The topics here \
+            become read-only. Records that only this site has move to topics that 'apus mirror export' prints. Repeat \
+            the command to continue after an interruption.
+            """,
+        options: Self.turnOptions(source: "The client file of this cluster's brokers that leads to the other site."))
+
+    private static let reverseDeclaration = Self.declaration(
+        "reverse", "Swap a mirror and its source without losing a record. Exits with 1 if refused.",
+        discussion: """
+            Run it at the mirror. Both sites must run Apus. The source stops taking writes, the topics here catch up and \
+            become writable, and the source becomes their mirror. Repeat the command to continue after an interruption.
+            """,
+        options: Self.turnOptions(source: "The client file of the OTHER site's brokers that leads to this cluster.") + [
+            .flag("--undo", "Make the source writable again after an interrupted switch.")
+        ], exclusive: [["--undo", "--dry-run"]])
 
     // MARK: - Requests
 
@@ -143,6 +186,10 @@ enum MirrorCommand {
 
     private static func number(_ option: String, least: Int, _ parsed: ParsedCommand) throws -> JSONValue {
         try parsed.integer(option, least: least).map { .integer(Int64($0)) } ?? .null
+    }
+
+    private static func waitSeconds(_ parsed: ParsedCommand) throws -> JSONValue {
+        try parsed.interval("--wait", least: .seconds(1)).map { JSONValue.integer($0.milliseconds / 1000) } ?? .null
     }
 
     private static func choice(_ name: String, _ parsed: ParsedCommand) -> JSONValue {
@@ -172,6 +219,8 @@ enum MirrorCommand {
                     "groups": self.patterns("--groups", parsed), "acls": self.choice("acls", parsed),
                     "schemas": self.choice("schemas", parsed), "throttle": throttle,
                     "storage": AdminOutput.json(text: parsed.value("--storage")), "replication_factor": factor,
+                    "start": AdminOutput.json(text: parsed.value("--start")), "queues": self.choice("queues", parsed),
+                    "reserved_topics": self.patterns("--reserved-topics", parsed),
                     "dry_run": self.choice("dry-run", parsed),
                 ])
         }
@@ -213,7 +262,8 @@ enum MirrorCommand {
                     "topics": self.patterns("--topics", parsed), "exclude": self.patterns("--exclude", parsed),
                     "groups": self.patterns("--groups", parsed), "acls": self.choice("acls", parsed),
                     "schemas": self.choice("schemas", parsed), "throttle": throttle,
-                    "no_throttle": self.choice("no-throttle", parsed),
+                    "no_throttle": self.choice("no-throttle", parsed), "queues": self.choice("queues", parsed),
+                    "reserved_topics": self.patterns("--reserved-topics", parsed),
                 ])
         }
         APIView(json).print(or: "Changed mirror \(json.shown("name")).\n", parsed, terminal)
@@ -227,16 +277,14 @@ enum MirrorCommand {
     }
 
     private static func promote(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
-        let seconds = try parsed.interval("--wait", least: .seconds(1)).map {
-            JSONValue.integer($0.milliseconds / 1000)
-        }
+        let seconds = try self.waitSeconds(parsed)
         let json = try self.run(parsed) { call in
             while true {
                 let json = try await call.json(
                     "POST", self.path(parsed.operands[0]) + "/promote",
                     body: [
                         "topics": self.patterns("--topics", parsed),
-                        "verify": AdminOutput.json(text: parsed.value("--verify")), "wait_seconds": seconds ?? .null,
+                        "verify": AdminOutput.json(text: parsed.value("--verify")), "wait_seconds": seconds,
                     ])
                 guard let line = MirrorText.step(json) else { return json }
                 if !parsed.has("--json") { terminal.progress(line) }
@@ -245,6 +293,27 @@ enum MirrorCommand {
         terminal.progress("")
         APIView(json).print(or: MirrorText.promotion(json), parsed, terminal)
         return json.text("step") == "promoted" ? 0 : 1
+    }
+
+    /// - Parameter action: `failback` or `reverse`.
+    private static func turn(_ action: String, _ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let seconds = try self.waitSeconds(parsed)
+        let json = try self.run(parsed) { call -> JSONValue in
+            defer { terminal.progress("") }
+            while true {
+                let json = try await call.json(
+                    "POST", self.path(parsed.operands[0]) + "/\(action)",
+                    body: [
+                        "source": AdminOutput.json(text: parsed.value("--source")), "wait_seconds": seconds,
+                        "dry_run": self.choice("dry-run", parsed), "undo": self.choice("undo", parsed),
+                        "discard_earlier": self.choice("discard-earlier", parsed),
+                    ])
+                guard let line = MirrorText.turnStep(json) else { return json }
+                if !parsed.has("--json") { terminal.progress(line) }
+            }
+        }
+        APIView(json).print(or: MirrorText.turn(json, isFailback: action == "failback"), parsed, terminal)
+        return json.text("step") == "refused" ? 1 : 0
     }
 
     private static func failOver(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {

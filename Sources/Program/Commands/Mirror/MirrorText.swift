@@ -22,7 +22,7 @@ enum MirrorText {
 
     /// The cells of progress, lag and time behind.
     private static func lag(_ json: JSONValue) -> [String] {
-        guard json.text("state") != "promoted" else { return ["", "", ""] }
+        guard !["promoted", "turning"].contains(json.shown("state")) else { return ["", "", ""] }
         let lag = self.count("lag_records", of: json)
         // 100 % would claim that nothing is missing.
         let percent = json["progress"]?.number.map { "\(min(Int($0 * 100), lag == 0 ? 100 : 99)) %" }
@@ -33,7 +33,7 @@ enum MirrorText {
         .init("Copied", .right), .init("Lag", .right), .init("Behind", .right),
     ]
 
-    private static func omissions(_ json: JSONValue) -> [String] {
+    private static func omissions(_ json: JSONValue, title: String = "Not copied:") -> [String] {
         let all = json["omissions"]?.array ?? []
         func lines(areFaults: Bool) -> [String] {
             all.filter { $0.flag("fault") == areFaults }.map {
@@ -41,7 +41,7 @@ enum MirrorText {
             }
         }
         return self.listed("Not copied, although it should be:", lines(areFaults: true))
-            + self.listed("Not copied:", lines(areFaults: false))
+            + self.listed(title, lines(areFaults: false))
     }
 
     private static func upstreamSkips(_ topic: JSONValue) -> String? {
@@ -99,7 +99,13 @@ enum MirrorText {
                 "\(row.shown("topic")): the source deleted \(Wording.count(skipped, "offset")) before they were copied")
         }
         problems += json.texts("late_topics").map { "\($0.printable): the source was written after the promotion" }
-        let rest = json.flag("paused") || json.text("state") == "promoted" ? "" : self.round(json)
+        if json.text("reversal") == "switching" {
+            problems.append("a switch is not complete; 'apus mirror reverse' continues it")
+        }
+        if json.text("reversal") == "undoing" {
+            problems.append("a switch is not undone yet; repeat 'apus mirror reverse --undo'")
+        }
+        let rest = json.flag("paused") || ["promoted", "turning"].contains(json.shown("state")) ? "" : self.round(json)
         let excluded = json.texts("exclude_patterns").map(\.printable).joined(separator: ", ")
         return head + ".\n" + (excluded.isEmpty ? "" : "It begins no copy of \(excluded).\n")
             + (topics.isEmpty ? "It has no topics yet.\n" : table.text)
@@ -137,6 +143,53 @@ enum MirrorText {
         let count = json.texts("topics").count
         guard count > 0 else { return "No topic is left to promote.\n" }
         return "Promoted \(Wording.count(count, "topic")). Clients can write here now.\n" + self.round(json)
+    }
+
+    /// What a failback or reversal does now; nil if it is over.
+    static func turnStep(_ json: JSONValue) -> String? {
+        let step = json.shown("step")
+        guard !["planned", "done", "undone", "refused"].contains(step) else { return nil }
+        return self.differences(json).first.map { "\(step): \($0)" } ?? step
+    }
+
+    static func turn(_ json: JSONValue, isFailback: Bool) -> String {
+        let topics = json["topics"]?.array ?? []
+        let titles: KeyValuePairs<String, String> = [
+            "resume": "Continued at their ends:", "cut": "Cut where they diverged:", "recopy": "Copied again in full:",
+            "create": "New copies:", "keep": "Not mirrored, and still writable:",
+            "conflict": "Not mirrored, because the sites have different topics of this name:",
+        ]
+        var lines: [String] = []
+        for (action, title) in titles {
+            let names = topics.filter { $0.text("action") == action }.map { row -> String in
+                row.text("reason") == nil ? row.shown("topic") : "\(row.shown("topic")): \(row.shown("reason"))"
+            }
+            lines += self.listed(title, names)
+        }
+        lines += self.listed("Diverged:", topics.flatMap { self.divergences(of: $0) })
+        let step = json.shown("step")
+        if step != "planned" {
+            let aside = topics.map { $0.shown("aside_topic") }.filter { !$0.isEmpty }
+            lines += self.listed("To print the records that were set aside:", aside.map { "apus mirror export \($0)" })
+        }
+        lines += self.omissions(json, title: "Notes:")
+        switch step {
+        case "planned": lines.append("This is only the plan. Nothing was changed.")
+        case "undone": lines = ["The switch is undone. Clients can write at the source again."]
+        case "done" where isFailback: lines.append("Failed back. This cluster mirrors the other site now.")
+        case "done": lines.append("Reversed. Clients can write here now, and the other site is the mirror.")
+        default: lines = self.omissions(json, title: "Notes:") + self.listed("Refused:", self.differences(json))
+        }
+        return self.text(lines)
+    }
+
+    /// The partitions with offsets that the other site lacks.
+    private static func divergences(of topic: JSONValue) -> [String] {
+        let diverged = (topic["partitions"]?.array ?? []).filter { $0.shown("diverged_at") != $0.shown("own_end") }
+        return diverged.map { row -> String in
+            "\(topic.shown("topic"))-\(row.shown("partition")) at offset \(row.shown("diverged_at")); "
+                + "it ends at \(row.shown("own_end")) here, and at \(row.shown("source_end")) at the other site"
+        }
     }
 
     static func failover(_ json: JSONValue) -> String {
