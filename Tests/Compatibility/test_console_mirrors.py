@@ -1,6 +1,7 @@
 """A browser takes a mirror from its creation to its deletion, between two clusters of one node."""
 
 import re
+import subprocess
 
 import pytest
 from browser import TIMEOUT_MS, Console, chromium, expect
@@ -16,9 +17,16 @@ MARKUP = '<img src=x onerror="alert(1)">'
 
 
 @pytest.fixture
-def source(apus, tmp_path_factory):
+def files(tmp_path_factory):
+    """The client files of both nodes."""
+    return tmp_path_factory.mktemp("files")
+
+
+@pytest.fixture
+def source(apus, files, tmp_path_factory):
     """It has three topics with 100 records each."""
-    with serving(Node(apus, tmp_path_factory.mktemp("source"), free_port(), [])) as node:
+    configs = [f"apus.mirror.credentials.dir={files}", "offsets.topic.replication.factor=1"]
+    with serving(Node(apus, tmp_path_factory.mktemp("source"), free_port(), configs)) as node:
         settings = {"bootstrap.servers": f"127.0.0.1:{node.port}"}
         for name in ("orders", "payments", "private"):
             create_topic(AdminClient(settings), NewTopic(name, 1, 1))
@@ -27,10 +35,10 @@ def source(apus, tmp_path_factory):
 
 
 @pytest.fixture
-def console(apus, source, tmp_path):
+def console(apus, source, files, tmp_path):
     """A tab on a node that can mirror `source`."""
-    files, port = tmp_path / "files", free_port()
-    files.mkdir()
+    port = free_port()
+    (files / "new.properties").write_text(f"bootstrap.servers=127.0.0.1:{port}\n")
     (files / "old.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.port}\n")
     configs = [f"apus.mirror.credentials.dir={files}", f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}",
                "offsets.topic.replication.factor=1", "apus.inspection.enable=false", *browser_configs()]
@@ -82,6 +90,30 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     console.choose("Delete mirror")
     console.complete("Deleted")
     console.sees("No mirrors yet")
+
+
+def test_a_mirror_is_reversed_and_failed_back(apus, source, files, console):
+    def turn(title, plan, **values):
+        console.complete("Asked", **values)
+        expect(console.dialog).to_contain_text(f"{title}: planned", timeout=6 * TIMEOUT_MS)
+        expect(console.dialog).to_contain_text(plan)
+        console.dialog.get_by_role("button", name=title).click()
+        expect(console.dialog.last).to_contain_text(f"{title}: done", timeout=6 * TIMEOUT_MS)
+        console.page.keyboard.press("Escape")
+
+    console.open("mirrors")
+    console.click("Create mirror")
+    console.complete("Created", preview="It copies 3 topics", name="old", source="old.properties")
+    console.sees("300 records copied")
+    console.choose("Reverse")
+    turn("Reverse", "orders", source="new.properties")
+    expect(console.row("orders")).to_contain_text("Promoted")
+
+    subprocess.run([apus, "mirror", "failover", "old", "-b", f"127.0.0.1:{source.port}"], check=True, timeout=60)
+    produce(dict([(files / "new.properties").read_text().strip().split("=")]), "orders", [b"stranded"] * 25)
+    console.choose("Fail back")
+    turn("Fail back", "partition 0 diverged at 100 of 125", source="old.properties")
+    expect(console.row("orders")).to_contain_text("Mirroring")
 
 
 def test_a_mirror_is_edited(console):

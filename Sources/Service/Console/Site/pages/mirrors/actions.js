@@ -8,7 +8,7 @@ import { go, refresh } from "../../core/router.js";
 import { change } from "../../ui/change.js";
 import { openDialog } from "../../ui/dialog.js";
 import { table } from "../../ui/table.js";
-import { notice } from "../../ui/widgets.js";
+import { button, notice } from "../../ui/widgets.js";
 import { omissionColumns } from "./figures.js";
 
 const ROWS_MAX = 100;
@@ -171,27 +171,32 @@ function promotionState({ step, topics, differences, difference_count, verified_
     step === "refused"
       ? notice("bad", "The promotion is refused.")
       : notice("info", text, " Keep this open. Without it, the promotion gives up within 10 seconds."),
-    h(
-      "div.slot",
-      excerpt("Differences", differences, [
-        { title: "Where", kind: "text", cell: (one) => [one.topic, one.partition !== null && `-${one.partition}`] },
-        { title: "What differs", kind: "text", cell: ({ reason }) => reason },
-      ], difference_count),
-    ),
+    differenceTable(differences, difference_count),
   ];
+}
+
+/** @param {API.MirrorDifference[]} rows @param {number} [total] */
+function differenceTable(rows, total) {
+  const found = excerpt("Differences", rows, [
+    { title: "Where", kind: "text", cell: (one) => [one.topic, one.partition !== null && `-${one.partition}`] },
+    { title: "What differs", kind: "text", cell: ({ reason }) => reason },
+  ], total);
+  return h("div.slot", found);
 }
 
 /**
  * Repeats the request, also in a hidden tab, because the broker gives up without it. Each waits there for two seconds.
- * @param {string} name @param {Call} call @param {API.MirrorPromotion} answer
+ * @template {{step: string}} T @param {string} title @param {Call} call @param {T} answer
+ * @param {(answer: T, dialog: HTMLDialogElement) => Child} render
  */
-async function followPromotion(name, call, answer) {
-  const body = h("div.body", { role: "status" }, promotionState(answer));
-  const dialog = openDialog(`Promotion of ${name}`, "form", body);
+async function follow(title, call, answer, render) {
+  const body = h("div.body", { role: "status" });
+  const dialog = openDialog(title, "form", body);
+  patch(body, render(answer, dialog));
   try {
-    while (dialog.open && (answer.step === "waiting" || answer.step === "verifying")) {
+    while (dialog.open && answer.step.endsWith("ing")) {
       answer = await send(call);
-      patch(body, promotionState(answer));
+      patch(body, render(answer, dialog));
     }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
@@ -218,7 +223,7 @@ export function promote(name) {
     call,
     done(/** @type {API.MirrorPromotion} */ answer, values) {
       // This dialog has to close before the next opens.
-      queueMicrotask(() => followPromotion(name, call(values), answer));
+      queueMicrotask(() => follow(`Promotion of ${name}`, call(values), answer, promotionState));
       return "Asked for the promotion.";
     },
   });
@@ -265,5 +270,58 @@ export function failOver(name) {
     },
     call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen) }),
     done: (/** @type {API.MirrorFailover} */ { topics }) => `Failed over ${plural(topics.length, "topic")}.`,
+  });
+}
+
+const TURNS = {
+  failback: ["Fail back", "This site sets aside what only it has, and mirrors the other.", "At this site."],
+  reverse: ["Reverse", "This site takes the writes, and the source becomes its mirror.", "At the other site."],
+  undo: ["Undo", "The source takes writes again."],
+};
+
+/** @param {API.MirrorTurnedTopic} topic */
+function details({ reason, aside_topic, partitions }) {
+  const tails = partitions.filter((one) => one.diverged_at !== one.own_end)
+    .map((one) => `partition ${one.partition} diverged at ${one.diverged_at} of ${one.own_end}`);
+  return [reason, ...tails, aside_topic].filter(Boolean).join("; ");
+}
+
+/** A dry run comes first. @param {keyof typeof TURNS} kind */
+export function turn(kind, mirror = "") {
+  const [title, text, hint] = TURNS[kind];
+  const call = (/** @type {Values} */ { name, source }, dry_run = false) =>
+    hint ? post(name, kind, { source: source || undefined, dry_run }) : post(mirror, "reverse", { undo: true });
+  /** @param {Values} values @param {API.MirrorTurn} first */
+  const run = (values, first, isDry = false) =>
+    follow(title, call(values, isDry), first, ({ step, topics, differences, omissions }, dialog) => [
+      notice(step === "refused" ? "bad" : "info", `${title}: ${step}.`, step.endsWith("ing") && " Keep this open."),
+      differenceTable(differences),
+      excerpt("Topics", topics.toSorted((a, b) => +!details(a) - +!details(b)), [
+        { title: "Topic", kind: "text", cell: ({ topic }) => topic },
+        { title: "Action", cell: ({ action }) => action },
+        { title: "Details", kind: "text", cell: details },
+      ]),
+      excerpt("Not copied", omissions, omissionColumns),
+      step === "planned" && button(title, () => {
+        dialog.close();
+        run(values, { ...first, step: "checking" });
+      }, { kind: "danger" }),
+    ]);
+  change({
+    title,
+    text,
+    fields: hint
+      ? [{ name: "name", label: "Mirror", required: true, value: mirror }, {
+        name: "source",
+        label: "Client file",
+        hint,
+      }]
+      : [],
+    submit: hint ? "Plan" : title,
+    call: (values) => call(values, true),
+    done(/** @type {API.MirrorTurn} */ answer, values) {
+      queueMicrotask(() => run(values, answer, true));
+      return "Asked the broker.";
+    },
   });
 }

@@ -3,11 +3,11 @@
 import { count, MISSING, percent } from "../../core/format.js";
 import { badge, meter, muted, status } from "../../ui/widgets.js";
 
-/** @type {Record<Copy["state"], Tone>} */
-const TONES = { mirroring: "good", paused: "warn", failed: "bad", promoting: "info", promoted: "plain" };
+/** @type {Record<string, Tone>} */
+const TONES = { mirroring: "good", paused: "warn", failed: "bad", promoted: "plain" };
 
 /** @param {Copy} copy */
-export const stateOf = ({ state }) => status(state, TONES[state]);
+export const stateOf = ({ state }) => status(state, TONES[state] ?? "info");
 
 /** With nothing to copy, the API reports no lag and full progress. @param {Copy} copy */
 export const isIdle = (copy) => copy.state === "promoted" || ("topic_count" in copy && copy.topic_count === 0);

@@ -9,7 +9,7 @@ import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable } from "../../ui/table.js";
 import { button, heading, mono } from "../../ui/widgets.js";
-import { createMirror } from "./actions.js";
+import { createMirror, turn } from "./actions.js";
 import { copyColumns, isKnown } from "./figures.js";
 
 /** @type {Column<API.MirrorSummary>[]} */
@@ -30,8 +30,10 @@ export function mirrorsPage(view) {
   const head = (isEnabled = false) =>
     heading("Mirrors", {
       text: "A mirror copies another Kafka cluster with its offsets, so that clients can move here.",
-      actions: isEnabled && may.onCluster("ALTER") &&
+      actions: isEnabled && may.onCluster("ALTER") && [
+        button("Fail back", () => turn("failback")),
         button("Create mirror", createMirror, { icon: "plus", kind: "primary" }),
+      ],
     });
   return live(view, () => get("mirrors"), ({ enabled, data }) => {
     const none = empty(enabled ? "No mirrors yet" : "Mirroring is off", [

@@ -8,22 +8,28 @@ import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
 import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
 import { button, heading, menu, notice, stats, tabs, topicLink } from "../../ui/widgets.js";
-import { deleteMirror, editMirror, failOver, pauseMirror, promote, resumeMirror } from "./actions.js";
+import { deleteMirror, editMirror, failOver, pauseMirror, promote, resumeMirror, turn } from "./actions.js";
 import { copyColumns, isIdle, isKnown, lagOf, omissionColumns, progressOf, stateOf } from "./figures.js";
 
 /** @param {API.Mirror} mirror */
 function actions(mirror) {
-  const { name, state, paused, topics } = mirror;
+  const { name, state, paused, topics, reversal } = mirror;
   const isDone = topics.every((topic) => topic.state === "promoted");
   const isOpen = state !== "promoted";
+  const isReversing = reversal?.endsWith("ing");
+  const isSteady = isOpen && !paused && !isReversing && state !== "turning";
   return [
+    reversal === "switching" && button("Continue", () => turn("reverse", name)),
+    isReversing && isOpen && button("Undo", () => turn("undo", name)),
     isOpen && button("Edit", () => editMirror(mirror)),
     isOpen && (paused || state === "failed") && button("Resume", () => resumeMirror(name), { icon: "play" }),
-    isOpen && !paused && [
+    isSteady && [
       button("Pause", () => pauseMirror(name), { icon: "pause" }),
       button("Promote", () => promote(name), { kind: "primary" }),
     ],
     menu("More actions", [
+      isSteady && ["Reverse", () => turn("reverse", name)],
+      (!isOpen || state === "turning") && ["Fail back", () => turn("failback", name)],
       isOpen && ["Fail over", () => failOver(name), "danger"],
       isDone && ["Delete mirror", () => deleteMirror(name), "danger"],
     ]),
