@@ -27,7 +27,7 @@ final class LossCheck: Check {
     private func check(_ id: TopicIDPartition, _ memory: ClusterMemory) throws(Violation) {
         guard let committed = memory.committed[id] else { return }
         let all = memory.metadata.lossReports.reports(of: id)
-        for fork in memory.forks[id] ?? [] {
+        for fork in memory.forks[id] ?? [] where !fork.isCut {
             let reports = all.filter { $0.leaderEpoch >= fork.epoch }
             // The store or a later election can bring records back, and deleted ones are not missed.
             let missing = (fork.lost.lowerBound.rawValue..<fork.end.rawValue).map { Offset($0) }.filter {

@@ -7,7 +7,7 @@ import Replicas
 extension ClusterMemory {
     /// The committed offsets that unclean elections have given up. Other records may have these offsets by now.
     package func losses(of id: TopicIDPartition) -> [Range<Offset>] {
-        (self.forks[id] ?? []).map(\.lost).filter { !$0.isEmpty }
+        (self.forks[id] ?? []).filter { !$0.isCut }.map(\.lost).filter { !$0.isEmpty }
     }
 
     func hasLost(_ offsets: Range<Offset>, of id: TopicIDPartition) -> Bool {
@@ -79,14 +79,28 @@ extension ClusterMemory {
             // Its last records may not have been observed.
             if let former = self.lastCommitters[id] { fork.noteCommit(by: former, upTo: former.highWatermark) }
             self.forks[id]?[place] = fork
-            guard let end = fork.start else { continue }
-            self.committed[id]?.truncate(to: end)
-            self.keyed[id]?.truncate(to: end)
-            self.claimed[id] = self.claimed[id].map { min($0, end) }
-            self.lastCommitters[id] = nil
-            for (node, logs) in self.logs {
-                if let log = logs[id] { self.logs[node]?[id]?.verifiedEnd = min(log.verifiedEnd, end) }
-            }
+            if let end = fork.start { self.truncateCommitted(id, to: end) }
+        }
+    }
+
+    /// Cuts the committed log if the new leader epoch is that of a failback's cut. The fork outlasts the order in the
+    /// metadata, because a replica may return later.
+    func noteCut(of id: TopicIDPartition, beginning epoch: LeaderEpoch) {
+        guard let name = self.topicNames[id.topicID], let mirror = self.metadata.mirrorTopic(named: name),
+            let cut = mirror.cuts.first(where: { $0.partition == id.partition && $0.leaderEpoch == epoch })
+        else { return }
+        let fork = LogFork(cutAt: cut.offset, epoch: epoch, committedEnd: self.claimedEnd(id))
+        self.forks[id, default: []].append(fork)
+        self.truncateCommitted(id, to: cut.offset)
+    }
+
+    private func truncateCommitted(_ id: TopicIDPartition, to end: Offset) {
+        self.committed[id]?.truncate(to: end)
+        self.keyed[id]?.truncate(to: end)
+        self.claimed[id] = self.claimed[id].map { min($0, end) }
+        self.lastCommitters[id] = nil
+        for (node, logs) in self.logs {
+            if let log = logs[id] { self.logs[node]?[id]?.verifiedEnd = min(log.verifiedEnd, end) }
         }
     }
 }

@@ -2,12 +2,15 @@ import ApusCore
 import LogStorage
 import Replicas
 
-/// The place at which an unclean election has left the committed log. Records of earlier epochs from there on are given up.
+/// The place at which an unclean election or a failback has left the committed log. Records of earlier epochs from there on
+/// are given up.
 struct LogFork {
     /// The leader epoch that the election began.
     let epoch: LeaderEpoch
     /// Whether the topic had `unclean.leader.election.enable`.
     let isAllowed: Bool
+    /// Whether a failback has ordered it. A cut needs no loss report.
+    private(set) var isCut = false
     /// The end of what the new leader has kept; nil until it is seen to lead.
     private(set) var start: Offset?
     /// The end of what earlier leaders have committed. One that has not heard of the election can still raise it.
@@ -19,6 +22,14 @@ struct LogFork {
 
     init(epoch: LeaderEpoch, isAllowed: Bool, committedEnd: Offset) {
         (self.epoch, self.isAllowed, self.end) = (epoch, isAllowed, committedEnd)
+    }
+
+    /// The cut of a failback. Its start is known before any replica has made it.
+    init(cutAt offset: Offset, epoch: LeaderEpoch, committedEnd: Offset) {
+        self.init(epoch: epoch, isAllowed: true, committedEnd: committedEnd)
+        self.isCut = true
+        self.start = offset
+        self.keptEpoch = epoch
     }
 
     /// The offsets of the committed records that are given up.

@@ -100,6 +100,14 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case trueMirrorFailure = "true-mirror-failure"
     /// A promoted topic has all records and group offsets that its source had when the promotion began.
     case wholePromotion = "whole-promotion"
+    /// A topic is writable at both sites only between a failover or a promotion and the failback.
+    case oneWritableSite = "one-writable-site"
+    /// A reversal hands over all records, and cuts and deletes nothing.
+    case wholeReversal = "whole-reversal"
+    /// After all turns, each acknowledged record is at both sites or in an aside topic, and no aborted one can be read.
+    case turnedRecords = "turned-records"
+    /// No turn leaves a group beyond the end of a log, or beyond a record that it has not consumed.
+    case turnedGroups = "turned-groups"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
     /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.

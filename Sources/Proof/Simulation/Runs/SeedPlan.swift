@@ -57,6 +57,8 @@ package struct SeedPlan: Sendable {
     package var hasSchemas = false
     /// Whether a second cluster mirrors this one.
     package var isMirrored = false
+    /// Whether this cluster and a second one take turns as the source of a mirror.
+    package var failsBack = false
     /// Whether the cluster inspects itself and notifies a receiver.
     package var inspects = false
     /// Whether the cluster has ceilings, and clients that want more.
@@ -146,6 +148,7 @@ package struct SeedPlan: Sendable {
         self.drawMirror(RandomTree(seed: seed).branch("mirror"))
         self.drawUncleanElections(RandomTree(seed: seed).branch("unclean"))
         self.drawDeadLetters(RandomTree(seed: seed).branch("dead letters"))
+        self.drawFailback(RandomTree(seed: seed).branch("failback"))
         self.drawTogether(RandomTree(seed: seed).branch("together"))
     }
 

@@ -19,7 +19,6 @@ package final class SimulationRun {
     private let context: WorkloadContext
     private let writing: WritingWorkload
     private let injector: FaultInjector
-    private var mirror: MirrorWorkload?
     /// The jobs of tasks that have not run yet, the oldest first.
     private var jobs: [() -> Void] = []
     private var workloads: [any Workload] = []
@@ -101,8 +100,8 @@ package final class SimulationRun {
         // These two wait for the traffic of others to end, so a report names the others first.
         if scenario.hasCeilings { self.workloads.append(ThroughputWorkload(self.context)) }
         if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }
-        self.mirror = scenario.isMirrored ? MirrorWorkload(self.context) : nil
-        if let mirror = self.mirror { self.workloads.append(mirror) }
+        if scenario.isMirrored { self.workloads.append(MirrorWorkload(self.context)) }
+        if scenario.failsBack { self.workloads.append(FailbackWorkload(self.context)) }
         self.connect(sink)
     }
 
@@ -113,7 +112,7 @@ package final class SimulationRun {
         if let sink { self.world.trace.sink = { sink($0.line) } }
         self.world.afterEvent = { [unowned self] in
             self.watch.lookAfterEvent()
-            self.mirror?.lookAfterEvent()
+            self.context.lookAtStandbys()
         }
     }
 
@@ -156,7 +155,7 @@ package final class SimulationRun {
 
     /// Runs the simulation to its end.
     package func run() -> Outcome {
-        self.run(hasTasks: self.mirror != nil || self.scenario.hasDeadLetters, playing: nil)
+        self.run(hasTasks: !self.context.standbys.isEmpty || self.scenario.hasDeadLetters, playing: nil)
     }
 
     private func run(hasTasks: Bool, playing script: ((Scenario) -> Void)?) -> Outcome {
@@ -193,7 +192,7 @@ package final class SimulationRun {
         self.world.afterEvent = nil
         self.context.close()
         self.cluster.close()
-        self.mirror?.close()
+        for standby in self.context.standbys { standby.watch.cluster.close() }
     }
 
     private func live(_ script: ((Scenario) -> Void)?) -> Verdict? {

@@ -174,6 +174,7 @@ package final class ClusterWatch {
                 self.memory.topicNames[id.topicID] = self.memory.metadata.topic(id: id.topicID)?.name
                 break
             }
+            if state.leaderEpoch > before.leaderEpoch { self.memory.noteCut(of: id, beginning: state.leaderEpoch) }
             if state.hasLeader, state.leaderRecoveryState == .recovering, !self.memory.isCloud(id),
                 !(before.isr + before.eligibleLeaders).contains(state.leader)
             {

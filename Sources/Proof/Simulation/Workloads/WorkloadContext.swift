@@ -15,6 +15,8 @@ package final class WorkloadContext {
     /// The number of batches that consumers have fetched from followers.
     package private(set) var nearbyReads = 0
     let lostBatches: LostBatches
+    /// The other clusters of the world. They are observed and ended with this one.
+    var standbys: [(name: String, watch: ClusterWatch)] = []
     private let random: RandomTree
     private var generator: SeededRandom
     private var processCount: Int32 = 0
@@ -69,6 +71,15 @@ package final class WorkloadContext {
     func noteLoss(of offsets: Range<Offset>, in id: TopicIDPartition) {
         guard let name = self.watch.memory.topicNames[id.topicID] else { return }
         self.history.noteLoss(of: offsets, in: TopicPartition(topic: name, partition: id.partition))
+    }
+
+    /// Inspects the other clusters after an event, and reports their violations.
+    func lookAtStandbys() {
+        for (name, watch) in self.standbys {
+            watch.lookAfterEvent()
+            guard let violation = watch.violation else { continue }
+            self.watch.report(Violation(violation.invariant, "in the \(name), \(violation.detail)"))
+        }
     }
 
     func noteNearbyRead() { self.nearbyReads += 1 }

@@ -23,18 +23,23 @@ final class MirrorCheck: Check {
         }
         guard case .committed(let id, let from, _) = observation, let ours = memory.committed[id],
             let name = memory.metadata.topic(id: id.topicID)?.name,
-            let mirror = memory.metadata.mirrorTopic(named: name), mirror.state != .promoted,
+            let mirror = memory.metadata.mirrorTopic(named: name), mirror.state != .promoted, !mirror.isTurning,
             let link = memory.metadata.mirrorLink(named: mirror.link)
         else { return }
         let sourceID = TopicIDPartition(topicID: mirror.sourceID, partition: id.partition)
         guard let theirs = self.source.committed[sourceID] else { return }
         let isCompacted = self.source.mayCompact(sourceID)
         let mayHaveGaps = isCompacted || name == "expiring"
+        let isTurned = !link.formerIDs.isEmpty
+        // A transaction that a cut has reopened goes on under the id that it had here.
+        func isCopy(_ own: ProducerID, of other: ProducerID) -> Bool {
+            isTurned ? link.isSameProducer(own, other) : link.producerID(of: other) == own
+        }
         for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
             let original = theirs.batch(at: batch.baseOffset)
             let isSame = original.map {
                 $0.endOffset == batch.endOffset && $0.isAbort == batch.isAbort
-                    && link.producerID(of: $0.producer) == batch.producer
+                    && isCopy(batch.producer, of: $0.producer)
                     && (isCompacted || $0.records == batch.records && $0.timestamp == batch.timestamp)
             }
             // Records on a failing disk are served from memory, but cannot be observed.
@@ -47,6 +52,8 @@ final class MirrorCheck: Check {
                     "\(memory.name(id)) has \(batch), but the source has \(original?.description ?? "nothing")")
             }
             let before = self.copiedEnds.updateValue(batch.endOffset, forKey: id) ?? 0
+            // After a turn, the copy continues records that it has not brought.
+            if isTurned, batch.baseOffset == 0 || ours.batch(at: batch.baseOffset - 1) != nil { continue }
             guard mayHaveGaps || before == batch.baseOffset else {
                 throw Violation(.sameCopy, "\(memory.name(id)) lacks offsets \(before)..<\(batch.baseOffset)")
             }
@@ -131,7 +138,7 @@ extension BatchList {
     /// The producers of another cluster that have a transaction without a marker.
     var openForeignProducers: Set<ProducerID> { self.openProducers.filter { $0 >= .firstMirrored } }
 
-    fileprivate var openProducers: Set<ProducerID> {
+    var openProducers: Set<ProducerID> {
         self.batches.reduce(into: []) { open, batch in
             guard batch.isTransactional else { return }
             if batch.isMarker { open.remove(batch.producer) } else { open.insert(batch.producer) }

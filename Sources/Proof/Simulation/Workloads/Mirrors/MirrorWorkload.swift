@@ -7,7 +7,6 @@ import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import Mirroring
-import RegistryClient
 import Serving
 
 /// A standby cluster that mirrors all topics, and its operator, who uses the routes of `apus mirror`.
@@ -57,6 +56,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
             Int.random(in: 0..<4, using: &self.random) == 0
             ? StandbyCluster(of: self.standby.cluster, isLast: true) : nil
         self.last = last.map { ($0, Admin(client.makeCluster(of: $0.cluster), timeout: .seconds(15))) }
+        context.standbys.append((name: "standby", watch: self.standby.watch))
+        if let last { context.standbys.append((name: "last standby", watch: last.watch)) }
         last?.watch.add(MirrorCheck(source: self.standby.watch))
         self.standby.watch.add(self.check)
         self.standby.watch.memory.metadataChanged = { [weak self] in self?.checkFailures() }
@@ -71,17 +72,6 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         self.isWinding = true
         for standby in self.standbys { standby.heal() }
     }
-
-    func lookAfterEvent() {
-        for standby in self.standbys {
-            standby.watch.lookAfterEvent()
-            guard let violation = standby.watch.violation else { continue }
-            let name = standby === self.standby ? "standby" : "last standby"
-            self.context.watch.report(Violation(violation.invariant, "in the \(name), \(violation.detail)"))
-        }
-    }
-
-    func close() { for standby in self.standbys { standby.cluster.close() } }
 
     var isQuiet: Bool { self.isDone && self.complaint == nil }
     var unfinished: String { self.isDone ? self.complaint ?? "" : "the mirror is not promoted: \(self.lastAnswer)" }
@@ -256,26 +246,18 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     {
         // Ends the task when the simulation ends.
         try await self.target.cluster.sleep(for: .milliseconds(50))
-        var request = CommandRequest()
-        (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(Array(body.utf8)))
         self.refusal = []
-        do {
-            let response = try await (admin ?? self.target).send(request, absence: "the broker does not serve yet")
-            self.lastAnswer = "\(response.status) \(String(decoding: response.body.array, as: UTF8.self))"
-            self.context.world.note(.client, "\(method) \(path): \(self.lastAnswer.prefix(600))")
-            let answer = JSONValue(response.body.array) ?? .null
-            if answer["step"] == .string("refused") {
-                self.refusal = (answer["differences"]?.array ?? []).map {
-                    let partition = $0["partition"]?.integer.map { PartitionIndex(Int32(clamping: $0)) }
-                    let cause = $0["cause"]?.string.flatMap { MirrorCause(rawValue: $0) }
-                    return Difference($0["topic"]?.string, partition, $0["reason"]?.string ?? "", cause: cause)
-                }
+        let (answer, text) = await (admin ?? self.target).callRoute(method, path, body)
+        self.lastAnswer = text
+        self.context.world.note(.client, "\(method) \(path): \(text.prefix(600))")
+        if answer["step"] == .string("refused") {
+            self.refusal = (answer["differences"]?.array ?? []).map {
+                let partition = $0["partition"]?.integer.map { PartitionIndex(Int32(clamping: $0)) }
+                let cause = $0["cause"]?.string.flatMap { MirrorCause(rawValue: $0) }
+                return Difference($0["topic"]?.string, partition, $0["reason"]?.string ?? "", cause: cause)
             }
-            return answer
-        } catch {
-            self.lastAnswer = "\(error)"
-            return .null
         }
+        return answer
     }
 
     /// Writes to a mirror, which `MirrorCheck` would find, or gives it small segments.

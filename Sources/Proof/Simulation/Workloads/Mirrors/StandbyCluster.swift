@@ -4,6 +4,8 @@ import FileSystem
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
+import KafkaProtocol
+import RegistryClient
 import SimulatedStorage
 
 /// A second cluster that can mirror the one of a simulation. It has its own checks, and faults that lose no committed
@@ -23,7 +25,8 @@ final class StandbyCluster {
     private static let duration = Interval.seconds(300)
 
     /// - Parameter isLast: whether it mirrors a standby. It has one node then, and no store.
-    init(of source: SimulatedCluster, isLast: Bool = false) {
+    /// - Parameter takesTurns: whether the source can also mirror it.
+    init(of source: SimulatedCluster, isLast: Bool = false, takesTurns: Bool = false) {
         let (name, firstID): (String, Int32) = isLast ? ("last-standby", 200) : ("standby", 100)
         let tree = source.world.random.branch(name)
         var random = tree.generator
@@ -39,6 +42,7 @@ final class StandbyCluster {
                 "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "\(count)",
             ].merging(ClusterShape.promptRetention) { $1 })
         shape.properties[ClusterShape.registryKey] = source.shape.properties[ClusterShape.registryKey]
+        if takesTurns { shape = shape.withFailback }
         if storage != .local { shape = shape.withObjectStore }
         var plan = FaultSchedule.draw(tree.branch("plan"), shape: shape, duration: Self.duration)
         if storage != .local { plan.addStoreFaults(tree.branch("store"), shape: shape, duration: Self.duration) }
@@ -49,10 +53,12 @@ final class StandbyCluster {
         self.injector = FaultInjector(plan, cluster: self.cluster)
         (self.source, self.storage, self.random) = (source, storage, random)
         self.cluster.addClientFile(for: source)
+        if takesTurns { source.addClientFile(for: self.cluster) }
     }
 
-    func begin() {
+    func begin(hasFaults: Bool = true) {
         self.cluster.start()
+        guard hasFaults else { return }
         self.injector.begin()
         self.cutLater()
     }
@@ -92,6 +98,38 @@ extension ClusterShape {
     package static let mirrorKey = "apus.mirror.credentials.dir"
     static let registryKey = "apus.schema.registry.enable"
     package static let credentialsDirectory = "/credentials"
+
+    /// The same cluster, which can mirror, and has small logs for groups and transactions.
+    package var withFailback: ClusterShape {
+        let replication = min(3, self.brokers.count)
+        let properties: [String: Int] = [
+            "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": replication,
+            "transaction.state.log.num.partitions": 1, "transaction.state.log.replication.factor": replication,
+            "transaction.state.log.min.isr": self.minInsyncReplicas,
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500,
+        ]
+        var shape = self
+        shape.properties[Self.mirrorKey] = Self.credentialsDirectory
+        shape.properties.merge(properties.mapValues { "\($0)" }) { old, _ in old }
+        return shape
+    }
+}
+
+extension Admin {
+    /// Calls a route below `/apus/v1`. Returns the body, or null without a response, and a text for reports.
+    func callRoute(_ method: String, _ path: String, _ body: String) async -> (json: JSONValue, text: String) {
+        var request = CommandRequest()
+        request.method = method
+        request.path = "/apus/v1" + path
+        request.body = ByteSlice(Array(body.utf8))
+        do {
+            let response = try await self.send(request, absence: "the broker does not serve yet")
+            let bytes = response.body.array
+            return (JSONValue(bytes) ?? JSONValue.null, "\(response.status) \(String(decoding: bytes, as: UTF8.self))")
+        } catch {
+            return (JSONValue.null, "\(error)")
+        }
+    }
 }
 
 extension SimulatedCluster {

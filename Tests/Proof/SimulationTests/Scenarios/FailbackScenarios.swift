@@ -1,0 +1,55 @@
+import ApusCore
+import ClusterMetadata
+import Replicas
+import Simulation
+import TestSupport
+import Testing
+
+struct FailbackScenarios {
+    private static let shape = ClusterShape.brokers(3).withFailback
+    private static let partition = TopicPartition(topic: "drill-a", partition: 0)
+
+    /// Returns after the failover, when broker 3 has committed records that the standby lacks. The operator is held.
+    private func split(_ s: Scenario, then turns: [FailbackWorkload.Turn] = []) throws -> FailbackWorkload {
+        let drill = s.start { FailbackWorkload($0, script: [.failoverAndFailback] + turns) }
+        try s.wait(until: "the standby has taken over") { drill.isSplit }
+        drill.isHeld = true
+        func end() -> Int64 { s.replica(of: Self.partition, on: 3)?.highWatermark.rawValue ?? 0 }
+        let wanted = end() + 5
+        try s.wait(until: "the old site has records of its own") { end() >= wanted }
+        return drill
+    }
+
+    private func waitForCut(_ s: Scenario) throws {
+        try s.wait(until: "a cut is ordered") {
+            s.committedMetadata.mirrorTopic(named: Self.partition.topic)?.cuts.isEmpty == false
+        }
+    }
+
+    @Test("A replica that misses a whole failback drops its tail when it returns, and the sites can be reversed")
+    func offlineReplica() throws {
+        try Scenario.run(Self.shape, times: isThorough ? 4 : 1, hasTasks: true) { s in
+            let drill = try self.split(s, then: [.reversal])
+            try s.inflict(.kill(3))
+            drill.isHeld = false
+            try self.waitForCut(s)
+            try s.wait(until: "the failback is done") { drill.turnCount == 1 }
+            try s.undo(.kill(3))
+            try s.wait(until: "the reversal is done") { drill.turnCount == 2 }
+            #expect(!drill.blindSpots.contains(.turnedRecords))
+        }
+    }
+
+    @Test("A failback goes on after a power loss of the whole site during its cut")
+    func powerLoss() throws {
+        let shape = Self.shape.with("log.flush.interval.messages", "1")
+        try Scenario.run(shape, times: isThorough ? 4 : 1, hasTasks: true) { s in
+            let drill = try self.split(s)
+            drill.isHeld = false
+            try self.waitForCut(s)
+            try s.strike(.losePowerEverywhere)
+            try s.wait(until: "the failback is done") { drill.turnCount == 1 }
+            #expect(!drill.blindSpots.contains(.turnedRecords))
+        }
+    }
+}
