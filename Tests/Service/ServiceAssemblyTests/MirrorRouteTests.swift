@@ -3,6 +3,7 @@ import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
+import KafkaRecords
 import Simulation
 import Testing
 
@@ -11,8 +12,8 @@ struct MirrorRouteTests {
     private static let write = "POST v3/topics/orders/records {}"
 
     /// Runs `test` when the three records of `orders` and the offset 2 of group `g` are copied.
-    private func run(_ test: (APICluster) throws -> Void) throws {
-        try APICluster.run(hasSource: true) { api in
+    private func run(canTurn: Bool = false, _ test: (APICluster) throws -> Void) throws {
+        try APICluster.run(hasSource: true, isSourceAlike: canTurn) { api in
             try api.withSource { source in
                 try await source.createTopic(TopicDraft("orders", partitionCount: 1, replicationFactor: 1))
                 try await source.waitForLeaders(of: "orders", partitionCount: 1)
@@ -150,6 +151,145 @@ struct MirrorRouteTests {
                 GET mirrors/old -> 200 state=paused; copied_records=3; lag_records=null
                 POST mirrors/old/resume -> 204
                 until GET mirrors/old -> 200 copied_records=4
+                """)
+        }
+    }
+}
+
+// MARK: - Failbacks and reversals
+
+extension MirrorRouteTests {
+    private static let failBack = #"POST mirrors/old/failback {"source":"source.properties"}"#
+    private static let planFailback = #"POST mirrors/old/failback {"source":"source.properties","dry_run":true}"#
+    private static let reverse = #"POST mirrors/old/reverse {"source":"source.properties"}"#
+    private static let undo = #"POST mirrors/old/reverse {"undo":true}"#
+
+    /// Checks the offsets that a `read_committed` consumer reads at the first source.
+    private func expectAtSource(_ api: APICluster, committed expected: [Offset]) throws {
+        try api.withSource { source in
+            let offsets = try await source.cluster.fold(Self.orders, into: [Offset](), timeout: .seconds(10)) {
+                $0.append($1.offset)
+            }
+            #expect(offsets == expected)
+        }
+    }
+
+    @Test(
+        "a failback sets the late writes aside and sets the group back, and a reversal then returns to the first site")
+    func failback() throws {
+        try self.run(canTurn: true) { api in
+            try api.play("POST mirrors/old/failover {} -> 200\n\(Self.write) -> 200 offset=3")
+            try api.withSource { source in
+                try await source.cluster.append(count: 2, to: "orders")
+                try await source.commitOffsets([Self.orders: 5], of: "g")
+            }
+            try api.play(
+                """
+                until GET mirrors/old -> 200 late_topics=[orders]
+                until source \(Self.planFailback) -> 200 step=planned; topics.action=[cut];
+                    topics.0.partitions.diverged_at=[3]; topics.0.partitions.own_end=[5]; topics.0.partitions.source_end=[4]
+                source GET mirrors -> 200 data=[]
+                source \(Self.write) -> 200 offset=5
+                until source \(Self.failBack) -> 200 step=done; topics.0.aside_topic>aside
+                source GET records?topic=<aside> -> 200 records.offset=[0,1,2]
+                until source GET records?topic=orders -> 200 records.offset=[0,1,2,3]
+                source \(Self.write) -> 200 message~mirror
+                until source \(Self.failBack) -> 200 step=done
+                """)
+            try api.withSource { source in
+                let offsets = try await source.committedOffsets(of: "g")
+                #expect(offsets == [Self.orders: 2])
+            }
+            try api.play(
+                """
+                until source \(Self.reverse) -> 200 step=done
+                source \(Self.write) -> 200 offset=4
+                \(Self.write) -> 200 message~mirror
+                until GET records?topic=orders -> 200 records.offset=[0,1,2,3,4]
+                """)
+        }
+    }
+
+    @Test(
+        "a transaction that only the old site has committed is set aside, although its record is below the divergence")
+    func strandedTransaction() throws {
+        try self.run(canTurn: true) { api in
+            try api.withSource { try await $0.cluster.openTransaction("t", in: "orders") }
+            try api.play("until GET mirrors/old -> 200 copied_records=4\nPOST mirrors/old/failover {} -> 200")
+            try api.withSource { try await $0.cluster.commitTransaction("t") }
+            api.pass(.seconds(1))
+            try api.play(
+                """
+                \(Self.write) -> 200 offset=5
+                until source \(Self.planFailback) -> 200 step=planned; topics.0.partitions.diverged_at=[4]
+                until source \(Self.failBack) -> 200 step=done; topics.0.aside_topic>aside
+                source GET records?topic=<aside> -> 200 records.offset=[0]
+                until source GET mirrors/old -> 200 lag_records=0; topics.open_transactions=[0]
+                """)
+            try self.expectAtSource(api, committed: [0, 1, 2, 5])
+        }
+    }
+
+    @Test(
+        "a reversal that waits for a transaction leaves neither site writable, and is continued or undone",
+        arguments: [false, true])
+    func interruptedReversal(isUndone: Bool) throws {
+        try self.run(canTurn: true) { api in
+            try api.withSource { try await $0.cluster.openTransaction("t", in: "orders") }
+            try api.play(
+                #"""
+                until POST mirrors/old/reverse {"source":"source.properties","wait_seconds":5} -> 200 step=refused
+                GET mirrors/old -> 200 reversal=switching
+                GET topics/orders -> 200 read_only=true
+                source \#(Self.write) -> 200 message~mirror
+                POST mirrors/old/promote {} -> 409 message~being reversed
+                """#)
+            guard !isUndone else {
+                return try api.play(
+                    """
+                    until \(Self.undo) -> 200 step=undone
+                    until source GET mirrors -> 200 data=[]
+                    until source \(Self.write) -> 200 offset=4
+                    until GET mirrors/old -> 200 state=mirroring; reversal=undone; copied_records=5
+                    """)
+            }
+            try api.withSource { source in
+                try await source.cluster.commitTransaction("t")
+                try await source.commitOffsets([Self.orders: 5], of: "g")
+            }
+            try api.play(
+                """
+                until POST mirrors/old/reverse {} -> 200 step=done
+                \(Self.write) -> 200 offset=5
+                until \(Self.undo) -> 200 step=refused
+                source \(Self.write) -> 200 message~mirror
+                until source GET records?topic=orders -> 200 records.offset~5
+                """)
+            let offsets = try api.withKafka { try await Admin($0).committedOffsets(of: "g") }
+            #expect(offsets == [Self.orders: 5])
+            try self.expectAtSource(api, committed: [0, 1, 2, 3, 5])
+        }
+    }
+
+    @Test("a failback before the failover is refused, and changes nothing")
+    func earlyFailback() throws {
+        try self.run(canTurn: true) { api in
+            try api.play(
+                """
+                until source \(Self.failBack) -> 200 step=refused
+                source GET mirrors -> 200 data=[]
+                source \(Self.write) -> 200 offset=3
+                """)
+        }
+    }
+
+    @Test("a source without the routes cannot be reversed, and its mirror goes on")
+    func foreignSource() throws {
+        try self.run { api in
+            try api.play(
+                """
+                until \(Self.reverse) -> 200 step=refused; differences.reason~Apus on both sides
+                GET mirrors/old -> 200 state=mirroring; reversal=null
                 """)
         }
     }

@@ -51,8 +51,10 @@ final class APICluster {
     static let inspection = ["apus.inspection.enable": "true", "apus.inspection.interval.ms": "1000"]
 
     /// Starts a cluster, runs `test` when all brokers serve, and ends the cluster. Nothing uses a real socket or disk.
+    ///
+    /// - Parameter isSourceAlike: whether the source has the same configs, serves the API, and has a client file that leads back.
     static func run(
-        brokers: Int = 1, _ properties: [String: String] = [:], hasSource: Bool = false,
+        brokers: Int = 1, _ properties: [String: String] = [:], hasSource: Bool = false, isSourceAlike: Bool = false,
         _ test: (APICluster) throws -> Void
     ) throws {
         var shape = ClusterShape.combined(brokers)
@@ -63,7 +65,7 @@ final class APICluster {
         try CapturedTasks.with {
             current?.schedule(after: .zero, .client, label: "task", $0)
         } body: {
-            let api = APICluster(shape, hasSource: hasSource)
+            let api = APICluster(shape, hasSource: hasSource, isSourceAlike: isSourceAlike)
             current = api.world
             defer { api.close() }
             api.cluster.start()
@@ -73,10 +75,37 @@ final class APICluster {
         }
     }
 
-    private init(_ shape: ClusterShape, hasSource: Bool) {
+    private init(_ shape: ClusterShape, hasSource: Bool, isSourceAlike: Bool) {
         self.world = World(seed: 1)
         self.cluster = SimulatedCluster(shape, in: self.world)
-        for node in self.cluster.nodes {
+        Self.addListeners(to: self.cluster)
+        self.world.network.addMachine("client", zone: "zone-1")
+        self.client = self.world.makeHost(on: "client")
+        let servers = self.cluster.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) }
+        let runtime = ClientRuntime(loop: self.client.makeLoop("client"), network: self.client.sockets)
+        self.makeKafka = { ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime) }
+        self.kafka = self.makeKafka()
+        var single = ClusterShape(
+            nodes: [NodeShape(id: 101, zone: "zone-1")],
+            properties: Self.properties.filter { $0.key.hasPrefix("offsets.") || $0.key.hasPrefix("transaction.") })
+        if isSourceAlike {
+            single.isSecured = true
+            single.properties = shape.properties
+        }
+        self.source = hasSource ? SimulatedCluster(single, in: self.world, name: "source") : nil
+        self.sourceKafka = self.source.map { source in
+            let servers = source.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) }
+            return ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime)
+        }
+        if let source = self.source { self.cluster.addClientFile(for: source) }
+        if isSourceAlike, let source = self.source {
+            Self.addListeners(to: source)
+            source.addClientFile(for: self.cluster)
+        }
+    }
+
+    private static func addListeners(to cluster: SimulatedCluster) {
+        for node in cluster.nodes {
             let address = node.machine.address
             let listeners = "PLAINTEXT://\(address):9092,INTERNAL://\(address):9094,WEB://\(address):9095"
             node.overrides = [
@@ -84,21 +113,6 @@ final class APICluster {
                 "advertised.listeners": listeners, "apus.management.listeners": "WEB://\(address):\(Self.port)",
             ]
         }
-        self.world.network.addMachine("client", zone: "zone-1")
-        self.client = self.world.makeHost(on: "client")
-        let servers = self.cluster.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) }
-        let runtime = ClientRuntime(loop: self.client.makeLoop("client"), network: self.client.sockets)
-        self.makeKafka = { ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime) }
-        self.kafka = self.makeKafka()
-        let single = ClusterShape(
-            nodes: [NodeShape(id: 101, zone: "zone-1")],
-            properties: Self.properties.filter { $0.key.hasPrefix("offsets.") || $0.key.hasPrefix("transaction.") })
-        self.source = hasSource ? SimulatedCluster(single, in: self.world, name: "source") : nil
-        self.sourceKafka = self.source.map { source in
-            let servers = source.bootstrap.map { BootstrapServer(host: $0.host, port: $0.port) }
-            return ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime)
-        }
-        if let source = self.source { self.cluster.addClientFile(for: source) }
     }
 
     private func close() {
@@ -142,23 +156,27 @@ final class APICluster {
     /// Begins a request to broker 1.
     ///
     /// - Parameter line: the method, the target and the body, separated by spaces. A target without a leading slash is
-    ///   below `/apus/v1`, and `v3` at its start stands for the cluster's path in REST v3.
+    ///   below `/apus/v1`, and `v3` at its start stands for the cluster's path in REST v3. With the word `source` before the
+    ///   method, the request goes to the source.
     func open(_ line: String, _ headers: [String: String] = APICluster.login("admin")) -> SimulatedRequest {
-        let words = line.split(separator: " ", maxSplits: 2) + [Substring()]
+        let source: SimulatedCluster? = line.hasPrefix("source ") ? self.source : nil
+        let cluster = source ?? self.cluster
+        let words =
+            line.dropFirst(source == nil ? 0 : "source ".count).split(separator: " ", maxSplits: 2) + [Substring()]
         var fields = ["Host": "localhost", "Connection": "close", "Content-Type": "application/json"]
         if headers["Transfer-Encoding"] == nil { fields["Content-Length"] = "\(words[2].utf8.count)" }
         fields.merge(headers) { $1 }
         let request = SimulatedRequest(
-            to: self.cluster.node(1).machine.address, port: Self.port, on: self.client.sockets)
-        request.send("\(words[0]) \(self.target(words[1])) HTTP/1.1\r\n")
+            to: cluster.nodes[0].machine.address, port: Self.port, on: self.client.sockets)
+        request.send("\(words[0]) \(self.target(words[1], in: cluster)) HTTP/1.1\r\n")
         for name in fields.keys.sorted() { request.send("\(name): \(fields[name, default: ""])\r\n") }
         request.send("\r\n\(words[2])")
         self.requests.append(request)
         return request
     }
 
-    private func target(_ short: Substring) -> String {
-        if short.hasPrefix("v3") { return "/v3/clusters/\(self.cluster.clusterID)\(short.dropFirst(2))" }
+    private func target(_ short: Substring, in cluster: SimulatedCluster) -> String {
+        if short.hasPrefix("v3") { return "/v3/clusters/\(cluster.clusterID)\(short.dropFirst(2))" }
         return short.hasPrefix("/") ? String(short) : "/apus/v1/\(short)"
     }
 

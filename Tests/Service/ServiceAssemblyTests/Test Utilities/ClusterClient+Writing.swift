@@ -4,6 +4,7 @@ import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import Testing
 
 /// Writes to partition 0 in a cluster with one broker.
 extension ClusterClient {
@@ -33,5 +34,20 @@ extension ClusterClient {
         (options.producerID, options.producerEpoch) = (producer.producerId, producer.producerEpoch)
         (options.baseSequence, options.isTransactional) = (SequenceNumber(0), true)
         try await self.append(count: 1, to: topic, options: options, transaction: id)
+    }
+
+    /// Commits the transaction that `openTransaction` has begun.
+    func commitTransaction(_ id: String) async throws {
+        var describe = DescribeTransactionsRequest()
+        describe.transactionalIds = [id]
+        let states = try await self.request(describe).transactionStates
+        let state = try #require(states.first)
+        var end = EndTxnRequest()
+        end.transactionalId = id
+        end.producerId = state.producerId
+        end.producerEpoch = state.producerEpoch
+        end.committed = true
+        let error = try await self.request(end, newest: 5).errorCode
+        #expect(error == .noError)
     }
 }
