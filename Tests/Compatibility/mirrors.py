@@ -124,9 +124,9 @@ def mirroring_broker(apus, folder, lines=lambda port: ()):
 class Mirror:
     """A link with a new name. It selects the topics and groups whose names begin with that name."""
 
-    def __init__(self, source, target, *lines):
+    def __init__(self, source, target, *lines, name=None):
         """`lines` are those of the client file. By default, it leads to the source's listener without logins."""
-        self.source, self.target, self.name = source, target, f"m{uuid.uuid4().hex[:8]}"
+        self.source, self.target, self.name = source, target, name or f"m{uuid.uuid4().hex[:8]}"
         self.file = target.node.folder / "sources" / f"{self.name}.properties"
         self.file.write_text("\n".join(lines or [f"bootstrap.servers=127.0.0.1:{source.port}"]) + "\n")
 
@@ -155,6 +155,18 @@ class Mirror:
 
     def create(self, *words):
         return self.json("create", *self.selection, *words)
+
+    def opposite(self):
+        """The link of the other direction, which a turn creates. Its client file has the same name."""
+        return Mirror(self.target, self.source, name=self.name)
+
+    def turn(self, command, *words, **options):
+        """Runs `failback` or `reverse`."""
+        return self.json(command, "--source", self.file.name, *words, seconds=60, **options)
+
+    def refusal(self, command, *words):
+        """Why a turn is refused."""
+        return "\n".join(difference["reason"] for difference in self.turn(command, *words, code=1)["differences"])
 
     def status(self, topic):
         return next((row for row in self.json("status")["topics"] if row["topic"] == topic), {})

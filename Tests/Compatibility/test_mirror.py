@@ -198,6 +198,20 @@ def test_an_open_transaction_stops_a_promotion_and_a_failover_aborts_it(kafka, t
     producer.abort_transaction()
 
 
+def test_a_turn_is_refused_because_it_needs_apus_on_both_sides(kafka, target, mirror):
+    topic = mirror.topic()
+    mirror.create()
+    mirror.await_ends(topic)
+
+    assert "Apus on both sides" in mirror.refusal("reverse")
+    kafka.write(topic, [b"later"])
+    mirror.assert_equal(topic)
+
+    mirror.run("failover")
+    assert "Apus on both sides" in mirror.refusal("failback")
+    assert not target.is_read_only(topic)
+
+
 def test_the_old_alter_configs_leaves_mirrors_read_only(kafka, target, mirror):
     topic = mirror.topic()
     mirror.create()
