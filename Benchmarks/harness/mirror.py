@@ -1,4 +1,4 @@
-"""Mirrors: the rate and the cost of a copy, idle partitions, and the lag of records. Each result is a ratio."""
+"""Mirrors: the rate and the cost of a copy, idle partitions, the lag of records, and turns. Each result is a ratio."""
 
 import bisect
 import concurrent.futures
@@ -6,11 +6,14 @@ import contextlib
 import gc
 import json
 import multiprocessing
+import os
 import statistics
 import struct
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
 from confluent_kafka import KafkaError, Message, Producer
@@ -33,6 +36,11 @@ PATIENCE_SECONDS = 120
 PROMPT_DELETION = "log.segment.delete.delay.ms=0"
 
 
+def client_file(cluster: Cluster) -> str:
+    """The name of the file that leads to a cluster."""
+    return f"{cluster.directory.name}.properties"
+
+
 class Clusters(NamedTuple):
     source: Cluster
     target: Cluster
@@ -45,8 +53,13 @@ class Clusters(NamedTuple):
             raise RuntimeError(f"apus mirror {command} failed: {done.stdout}{done.stderr}")
         return done.stdout
 
-    def link(self) -> None:
-        self.mirror("create", "--source", "source.properties")
+    def link(self, *options: str) -> None:
+        self.mirror("create", "--source", client_file(self.source), *options)
+
+    def reverse(self) -> "Clusters":
+        """Swaps the sites, and returns their new roles."""
+        self.mirror("reverse", "--source", client_file(self.target))
+        return Clusters(self.target, self.source)
 
     def await_equal(self, partitions: int) -> None:
         """Waits until the link has so many partitions, and knows of each that it has no lag."""
@@ -62,22 +75,24 @@ class Clusters(NamedTuple):
 
 
 @contextlib.contextmanager
-def started(make: Make) -> Iterator[Clusters]:
+def started(make: Make, metrics: bool = False) -> Iterator[Clusters]:
     """Two clusters without a link."""
-    with make(extra=PROMPT_DELETION) as source:
+    with contextlib.ExitStack() as stack:
+        credentials = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        extra = f"{PROMPT_DELETION}\napus.mirror.credentials.dir={credentials}"
+        source = stack.enter_context(make(extra=extra, metrics=metrics))
         source.directory = source.directory.with_name(source.directory.name + "-source")
         source.format()
-        credentials = source.directory / "credentials"
-        credentials.mkdir()
-        (credentials / "source.properties").write_text(f"bootstrap.servers={source.bootstrap}\n")
         source.start()
         traffic.create_topic(source, TOPIC, PARTITIONS)
         # The source has taken its ports by now, so the target cannot get the same ones.
-        with make(extra=f"{PROMPT_DELETION}\napus.mirror.credentials.dir={credentials}") as target:
-            target.format()
-            target.start()
-            traffic.first_acknowledgement(target)
-            yield Clusters(source, target)
+        target = stack.enter_context(make(extra=extra, metrics=metrics))
+        target.format()
+        target.start()
+        traffic.first_acknowledgement(target)
+        for cluster in (source, target):
+            (credentials / client_file(cluster)).write_text(f"bootstrap.servers={cluster.bootstrap}\n")
+        yield Clusters(source, target)
 
 
 def delete_topic(cluster: Cluster, topic: str) -> None:
@@ -295,4 +310,75 @@ def lag(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     return {"mirror-lag": percentile(lags) / percentile(taken)}
 
 
-MEASUREMENTS = {"mirror-copy": copy, "mirror-idle": idle, "mirror-lag": lag}
+def record_count(cluster: Cluster) -> int:
+    with contextlib.ExitStack() as stack:
+        return sum(committed(stack.enter_context(connect(port))) for port in cluster.ports)
+
+
+def await_copy(clusters: Clusters) -> None:
+    """The status alone may not know the newest records yet."""
+    def arrived() -> int:
+        time.sleep(0.1)
+        return record_count(clusters.target)
+
+    transfer_seconds(record_count(clusters.source), arrived, time.monotonic())
+    clusters.await_equal(PARTITIONS)
+
+
+def produced_bytes(cluster: Cluster) -> float:
+    return float(sum(cluster.series("apus_produced_bytes_total")))
+
+
+def exchanged_bytes(clusters: Clusters) -> float:
+    """All requests and responses on the listeners for clients, without the batches of producers."""
+    counters = tuple(f'apus_network_{way}_bytes_total{{listener="PLAINTEXT"' for way in ("received", "sent"))
+    return float(sum(sum(cluster.series(counters)) - produced_bytes(cluster) for cluster in clusters))
+
+
+def drill(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """Failover, writes at both sites, failback and reversal. Only the new site's writes need to be copied."""
+    with started(make, metrics=True) as there:
+        old, new = there
+        back = Clusters(new, old)
+        traffic.produce_volume(old, TOPIC, plan.mirrored / 2, PARTITIONS)
+        there.link("--topics", TOPIC)
+        await_copy(there)
+        exchanged_before, written_before = exchanged_bytes(there), produced_bytes(new)
+        there.mirror("failover")
+        traffic.produce_volume(old, TOPIC, plan.mirrored / 100, PARTITIONS)
+        traffic.produce_volume(new, TOPIC, plan.mirrored, PARTITIONS)
+        written = produced_bytes(new) - written_before
+        back.mirror("failback", "--source", client_file(new))
+        await_copy(back)
+        await_copy(back.reverse())
+        exchanged = exchanged_bytes(there) - exchanged_before
+    if exchanged < written:
+        raise RuntimeError(f"the listeners have counted {exchanged:.0f} bytes, although {written:.0f} were copied")
+    say(f"{kind}: a drill moves {exchanged / 1e6:.1f} MB between the sites for {written / 1e6:.1f} MB of new records")
+    return {"mirror-drill": exchanged / written}
+
+
+def reverse(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """At each size, the first swap in each direction is a warm-up."""
+    medians = []
+    with started(make) as first:
+        clusters = first
+        clusters.link("--topics", TOPIC)
+        for added in (0.1, 0.9):
+            traffic.produce_volume(clusters.source, TOPIC, added * plan.mirrored, PARTITIONS)
+            await_copy(clusters)
+            # The writeback of these records would delay the flushes of the metadata logs.
+            os.sync()
+            seconds = []
+            for _ in range(2 * plan.mirror_rounds + 2):
+                begin = time.monotonic()
+                clusters = clusters.reverse()
+                seconds.append(time.monotonic() - begin)
+                await_copy(clusters)
+            medians.append(statistics.median(seconds[2:]))
+    say(f"{kind}: a swap takes {medians[1]:.2f} s with {plan.mirrored} GB, and {medians[0]:.2f} s with a tenth")
+    return {"mirror-reverse": medians[1] / medians[0]}
+
+
+MEASUREMENTS = {"mirror-copy": copy, "mirror-idle": idle, "mirror-lag": lag, "mirror-drill": drill,
+                "mirror-reverse": reverse}

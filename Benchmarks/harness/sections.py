@@ -286,6 +286,13 @@ SECTIONS = [
         Figure("mirror-lag", "lag of a mirror at {p.mirror_megabytes} MB/s: p99 compared with that of acks=all",
                "x", 2, 3),
     ]),
+    Section("Failing back and reversing", {"mirror-drill", "mirror-reverse"},
+            "The sites are two clusters of Apus on the same machine.", [
+        Figure("mirror-drill", "a drill there and back: bytes between the sites compared with the {p.mirrored} GB written meanwhile",
+               "x", 2, 1.1),
+        Figure("mirror-reverse", "a planned swap with {p.mirrored} GB stored: time compared with a tenth of the data",
+               "x", 2, 1.2),
+    ]),
     Section("Inspection", {"inspected-load", "inspected-idle", "inspection-groups", "inspector-kills"},
             "Clusters with and without inspection take turns.", [
         Figure("inspected-cpu", "produce with inspection, metering and leases: CPU compared with none", "x", 3, 1.03),
