@@ -17,7 +17,9 @@ public struct ExactText: Hashable, Comparable, Sendable {
     @inlinable
     public static func == (lhs: ExactText, rhs: ExactText) -> Bool {
         var (left, right) = (lhs.text, rhs.text)
-        return left.withUTF8 { left in right.withUTF8 { UnsafeRawBufferPointer(left).hasSameBytes(as: UnsafeRawBufferPointer($0)) } }
+        return left.withUTF8 { left in
+            right.withUTF8 { UnsafeRawBufferPointer(left).hasSameBytes(as: UnsafeRawBufferPointer($0)) }
+        }
     }
 
     @inlinable

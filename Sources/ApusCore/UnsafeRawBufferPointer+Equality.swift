@@ -8,7 +8,9 @@ extension UnsafeRawBufferPointer {
         guard let left = self.baseAddress, let right = other.baseAddress, left != right else { return true }
         var index = 0
         while count - index >= 8 {
-            guard (left + index).loadUnaligned(as: UInt64.self) == (right + index).loadUnaligned(as: UInt64.self) else { return false }
+            guard (left + index).loadUnaligned(as: UInt64.self) == (right + index).loadUnaligned(as: UInt64.self) else {
+                return false
+            }
             index += 8
         }
         return self[index...].elementsEqual(other[index...])
