@@ -116,6 +116,19 @@ def test_a_mirror_is_reversed_and_failed_back(apus, source, files, console):
     expect(console.row("orders")).to_contain_text("Mirroring")
 
 
+def test_a_mirror_with_a_start_is_reversed_only_if_earlier_records_may_go(console):
+    console.open("mirrors")
+    console.click("Create mirror")
+    console.complete("Created", preview="It copies 3 topics", name="old", source="old.properties", start="end")
+    expect(console.row("orders")).to_contain_text("Mirroring")
+    for discards, outcome in [(True, "Reverse: planned"), (False, "--discard-earlier")]:
+        console.choose("Reverse")
+        console.dialog.locator("[name=discard]").set_checked(discards)
+        console.complete("Asked", source="new.properties")
+        expect(console.dialog).to_contain_text(outcome, timeout=6 * TIMEOUT_MS)
+        console.page.keyboard.press("Escape")
+
+
 def test_a_mirror_is_edited(console):
     console.open("mirrors")
     console.click("Create mirror")

@@ -146,5 +146,5 @@ export const deletion = (noun, path, text) => (/** @type {string} */ name) =>
     done: () => `Deleted the ${noun} ${name}.`,
   });
 
-/** @param {string} path @param {object} body @returns {Call} */
+/** @param {string} path @param {object} [body] @returns {Call} */
 export const post = (path, body) => ({ method: "POST", path, body });

@@ -137,11 +137,15 @@ export const tableCard = (title, aside, rows, columns) => card(title, aside, tab
 
 /**
  * A live `pagedTable` below its filter and actions.
- * @template Row @template {Page<Row>} Loaded
+ * @template Row @template {{data: Row[], total?: number}} Loaded
  * @param {View} view @param {string} label @param {() => Promise<Loaded>} load @param {Columns<Row>} columns
  * @param {(page: Loaded) => Child} none @param {Child} actions
+ * @param {(row: Row) => string} [text] For `localPage`.
  */
-export const listTab = (view, label, load, columns, none, actions) => [
+export const listTab = (view, label, load, columns, none, actions, text) => [
   toolbar(searchField(view, `Filter ${label}`), h("div.actions", actions)),
-  live(view, load, (page) => pagedTable(view, label, page, columns, none(page))),
+  live(view, load, (loaded) => {
+    const page = text ? localPage(view, loaded.data, text) : { total: 0, ...loaded };
+    return pagedTable(view, label, page, columns, none(loaded));
+  }),
 ];

@@ -6,7 +6,7 @@ import { list } from "../../core/input.js";
 import { may } from "../../core/rights.js";
 import { change } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { actionsColumn, listTab, localPage, textColumn } from "../../ui/table.js";
+import { actionsColumn, listTab, textColumn } from "../../ui/table.js";
 import { addButton, iconButton, mono, muted } from "../../ui/widgets.js";
 
 /** @param {API.AddressList} entry */
@@ -55,9 +55,16 @@ const columns = [
 
 /** @param {View} view */
 export function addressesTab(view) {
-  const load = async () =>
-    localPage(view, (await get("address-lists")).data, (entry) => [scope(entry), entry.allow, entry.deny].join(" "));
+  const load = () => get("address-lists");
   const add = may.onCluster("ALTER_CONFIGS") && addButton("Add lists", () => setLists());
   const none = () => empty("No address lists", "Clients may connect from any address.");
-  return listTab(view, "address lists", load, columns, none, add);
+  return listTab(
+    view,
+    "address lists",
+    load,
+    columns,
+    none,
+    add,
+    (entry) => [scope(entry), entry.allow, entry.deny].join(" "),
+  );
 }

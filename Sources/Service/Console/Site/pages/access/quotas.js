@@ -6,7 +6,7 @@ import { may } from "../../core/rights.js";
 import { unitOf } from "../../core/units.js";
 import { change } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { actionsColumn, listTab, localPage, textColumn } from "../../ui/table.js";
+import { actionsColumn, listTab, textColumn } from "../../ui/table.js";
 import { addButton, badge, iconButton, muted, name } from "../../ui/widgets.js";
 
 /** @type {[key: "user" | "client_id" | "ip", label: string][]} */
@@ -120,9 +120,16 @@ const columns = [
 
 /** @param {View} view */
 export function quotasTab(view) {
-  const load = async () =>
-    localPage(view, (await get("quotas")).data, ({ user, client_id, ip }) => [user, client_id, ip].join(" "));
+  const load = () => get("quotas");
   const add = may.onCluster("ALTER_CONFIGS") && addButton("Add quota", () => setQuota());
   const none = () => empty("No quotas", "A quota limits one user, client id or address on each broker.");
-  return listTab(view, "quotas", load, columns, none, add);
+  return listTab(
+    view,
+    "quotas",
+    load,
+    columns,
+    none,
+    add,
+    ({ user, client_id, ip }) => [user, client_id, ip].join(" "),
+  );
 }

@@ -5,7 +5,7 @@ import { count } from "../../core/format.js";
 import { may } from "../../core/rights.js";
 import { change, deletion, post } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { actionsColumn, column, listTab, localPage, minor, numberColumn, textColumn } from "../../ui/table.js";
+import { actionsColumn, column, listTab, minor, numberColumn, textColumn } from "../../ui/table.js";
 import { addButton, badge, iconButton, mono, status } from "../../ui/widgets.js";
 import { mayEnd } from "./reach.js";
 
@@ -80,8 +80,8 @@ const columns = [
 
 /** @param {View} view */
 export function receiversTab(view) {
-  const load = async () => localPage(view, (await get("alerts/receivers")).data, ({ name }) => name);
+  const load = () => get("alerts/receivers");
   const add = may.onCluster("ALTER_CONFIGS") && addButton("Add receiver", addReceiver);
   const none = () => empty("No receivers", "Notifications can go to a webhook, Alertmanager, Slack or DingTalk.");
-  return listTab(view, "receivers", load, columns, none, add);
+  return listTab(view, "receivers", load, columns, none, add, ({ name }) => name);
 }

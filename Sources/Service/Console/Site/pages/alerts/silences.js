@@ -4,7 +4,7 @@ import { get } from "../../core/api.js";
 import { may } from "../../core/rights.js";
 import { change, post } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
-import { actionsColumn, column, listTab, localPage, minor, textColumn } from "../../ui/table.js";
+import { actionsColumn, column, listTab, minor, textColumn } from "../../ui/table.js";
 import { addButton, iconButton, muted, relative } from "../../ui/widgets.js";
 import { mayEnd } from "./reach.js";
 
@@ -64,14 +64,17 @@ const columns = [
 
 /** @param {View} view */
 export function silencesTab(view) {
-  const load = async () =>
-    localPage(
-      view,
-      (await get("alerts/silences")).data,
-      (one) => [one.rule, one.check, one.subject, one.comment].join(" "),
-    );
+  const load = () => get("alerts/silences");
   const add = (may.onCluster("ALTER_CONFIGS") || may.onSomeGroup("READ")) &&
     addButton("Add silence", () => addSilence());
   const none = () => empty("No silences", "A silence holds back notifications, for example during maintenance.");
-  return listTab(view, "silences", load, columns, none, add);
+  return listTab(
+    view,
+    "silences",
+    load,
+    columns,
+    none,
+    add,
+    (one) => [one.rule, one.check, one.subject, one.comment].join(" "),
+  );
 }

@@ -5,9 +5,9 @@ import { h, patch } from "../../core/dom.js";
 import { count, duration, plural } from "../../core/format.js";
 import { integer } from "../../core/input.js";
 import { go, refresh } from "../../core/router.js";
-import { change } from "../../ui/change.js";
+import { change, post } from "../../ui/change.js";
 import { openDialog } from "../../ui/dialog.js";
-import { table } from "../../ui/table.js";
+import { column, table, textColumn } from "../../ui/table.js";
 import { button, notice } from "../../ui/widgets.js";
 import { omissionColumns } from "./figures.js";
 
@@ -40,8 +40,8 @@ const CHOSEN = patternField("chosen", "Topics", "All, which ends the mirror");
 /** @param {string} text */
 const patterns = (text) => text.trim() ? text.trim().split(/\s*\n\s*/) : undefined;
 
-/** @param {string} name @param {string} action @param {unknown} [body] @returns {Call} */
-const post = (name, action, body) => ({ method: "POST", path: `mirrors/${segment(name)}/${action}`, body });
+/** @param {string} name @param {string} action @param {object} [body] @returns {Call} */
+const ask = (name, action, body) => post(`mirrors/${segment(name)}/${action}`, body);
 
 /** The settings that can change later. @param {API.Mirror} [mirror] @returns {Field[]} */
 const settingFields = (mirror) => [
@@ -56,6 +56,7 @@ const settingFields = (mirror) => [
   patternField("topics", "Topics", "All", mirror?.topic_patterns),
   patternField("exclude", "Except", "None", mirror?.exclude_patterns),
   patternField("groups", "Groups", "None", mirror?.group_patterns ?? [".*"]),
+  patternField("reserved", "Allowed names with __", "None", mirror?.reserved_topics),
   {
     name: "throttle",
     label: "Limit for each broker",
@@ -66,10 +67,11 @@ const settingFields = (mirror) => [
   },
   { name: "acls", label: "Copy ACLs", type: "checkbox", value: mirror?.acls ? "true" : "" },
   { name: "schemas", label: "Copy schemas", type: "checkbox", value: mirror?.schemas ? "true" : "" },
+  { name: "queues", label: "Copy queues", type: "checkbox", value: mirror?.queues ? "true" : "" },
 ];
 
 /** @param {Values} values */
-const settings = ({ source, topics, exclude, groups, throttle, acls, schemas }) => ({
+const settings = ({ source, topics, exclude, groups, reserved, throttle, acls, schemas, queues }) => ({
   source,
   topics: patterns(topics) ?? [".*"],
   exclude: patterns(exclude) ?? [],
@@ -77,24 +79,27 @@ const settings = ({ source, topics, exclude, groups, throttle, acls, schemas }) 
   throttle: integer(throttle),
   acls: !!acls,
   schemas: !!schemas,
+  queues: !!queues,
+  reserved_topics: patterns(reserved) ?? [],
 });
 
 export function createMirror() {
   /** @param {Values} values @param {true} [dry_run] @returns {Call} */
-  const call = (values, dry_run) => ({
-    method: "POST",
-    path: "mirrors",
-    body: { name: values.name, ...settings(values), dry_run },
-  });
+  const call = (values, dry_run) =>
+    post("mirrors", { name: values.name, ...settings(values), start: values.start, dry_run });
   change({
     title: "Create mirror",
-    fields: [{ name: "name", label: "Name", half: true, required: true }, ...settingFields()],
+    fields: [
+      { name: "name", label: "Name", half: true, required: true },
+      ...settingFields(),
+      { name: "start", label: "Start", value: "beginning", hint: "beginning, end, or a time in ISO 8601." },
+    ],
     submit: "Create mirror",
     preview: {
       call: (values) => call(values, true),
       render: (/** @type {API.MirrorPreview} */ { topics, groups, omissions }) => [
         h("p.notes", `It copies ${plural(topics.length, "topic")} and ${plural(groups.length, "group")}.`),
-        excerpt("Topics", topics, [{ title: "Topic", kind: "text", cell: ({ topic }) => topic }]),
+        excerpt("Topics", topics, [textColumn("Topic", ({ topic }) => topic)]),
         excerpt("Not copied", omissions, omissionColumns),
       ],
     },
@@ -128,7 +133,7 @@ export function pauseMirror(name) {
     title: `Pause ${name}`,
     text: "It stops copying, and its topics stay read-only. It misses the records that the source deletes meanwhile.",
     submit: "Pause",
-    call: () => post(name, "pause"),
+    call: () => ask(name, "pause"),
     done: () => `Paused ${name}.`,
   });
 }
@@ -139,7 +144,7 @@ export function resumeMirror(name) {
     title: `Resume ${name}`,
     text: "It copies again, and tries its failed topics again.",
     submit: "Resume",
-    call: () => post(name, "resume"),
+    call: () => ask(name, "resume"),
     done: () => `Resumed ${name}.`,
   });
 }
@@ -148,7 +153,7 @@ export function resumeMirror(name) {
 export function deleteMirror(name) {
   change({
     title: `Delete ${name}`,
-    text: "Its topics stay. Later writes to the source are no longer reported.",
+    text: "Its topics stay. The source can no longer fail back, and later writes to it are not reported.",
     submit: "Delete mirror",
     destructive: true,
     call: () => ({ method: "DELETE", path: `mirrors/${segment(name)}` }),
@@ -178,8 +183,8 @@ function promotionState({ step, topics, differences, difference_count, verified_
 /** @param {API.MirrorDifference[]} rows @param {number} [total] */
 function differenceTable(rows, total) {
   const found = excerpt("Differences", rows, [
-    { title: "Where", kind: "text", cell: (one) => [one.topic, one.partition !== null && `-${one.partition}`] },
-    { title: "What differs", kind: "text", cell: ({ reason }) => reason },
+    textColumn("Where", (one) => [one.topic, one.partition !== null && `-${one.partition}`]),
+    textColumn("What differs", ({ reason }) => reason),
   ], total);
   return h("div.slot", found);
 }
@@ -208,7 +213,7 @@ async function follow(title, call, answer, render) {
 /** @param {string} name */
 export function promote(name) {
   const call = (/** @type {Values} */ { chosen, verify, wait }) =>
-    post(name, "promote", { topics: patterns(chosen), verify, wait_seconds: integer(wait) });
+    ask(name, "promote", { topics: patterns(chosen), verify, wait_seconds: integer(wait) });
   change({
     title: `Promote ${name}`,
     text:
@@ -259,16 +264,16 @@ export function failOver(name) {
     destructive: true,
     confirm: name,
     preview: {
-      call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen), dry_run: true }),
+      call: ({ chosen }) => ask(name, "failover", { topics: patterns(chosen), dry_run: true }),
       render: (/** @type {API.MirrorFailover} */ { topics, omissions }) => [
         excerpt("Preview", topics.toSorted(byLoss), [
-          { title: "Topic", kind: "text", cell: ({ topic }) => topic },
-          { title: "May be missing", kind: "text", cell: missing },
+          textColumn("Topic", ({ topic }) => topic),
+          textColumn("May be missing", missing),
         ]) || h("p.notes", "No topic is left."),
         excerpt("Not copied", omissions, omissionColumns),
       ],
     },
-    call: ({ chosen }) => post(name, "failover", { topics: patterns(chosen) }),
+    call: ({ chosen }) => ask(name, "failover", { topics: patterns(chosen) }),
     done: (/** @type {API.MirrorFailover} */ { topics }) => `Failed over ${plural(topics.length, "topic")}.`,
   });
 }
@@ -289,17 +294,19 @@ function details({ reason, aside_topic, partitions }) {
 /** A dry run comes first. @param {keyof typeof TURNS} kind */
 export function turn(kind, mirror = "") {
   const [title, text, hint] = TURNS[kind];
-  const call = (/** @type {Values} */ { name, source }, dry_run = false) =>
-    hint ? post(name, kind, { source: source || undefined, dry_run }) : post(mirror, "reverse", { undo: true });
+  const call = (/** @type {Values} */ { name, source, discard }, dry_run = false) =>
+    hint
+      ? ask(name, kind, { source: source || undefined, discard_earlier: !!discard, dry_run })
+      : ask(mirror, "reverse", { undo: true });
   /** @param {Values} values @param {API.MirrorTurn} first */
   const run = (values, first, isDry = false) =>
     follow(title, call(values, isDry), first, ({ step, topics, differences, omissions }, dialog) => [
       notice(step === "refused" ? "bad" : "info", `${title}: ${step}.`, step.endsWith("ing") && " Keep this open."),
       differenceTable(differences),
       excerpt("Topics", topics.toSorted((a, b) => +!details(a) - +!details(b)), [
-        { title: "Topic", kind: "text", cell: ({ topic }) => topic },
-        { title: "Action", cell: ({ action }) => action },
-        { title: "Details", kind: "text", cell: details },
+        textColumn("Topic", ({ topic }) => topic),
+        column("Action", ({ action }) => action),
+        textColumn("Details", details),
       ]),
       excerpt("Not copied", omissions, omissionColumns),
       step === "planned" && button(title, () => {
@@ -311,11 +318,11 @@ export function turn(kind, mirror = "") {
     title,
     text,
     fields: hint
-      ? [{ name: "name", label: "Mirror", required: true, value: mirror }, {
-        name: "source",
-        label: "Client file",
-        hint,
-      }]
+      ? [
+        { name: "name", label: "Mirror", required: true, value: mirror },
+        { name: "source", label: "Client file", hint },
+        { name: "discard", label: "Discard records from before the mirror's start", type: "checkbox" },
+      ]
       : [],
     submit: hint ? "Plan" : title,
     call: (values) => call(values, true),

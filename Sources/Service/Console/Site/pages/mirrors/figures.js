@@ -1,6 +1,7 @@
 // The figures that a mirror and its topics have in common.
 
 import { count, MISSING, percent } from "../../core/format.js";
+import { column, numberColumn, textColumn } from "../../ui/table.js";
 import { badge, meter, muted, status } from "../../ui/widgets.js";
 
 /** @type {Record<string, Tone>} */
@@ -30,7 +31,7 @@ export function progressOf(copy) {
 
 /** @type {Column<Copy>[]} */
 export const copyColumns = [
-  { title: "State", cell: stateOf },
+  column("State", stateOf),
   {
     title: "Progress",
     kind: "number",
@@ -39,12 +40,12 @@ export const copyColumns = [
       return shown ? [shown.text, meter(shown.fraction, shown.tone)] : muted(MISSING);
     },
   },
-  { title: "Lag", kind: "number", cell: lagOf },
+  numberColumn("Lag", lagOf),
 ];
 
 /** @type {Column<API.MirrorOmission>[]} */
 export const omissionColumns = [
-  { title: "Not copied", kind: "text", cell: ({ name, fault }) => [name, " ", fault && badge("Fault", "bad")] },
-  { title: "Kind", cell: ({ kind }) => kind },
-  { title: "Reason", kind: "text", cell: ({ reason }) => reason },
+  textColumn("Not copied", ({ name, fault }) => [name, " ", fault && badge("Fault", "bad")]),
+  column("Kind", ({ kind }) => kind),
+  textColumn("Reason", ({ reason }) => reason),
 ];

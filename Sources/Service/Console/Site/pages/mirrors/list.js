@@ -7,22 +7,18 @@ import { may } from "../../core/rights.js";
 import { href } from "../../core/router.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable } from "../../ui/table.js";
-import { button, heading, mono } from "../../ui/widgets.js";
+import { column, localPage, minor, numberColumn, pagedTable, textColumn } from "../../ui/table.js";
+import { addButton, button, heading, mono } from "../../ui/widgets.js";
 import { createMirror, turn } from "./actions.js";
 import { copyColumns, isKnown } from "./figures.js";
 
 /** @type {Column<API.MirrorSummary>[]} */
 const columns = [
-  { title: "Mirror", cell: ({ name }) => h("a.clipped", { href: href("mirror", { name }) }, name) },
+  column("Mirror", ({ name }) => h("a.clipped", { href: href("mirror", { name }) }, name)),
   ...copyColumns,
-  { title: "Time left", kind: "number", minor: true, cell: (one) => duration(isKnown(one) ? one.seconds_left : null) },
-  { title: "Topics", kind: "number", minor: true, cell: (one) => count(one.topic_count) },
-  {
-    title: "Problem",
-    kind: "text",
-    cell: (one) => one.problems[0],
-  },
+  minor(numberColumn("Time left", (one) => duration(isKnown(one) ? one.seconds_left : null))),
+  minor(numberColumn("Topics", (one) => count(one.topic_count))),
+  textColumn("Problem", (one) => one.problems[0]),
 ];
 
 /** @param {View} view */
@@ -32,7 +28,7 @@ export function mirrorsPage(view) {
       text: "A mirror copies another Kafka cluster with its offsets, so that clients can move here.",
       actions: isEnabled && may.onCluster("ALTER") && [
         button("Fail back", () => turn("failback")),
-        button("Create mirror", createMirror, { icon: "plus", kind: "primary" }),
+        addButton("Create mirror", createMirror),
       ],
     });
   return live(view, () => get("mirrors"), ({ enabled, data }) => {

@@ -6,7 +6,7 @@ import { byteRate, count, duration, MISSING, plural } from "../../core/format.js
 import { may } from "../../core/rights.js";
 import { live } from "../../ui/live.js";
 import { empty } from "../../ui/states.js";
-import { localPage, pagedTable, searchField, toolbar } from "../../ui/table.js";
+import { localPage, minor, numberColumn, pagedTable, searchField, textColumn, toolbar } from "../../ui/table.js";
 import { button, heading, menu, notice, stats, tabs, topicLink } from "../../ui/widgets.js";
 import { deleteMirror, editMirror, failOver, pauseMirror, promote, resumeMirror, turn } from "./actions.js";
 import { copyColumns, isIdle, isKnown, lagOf, omissionColumns, progressOf, stateOf } from "./figures.js";
@@ -82,10 +82,10 @@ function summary(mirror) {
 
 /** @type {Column<API.MirrorTopic>[]} */
 const topicColumns = [
-  { title: "Topic", kind: "text", cell: ({ topic }) => topicLink(topic) },
+  textColumn("Topic", ({ topic }) => topicLink(topic)),
   ...copyColumns,
-  { title: "Partitions", kind: "number", minor: true, cell: ({ partitions }) => count(partitions) },
-  { title: "Problem", kind: "text", cell: ({ problem }) => problem },
+  minor(numberColumn("Partitions", ({ partitions }) => count(partitions))),
+  textColumn("Problem", ({ problem }) => problem),
 ];
 
 /** Those with a problem come first. @param {View} view @param {API.Mirror} mirror */
