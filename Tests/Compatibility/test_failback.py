@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import struct
+from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
@@ -514,6 +515,18 @@ def test_an_interrupted_swap_is_undone_and_another_is_continued(east, west, ther
     back.assert_equal(topic)
     assert east.values(topic, "read_committed")[10:] == [b"open", b"planned", b"undone", b"new"]
     assert aside_topics(east) == []
+
+
+@configured(with_logins)
+def test_the_undo_of_a_running_swap_is_audited(east, west, there, back):
+    producer = east.transaction(begin(there), [b"open"])
+    with ThreadPoolExecutor() as pool:
+        pool.submit(there.turn, "reverse", "--wait", 10, code=None)
+        wait_until(lambda: there.json("status")["reversal"] == "switching", 20, "the swap has begun")
+        assert there.json("reverse", "--undo")["step"] == "undone"
+        log = west.node.folder / "server.log"
+        wait_until(lambda: log.read_text().count("api=reverseMirror") >= 2, 10, "both commands are audited")
+        producer.abort_transaction()
 
 
 def test_a_failover_ends_an_interrupted_swap_and_a_failback_follows(east, west, there, back):

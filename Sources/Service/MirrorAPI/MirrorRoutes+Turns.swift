@@ -39,7 +39,7 @@ extension MirrorRoutes {
         request.discardsEarlier = call[fields.discardsEarlier]
         request.patience = .seconds(Int64(call[fields.seconds]))
         let clusterID = call.node.clusterID
-        if request.isDryRun || self.turns.isRunning(name) {
+        if request.isDryRun || self.turns.isRunning(request) {
             return try await self.turns.turn(request, clusterID: clusterID)
         }
         return try await call.audit("mirror:\(name)") { try await self.turns.turn(request, clusterID: clusterID) }

@@ -214,9 +214,7 @@ package final class MirrorRoutes: Sendable {
         if let broker = MirrorFeature.lacking(in: call.node.image).first {
             throw APIError.conflict(MirrorFeature.refusal(for: broker))
         }
-        if link.start != .beginning || !link.reservedTopics.isEmpty || link.copiesQueues,
-            let refusal = MirrorFeature.turnRefusal(in: call.node.image)
-        {
+        if link.isExtended, let refusal = MirrorFeature.turnRefusal(in: call.node.image) {
             throw APIError.conflict(refusal)
         }
         try Self.checkAuthorizer(for: link, call)

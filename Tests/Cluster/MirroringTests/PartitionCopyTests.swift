@@ -158,6 +158,15 @@ struct PartitionCopyTests {
         #expect(copier.copy.position == 5)
     }
 
+    @Test("records beyond the start that the source deletes before the first fetch are counted")
+    func overtakenStart() {
+        var copier = Copier(firstOffset: 5)
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 8, hasOpenTransaction: false)
+        #expect(copier.copy.skippedCount == 3)
+        #expect(copier.copy.position == 8)
+    }
+
     @Test("in a cloud topic, empty batches fill the gaps")
     func fillers() throws {
         var copier = Copier()

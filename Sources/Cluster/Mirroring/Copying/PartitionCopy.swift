@@ -52,7 +52,7 @@ package struct PartitionCopy: Sendable {
     package private(set) var currency: Currency
 
     /// Where the operator wants the copy to begin.
-    private let firstOffset: Offset
+    let firstOffset: Offset
     /// The last records of our log; nil unless they were read since the last append.
     private var tail: [RecordPrint]?
     /// The offset of our last record, until the source has shown that it is a copy.
@@ -228,8 +228,8 @@ package struct PartitionCopy: Sendable {
     package mutating func located(start: Offset, hasOpenTransaction: Bool) {
         self.sourceStart = max(start, self.firstOffset)
         guard self.phase == .locating else { return }
+        let end = max(self.endOffset, self.firstOffset)
         guard start > self.position else {
-            let end = max(self.endOffset, self.firstOffset)
             return self.fail(
                 "the source ends before offset \(end), up to which it was copied; it was truncated or created again"
             )
@@ -240,9 +240,7 @@ package struct PartitionCopy: Sendable {
                 "the source has deleted offsets \(self.endOffset) to \(start - 1) before they were copied, which may have "
                     + "ended an open transaction")
         }
-        if self.endOffset > 0 {
-            self.skippedCount += max(0, start - max(self.endOffset, self.skippedEnd, self.firstOffset))
-        }
+        if end > 0 { self.skippedCount += max(0, start - max(end, self.skippedEnd)) }
         self.skippedEnd = max(self.skippedEnd, start)
         self.position = start
         self.phase = self.isVerified ? .copying : .verifying

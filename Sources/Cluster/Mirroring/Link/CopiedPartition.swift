@@ -168,7 +168,7 @@ struct CopiedPartition {
             effects.append(.log(.uncompared(self.id.name, first: log.bounds.startOffset, last: end - 1)))
         }
         if self.copy.skippedCount > before.skippedCount {
-            effects.append(.log(.skipped(self.id.name, first: end, last: start - 1)))
+            effects.append(.log(.skipped(self.id.name, first: max(end, self.copy.firstOffset), last: start - 1)))
         }
     }
 

@@ -41,7 +41,8 @@ enum MirrorCommand {
                 Command(self.reverseDeclaration) { try self.turn("reverse", $0, $1) },
                 Command(AsideExport.declaration) { try AsideExport.run($0, $1) },
                 self.plain(
-                    "delete", "Delete a mirror whose topics are all promoted.", "DELETE", "",
+                    "delete", "Delete a mirror whose topics are all promoted. Its source cannot fail back then.",
+                    "DELETE", "",
                     "is deleted; its topics stay"),
             ])
     }

@@ -98,12 +98,15 @@ enum MirrorText {
             problems.append(
                 "\(row.shown("topic")): the source deleted \(Wording.count(skipped, "offset")) before they were copied")
         }
-        problems += json.texts("late_topics").map { "\($0.printable): the source was written after the promotion" }
+        problems += json.texts("late_topics").map { "\($0.printable): the source has records that were not copied" }
         if json.text("reversal") == "switching" {
             problems.append("a switch is not complete; 'apus mirror reverse' continues it")
         }
-        if json.text("reversal") == "undoing" {
+        if json.text("reversal") == "undoing", json.text("state") != "promoted" {
             problems.append("a switch is not undone yet; repeat 'apus mirror reverse --undo'")
+        }
+        if json.text("state") == "turning" {
+            problems.append("its topics are read-only until the failback or reversal is done; repeat that command")
         }
         let rest = json.flag("paused") || ["promoted", "turning"].contains(json.shown("state")) ? "" : self.round(json)
         let excluded = json.texts("exclude_patterns").map(\.printable).joined(separator: ", ")

@@ -44,10 +44,9 @@ package final class Turns: Sendable {
         self.random = Mutex(SeededRandom(seed: seed))
     }
 
-    /// Whether this broker runs a turn of the link, other than a dry run.
-    package func isRunning(_ name: String) -> Bool {
-        self.turns.withLock { turns in turns.contains { $0.request.name == name && !$0.request.isDryRun && $0.isWanted }
-        }
+    /// Whether this broker already runs a turn for the same request.
+    package func isRunning(_ request: TurnRequest) -> Bool {
+        self.turns.withLock { turns in turns.contains { $0.request == request && $0.peer == nil && $0.isWanted } }
     }
 
     /// Begins a turn, or continues it. Returns within 2 s. The turn takes no further step after 10 s without a request.
