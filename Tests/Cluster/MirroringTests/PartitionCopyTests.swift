@@ -74,7 +74,7 @@ func batch(_ offset: Offset, _ letters: String, producer: ProducerID = .none, co
 }
 
 /// One record of a transaction, or its commit marker.
-private func transactional(_ offset: Offset, producer: ProducerID, isMarker: Bool = false) throws -> [UInt8] {
+func transactional(_ offset: Offset, producer: ProducerID, isMarker: Bool = false) throws -> [UInt8] {
     var options = RecordBatchBuilder.Options()
     options.baseOffset = offset
     options.producerID = producer

@@ -8,7 +8,7 @@ package enum AsideTopic {
 
     /// Where a record was in its original partition.
     package struct Origin: Hashable, Sendable {
-        /// All records from here up to `offset` that had to be kept precede this one in the aside topic.
+        /// The divergence. All committed records from here on are kept, and earlier ones only of revoked transactions.
         package var from: Offset
         package var offset: Offset
 
@@ -20,7 +20,7 @@ package enum AsideTopic {
         /// Nil unless the text is `FROM:OFFSET`.
         package init?(text: String) {
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-            guard parts.count == 2, let from = Int64(parts[0]), let offset = Int64(parts[1]), from >= 0, from <= offset
+            guard parts.count == 2, let from = Int64(parts[0]), let offset = Int64(parts[1]), from >= 0, offset >= 0
             else { return nil }
             self.init(from: Offset(from), offset: Offset(offset))
         }

@@ -35,22 +35,26 @@ struct SetAside: Sendable {
     ///
     /// - Parameters:
     ///   - divergence: below it, only the records of the transactions in `aborted` are kept.
-    ///   - aborted: the source's producers with the first offsets of their transactions; nil for all transactions.
+    ///   - aborted: the source's producers with the first offsets of their transactions.
     func save(
-        _ partition: TopicPartition, from: Offset, divergence: Offset, end: Offset, aborted: [ProducerID: Offset]?
+        _ partition: TopicPartition, from: Offset, divergence: Offset, end: Offset, aborted: [ProducerID: Offset]
     ) async throws {
         guard from < end else { return }
-        let tail = StrandedRecords(
-            link: self.link, from: max(from, 0), divergence: divergence, end: end, aborted: aborted)
+        let tail = StrandedRecords(link: self.link, divergence: divergence, end: end, aborted: aborted)
         let aside = TopicPartition(topic: self.asideName(of: partition.topic), partition: partition.partition)
         var exists = self.mirrors.image.topic(named: aside.topic) != nil
-        var position = max(tail.from, try await self.offset(.earliest, of: partition))
+        var position = max(from, try await self.offset(.earliest, of: partition))
         do {
-            if exists, let last = try await self.lastOrigin(in: aside), last.from <= tail.from {
-                position = max(position, last.offset + 1)
+            if exists, let last = try await self.lastOrigin(in: aside) {
+                position = max(position, tail.savedEnd(last: last))
             }
             while position < end {
-                let piece = try tail.piece(of: try await self.fetch(partition, from: position), from: position)
+                let data = try await self.fetch(partition, from: position)
+                var filter = AbortedTransactionFilter(
+                    (data.abortedTransactions ?? []).map {
+                        .init(producerID: $0.producerId, firstOffset: $0.firstOffset)
+                    })
+                let piece = try tail.piece(of: data.bytes, from: position) { filter.accepts($0, control: $1) }
                 guard piece.next > position else {
                     throw MirrorProblem("\(partition) has no whole batch at offset \(position)")
                 }
@@ -189,61 +193,5 @@ struct SetAside: Sendable {
                     isRefusal: !error.isRetriable)
             }
         }
-    }
-}
-
-/// The records of a partition that `SetAside.save` keeps.
-private struct StrandedRecords {
-    let link: MirrorLink
-    let from: Offset
-    let divergence: Offset
-    let end: Offset
-    let aborted: [ProducerID: Offset]?
-
-    /// A piece ends with the record that passes this size, however well the fetched batches were compressed.
-    private static let pieceBytes = 4 << 20
-
-    /// A batch for the aside topic with those of the fetched records that are kept, and the offset of the next fetch.
-    func piece(
-        of data: FetchResponse.PartitionData, from position: Offset
-    ) throws(RecordError) -> (batch: ByteSlice?, next: Offset) {
-        var filter = AbortedTransactionFilter(
-            (data.abortedTransactions ?? []).map { .init(producerID: $0.producerId, firstOffset: $0.firstOffset) })
-        var options = RecordBatchBuilder.Options()
-        options.compression = CompressionSetting(.zstd)
-        var builder = RecordBatchBuilder(options)
-        let scratch = CompressionScratch()
-        let name = ByteSlice(Array(AsideTopic.header.utf8))
-        var scanner = LogEntryScanner(data.bytes)
-        var next = position
-        batches: while let batch = try scanner.next()?.asBatch(scratch: scratch) {
-            guard batch.hasValidChecksum else {
-                throw RecordError(.corruptBatch, "the batch at offset \(batch.header.baseOffset) is damaged")
-            }
-            next = max(next, batch.header.nextOffset)
-            var records = try RecordIterator(batch, scratch: scratch)
-            let control = batch.header.isControl ? try records.next()?.key.flatMap { ControlRecordType(key: $0) } : nil
-            guard filter.accepts(batch.header, control: control), self.keeps(batch.header) else { continue }
-            while let record = try records.next() {
-                guard record.offset >= position, record.offset < self.end else { continue }
-                let origin = AsideTopic.Origin(from: self.from, offset: record.offset)
-                var headers = Array(record.headers)
-                headers.append(RecordHeader(key: name, value: ByteSlice(Array(origin.text.utf8))))
-                builder.append(timestamp: record.timestamp, key: record.key, value: record.value, headers: headers)
-                if builder.uncompressedSize >= Self.pieceBytes {
-                    next = record.offset + 1
-                    break batches
-                }
-            }
-        }
-        let built = try builder.finish(scratch: scratch)
-        return (built, next)
-    }
-
-    private func keeps(_ header: RecordBatchHeader) -> Bool {
-        if header.lastOffset >= self.divergence { return true }
-        guard header.isTransactional else { return false }
-        guard let aborted = self.aborted else { return true }
-        return aborted.contains { $0.value <= header.lastOffset && self.link.isSameProducer($0.key, header.producerID) }
     }
 }

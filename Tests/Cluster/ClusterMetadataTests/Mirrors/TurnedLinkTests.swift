@@ -44,9 +44,9 @@ struct TurnedLinkTests {
         #expect(one != AsideTopic.name(of: stem + "b", link: -1))
     }
 
-    @Test("An origin is two ascending offsets")
+    @Test("An origin is two offsets")
     func origins() {
         #expect(AsideTopic.Origin(text: "3:7") == AsideTopic.Origin(from: 3, offset: 7))
-        for text in ["", "3", "7:3", "-1:3", "3::7", "3:x"] { #expect(AsideTopic.Origin(text: text) == nil) }
+        for text in ["", "3", "7:-3", "-1:3", "3::7", "3:x"] { #expect(AsideTopic.Origin(text: text) == nil) }
     }
 }
