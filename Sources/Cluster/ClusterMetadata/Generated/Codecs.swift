@@ -251,6 +251,7 @@ extension MirrorTopic: ConfigPart {
         self.sharedEnds = try reader.tagged("MirrorTopic.0", or: [] as [Offset])
         self.starts = try reader.tagged("MirrorTopic.1", or: [] as [Offset])
         self.cuts = try reader.tagged("MirrorTopic.2", or: [] as [LogCut])
+        self.missedCuts = try reader.tagged("MirrorTopic.3", or: [] as [LogCut])
     }
     package func encode(into writer: inout PartWriter) {
         (self.link as String).encode(into: &writer)
@@ -266,6 +267,7 @@ extension MirrorTopic: ConfigPart {
         writer.put(self.sharedEnds as [Offset], tagged: "MirrorTopic.0")
         writer.put(self.starts as [Offset], tagged: "MirrorTopic.1")
         writer.put(self.cuts as [LogCut], tagged: "MirrorTopic.2")
+        writer.put(self.missedCuts as [LogCut], tagged: "MirrorTopic.3")
     }
 }
 

@@ -77,6 +77,13 @@ extension RecordDraft {
         guard next != mirror else { return }
         try link.checkAllows(moved.move)
         if case .cut = moved.move { return try self.beginCuts(of: topic, as: next) }
+        if case .endCut(let cuts) = moved.move {
+            for cut in cuts {
+                guard let state = topic[cut.partition], state.isr.count < state.replicas.count else { continue }
+                next.missedCuts.append(cut)
+            }
+            next.missedCuts = Array(next.missedCuts.suffix(MirrorTopic.offsetsMax))
+        }
         // The logs of an abandoned failback may end with records that the source never had.
         if next.state == .promoted, !(link.state == .turning && mirror.isTurning) {
             next.sharedEnds = Array(moved.sharedEnds.prefix(topic.partitions.count))

@@ -339,7 +339,7 @@ package final class ReplicaAssigner: Sendable {
     /// Cuts the log if the metadata says so. Returns whether the replica may take its assignment.
     private func makeCut(of partition: Partition, _ image: MetadataImage) -> Bool {
         guard image.hasMirrorLinks, let mirror = image.mirrorTopic(named: partition.topicPartition.topic),
-            let cut = mirror.cuts.first(where: { $0.partition == partition.id.partition }),
+            let cut = mirror.cut(of: partition.id.partition, latestEpoch: partition.progress.latestEpoch),
             partition.leaderEpoch < cut.leaderEpoch
         else { return true }
         self.fetchers.stopFetching(partition.id)

@@ -103,6 +103,28 @@ struct MirrorTurnTests {
         try site.finishTurn()
     }
 
+    @Test("A cut that a replica has missed outlasts the failback and a failover, but not a recopy")
+    func missedCut() throws {
+        var site = try TurningSite()
+        let topic = site.topic
+        try site.test.removeFromISR(topic, 2, partition: 1)
+        try site.move(.seal)
+        try site.move(.cut([LogCut(partition: 0, offset: 30), LogCut(partition: 1, offset: 40)]))
+        let cuts: [LogCut] = site.mirror?.cuts ?? []
+        let missed = try #require(cuts.last)
+        try site.move(.endCut(cuts))
+        var recopied = site
+        try recopied.move(.recopy(partitionCount: 2))
+        #expect(recopied.mirror?.missedCuts == [])
+        try site.finishTurn()
+        try site.move(.failOver)
+        let mirror = try #require(site.mirror)
+        #expect(mirror.cut(of: 1, latestEpoch: 0) == missed)
+        #expect(mirror.cut(of: 1, latestEpoch: missed.leaderEpoch) == nil)
+        #expect(mirror.cut(of: 1, latestEpoch: nil) == nil)
+        #expect(mirror.cut(of: 0, latestEpoch: 0) == nil)
+    }
+
     @Test("A recopy replaces a stopped topic once, with its configs and replication factor")
     func recopy() throws {
         var site = try TurningSite()

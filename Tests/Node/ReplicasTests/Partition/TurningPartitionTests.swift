@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import FileSystem
+import Glibc
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
@@ -63,6 +64,23 @@ struct TurningPartitionTests {
         let log = try #require(partition.turningLog)
         #expect(log.highWatermark == log.endOffset)
         #expect(!log.isStopped)
+    }
+
+    @Test("Without file descriptors a cut leaves the log whole and without a role, and succeeds later")
+    func retry() throws {
+        let disk = SimulatedFileSystem()
+        let partition = try Partition.leader(on: disk, time: 0)
+        self.set(.clients, of: partition)
+        for sequence in [0, 1] as [SequenceNumber?] { try self.append(sequence, to: partition) }
+        var cut = LogCut(partition: 0, offset: 1)
+        cut.leaderEpoch = 2
+        disk.fail(.open, errno: EMFILE)
+        #expect(throws: LogError.self) { _ = try partition.perform(cut) }
+        #expect(partition.turningLog?.endOffset == 2)
+        #expect(partition.turningLog?.isLeader == false)
+        disk.fail(.open, errno: 0)
+        _ = try partition.perform(cut)
+        #expect(partition.turningLog?.endOffset == 1)
     }
 
     @Test("A cut sets committed records aside, reopens their transaction, and spares the records of its own epoch")
