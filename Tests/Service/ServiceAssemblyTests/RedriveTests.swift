@@ -48,7 +48,7 @@ struct RedriveTests {
 
     /// Ends a redrive of the job a when the job is appended, and before its letter is settled.
     private func interruptAfterAppend(_ api: APICluster) throws {
-        try self.write(api, offset: 0)
+        try self.write(api, offset: 0, copy: "a")
         let makeKafka = api.makeKafka
         let hasFinished = try api.withKafka { kafka -> Bool in
             let own = makeKafka()
@@ -78,17 +78,24 @@ struct RedriveTests {
         }
     }
 
-    @Test("an interrupted batch that may have been deleted is reported, and its letters stay listed")
-    func doubt() throws {
+    @Test(
+        "an interrupted batch that may be deleted stops each redrive until the user decides", arguments: [false, true])
+    func doubt(discards: Bool) throws {
         try self.run { api in
             try self.interruptAfterAppend(api)
+            try self.write(api, offset: 1)
+            let decision: String = discards ? "discard" : "allow_duplicates"
+            let end: Int = discards ? 4 : 5
             try api.play(
                 #"""
                 POST topics/t/delete-records {"all":true} -> 200
-                POST group/redrive?id=q {"all":true} -> 409 message~cannot tell whether
-                GET group/dead-letters?id=q -> 200 data.id=[0:0]; data.interrupted=[false]
-                POST group/redrive?id=q {"all":true,"discard":true} -> 200 done=1
-                GET records?topic=t -> 200 partitions.end=[4]
+                POST group/redrive?id=q {"all":true,"trust_letters":true} -> 409 message~cannot tell whether
+                POST group/redrive?id=q {"letters":["0:1"],"discard":true} -> 200 done=1
+                POST group/redrive?id=q {"letters":["0:0"],"trust_letters":true} -> 409 message~cannot tell whether
+                GET group/dead-letters?id=q -> 200 data.id=[0:0]; data.interrupted=[true]
+                POST group/redrive?id=q {"all":true,"trust_letters":true,"\#(decision)":true} -> 200 done=1
+                POST group/redrive?id=q {"all":true} -> 200 done=0; failed=0
+                GET records?topic=t -> 200 partitions.end=[\#(end)]
                 """#)
         }
     }

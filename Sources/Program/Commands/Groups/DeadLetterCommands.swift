@@ -24,6 +24,7 @@ enum DeadLetterCommands {
             OptionDeclaration("--letter", value: "PARTITION:OFFSET", repeated: true, "A letter of the list."),
             OptionDeclaration.flag("--all", "All letters of the list."),
             OptionDeclaration.flag("--trust-letters", "Also send jobs that their topic does not confirm."),
+            OptionDeclaration.flag("--allow-duplicates", "Go on if an interrupted redrive may have sent letters."),
             OptionDeclaration.flag("--discard", "Remove the letters from the list without sending them."),
         ] + AdminOutput.options,
         exclusive: [["--letter", "--all"], ["--trust-letters", "--discard"]])
@@ -74,6 +75,7 @@ enum DeadLetterCommands {
     private static func order(_ parsed: ParsedCommand) throws -> RedriveOrder {
         var order = RedriveOrder()
         order.trustsLetters = parsed.has("--trust-letters")
+        order.allowsDuplicates = parsed.has("--allow-duplicates")
         order.discards = parsed.has("--discard")
         guard !parsed.has("--all") else { return order }
         let texts = parsed.values("--letter")

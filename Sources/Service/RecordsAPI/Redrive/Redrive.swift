@@ -13,6 +13,8 @@ package struct RedriveOrder: Sendable {
     package var cursor: LetterCursor?
     /// Also sends jobs that the source topic does not confirm.
     package var trustsLetters = false
+    /// Treats an interrupted batch as not sent if it can be neither found nor repeated.
+    package var allowsDuplicates = false
     /// Removes the letters from the list without sending their jobs.
     package var discards = false
 
@@ -145,20 +147,26 @@ private struct Redrive {
         self.result.skippedCount = missing.count
     }
 
-    /// Completes the batch of an interrupted redrive. If that is impossible, it drops the attempt and throws.
+    /// Completes the batch of an interrupted redrive. If that is impossible, the attempt stays stored, and stops each
+    /// redrive until its letters are discarded or an order allows duplicates.
     mutating func finishAttempt(in log: inout Log) async throws {
-        guard let attempt = log.progress.attempt else { return }
+        guard var attempt = log.progress.attempt else { return }
+        let settled = log.progress.settled
+        attempt.letters = OffsetRanges(attempt.letters.ranges.flatMap { settled.gaps(in: $0).ranges })
+        // The order reports the letters that fail when it reaches them.
+        let before = self.result
         let letters = try await self.sendAgain(attempt, in: log)
+        self.result = before
+        if letters.isEmpty, !self.order.allowsDuplicates, let first = attempt.letters.ranges.first {
+            if self.order.discards { return }
+            let id = LetterID(partition: log.partition.partition, offset: first.lowerBound)
+            throw APIError.conflict(
+                "cannot tell whether an interrupted redrive has sent the letters that the list marks from \(id) on; "
+                    + "discard them, or allow duplicates")
+        }
         for letter in letters { log.progress.settled.insert(letter.id.range) }
         log.progress.attempt = nil
         try await self.commit(log)
-        guard !letters.isEmpty else {
-            let first: Offset = attempt.letters.ranges.first?.lowerBound ?? 0
-            throw APIError.conflict(
-                "cannot tell whether an interrupted redrive has sent letters from offset \(first) to before "
-                    + "\(attempt.letters.end) of \(log.partition); they stay listed, so send them again or discard them"
-            )
-        }
         guard !self.order.discards else { return }
         self.result.doneCount += letters.count
         self.resumed.formUnion(letters.map { $0.id })

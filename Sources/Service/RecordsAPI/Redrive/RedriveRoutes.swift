@@ -41,6 +41,8 @@ struct RedriveRoutes: Sendable {
             let cursor = r.field("cursor", optional: LetterCursor.input)
             let trusts = r.field(
                 "trust_letters", .bool, default: false, "Also send jobs that their topic does not confirm.")
+            let allowsDuplicates = r.field(
+                "allow_duplicates", .bool, default: false, "Go on if an interrupted redrive may have sent letters.")
             let discards = r.field("discard", .bool, default: false, "Only remove the letters from the list.")
             r.authorize { call in try call.require(.describe, on: .group, call[id]) }
             return r.returns(RedriveResult.output) { call in
@@ -48,6 +50,7 @@ struct RedriveRoutes: Sendable {
                 order.letters = call[letters]
                 order.cursor = call[cursor]
                 order.trustsLetters = call[trusts]
+                order.allowsDuplicates = call[allowsDuplicates]
                 order.discards = call[discards]
                 guard call[isAll] == (order.letters == nil) else {
                     throw APIError.invalid("give either letters or all", field: "letters")
@@ -81,7 +84,7 @@ extension DeadLetterPage {
             o.field("delivery_count", .int32.orNull) { $0.deliveryCount }
             o.field("cause", .string) { $0.cause }
             o.field("has_copy", .bool, "Whether the letter contains the job.") { $0.hasCopy }
-            o.field("interrupted", .bool, "A redrive has begun to send it. The next one finishes that.") {
+            o.field("interrupted", .bool, "A redrive has begun to send it, and has not finished.") {
                 $0.isInterrupted
             }
         }

@@ -12,17 +12,18 @@ import { button, card, recordLink } from "../../ui/widgets.js";
 /** @param {string} id @param {string[]} [letters] */
 function redrive(id, letters) {
   /** @param {Values} values @param {string} [cursor] @returns {Call} */
-  const call = ({ trust, discard }, cursor) => ({
+  const call = ({ trust, again, discard }, cursor) => ({
     method: "POST",
     path: "group/redrive",
     query: { id },
-    body: { letters, all: !letters, trust_letters: !!trust, discard: !!discard, cursor },
+    body: { letters, all: !letters, trust_letters: !!trust, allow_duplicates: !!again, discard: !!discard, cursor },
   });
   change({
     title: `Send back ${letters ?? "all letters"}`,
     text: "Each job is appended to its topic again, so all groups that read the topic get it.",
     fields: [
       { name: "trust", label: "Trust letters that their topic does not confirm", type: "checkbox" },
+      { name: "again", label: "Allow duplicates after an interrupted redrive", type: "checkbox" },
       { name: "discard", label: "Discard instead of sending", type: "checkbox" },
     ],
     submit: "Confirm",
