@@ -2,6 +2,7 @@ import ApusCore
 import KafkaAdmin
 import KafkaClient
 import RecordsAPI
+import Simulation
 import Testing
 
 /// The share group `q` reads `t`, which has the jobs a, b and c. The tests write the letters of `dlq.t` themselves.
@@ -96,6 +97,26 @@ struct RedriveTests {
                 POST group/redrive?id=q {"all":true,"trust_letters":true,"\#(decision)":true} -> 200 done=1
                 POST group/redrive?id=q {"all":true} -> 200 done=0; failed=0
                 GET records?topic=t -> 200 partitions.end=[\#(end)]
+                """#)
+        }
+    }
+
+    @Test("the leader refuses a batch that is half as old as the expiration of its producer")
+    func stalled() throws {
+        try self.run(["producer.id.expiration.ms": "600000"]) { api in
+            try self.write(api, offset: 0)
+            // To the broker, the client now looks as if it were suspended for six minutes before each request.
+            api.cluster.nodes[0].machine.clock.wallStart += 360_000
+            for _ in 0..<2 {
+                let hasFinished = try api.withKafka { kafka -> Bool in await Self.redrive(kafka) }
+                #expect(!hasFinished)
+            }
+            try api.play(
+                #"""
+                GET group/dead-letters?id=q -> 200 data.interrupted=[true]
+                GET records?topic=t -> 200 records.value.data=[a,b,c]
+                POST group/redrive?id=q {"all":true} -> 200 done=1
+                GET records?topic=t -> 200 records.value.data=[a,b,c,a]
                 """#)
         }
     }

@@ -11,6 +11,7 @@ import Networking
 import Replicas
 import Replication
 import Serving
+import Synchronization
 
 /// Takes the batches of a produce request through their steps, one partition after the other.
 ///
@@ -62,6 +63,7 @@ struct ProduceCall {
         let partition = try self.findPartition(data.index, of: topic, at: place)
         try self.writer.checkAccess(to: partition)
         if let wait = self.awaitTakeover(of: partition) { return .takeover(wait) }
+        try self.checkRedrive(data.records)
         switch try self.validate(data.records, for: partition) {
         case .ready(let batch): try self.admit(ProducedBatch(content: batch, partition: partition, place: place))
         case .slow(let slow): return .preparation(slow, partition)
@@ -91,6 +93,17 @@ struct ProduceCall {
         self.paceConnection(after: batch, reply.writes)
         let flushWaiter = self.awaitFlush(of: batch, reply)
         self.results.appended(batch, reply, waiter: waiter?.id ?? flushWaiter)
+    }
+
+    /// Refuses the batch of a redrive that has stalled. Another redrive may have sent the same batch, and the log detects
+    /// that only until the producer expires. Two redrives can stall in turn, so each gets half of that time.
+    private func checkRedrive(_ records: RecordsPayload) throws(ProduceRefusal) {
+        guard let id = self.message.transactionalId, let header = records.uncheckedHeader, !header.isTransactional,
+            RedriveGroup.matches(id)
+        else { return }
+        let expiration: Interval = self.handler.replication.dynamic.withLock { $0.producerExpiration }
+        let ageMs: Int64 = self.handler.replication.clock.wall - header.maxTimestamp
+        guard ageMs < expiration.milliseconds / 2 else { throw ProduceRefusal.code(.invalidTxnState) }
     }
 
     // MARK: - Turns on the loop

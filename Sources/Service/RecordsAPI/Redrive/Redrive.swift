@@ -84,7 +84,7 @@ extension DeadLetterQueue {
 ///
 /// 1. Commit an attempt, which names the letters and a new producer epoch. This fails if another redrive has taken over.
 /// 2. Append the jobs with that epoch. A later redrive repeats this step if the log lacks the batch. If both send it,
-///    the leader stores it once.
+///    the leader stores it once, or refuses the one that comes too late to be compared.
 /// 3. Commit the letters as settled, alone or together with the next attempt.
 private struct Redrive {
     typealias Log = DeadLetterQueue.Log
@@ -178,6 +178,7 @@ private struct Redrive {
         let letters = try await self.read(attempt.letters, in: log, until: .distantFuture).letters
         guard let source = letters.first?.source, self.sources.contains(source) else { return [] }
         var left = Self.letters(of: source, among: letters)
+        let time: Timestamp = self.queue.client.admin.cluster.wallTime
         do {
             let presence = try await self.queue.client.presence(of: attempt, in: source)
             if presence == .stored { return letters }
@@ -186,7 +187,7 @@ private struct Redrive {
             else { return [] }
             let entries = try await self.takeBatch(from: &left)
             guard OffsetRanges(entries.map { $0.letter.id.range }) == attempt.letters else { return [] }
-            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
+            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             return letters
         } catch {
             // A caller with more rights can still finish the attempt.
@@ -250,11 +251,13 @@ private struct Redrive {
         let attempt = RedriveProgress.Attempt(
             producer: self.identity.id, epoch: self.identity.epoch, earliest: ends[source]?.offset ?? 0,
             letters: OffsetRanges(letters.map { $0.id.range }))
+        // After the commit, another redrive can send the batch.
+        let time: Timestamp = self.queue.client.admin.cluster.wallTime
         log.progress.attempt = attempt
         try await self.commit(log)
         log.progress.attempt = nil
         do {
-            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
+            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             self.noteDone(letters, in: &log)
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }

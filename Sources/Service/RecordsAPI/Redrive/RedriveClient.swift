@@ -220,9 +220,12 @@ struct RedriveClient: Sendable {
     /// Appends the only batch of an attempt's epoch, with acks=all.
     ///
     /// The batch is not part of a transaction, because workers read aborted records by default.
-    func append(_ jobs: [QueueJob], to partition: TopicPartition, as attempt: RedriveProgress.Attempt) async throws {
+    ///
+    /// - Parameter time: when the batch was certainly not committed yet. The leader refuses it if that is too long ago.
+    func append(
+        _ jobs: [QueueJob], to partition: TopicPartition, as attempt: RedriveProgress.Attempt, at time: Timestamp
+    ) async throws {
         precondition(!jobs.isEmpty)
-        let time = self.admin.cluster.wallTime
         let batch = try await self.compute { () -> Result<ByteSlice, any Error> in
             Result { try Self.batch(of: jobs, at: time, as: attempt) }
         }
@@ -233,14 +236,22 @@ struct RedriveClient: Sendable {
         topic.name = partition.topic
         topic.partitionData = [entry]
         var request = ProduceRequest()
+        // The leader recognizes a redrive by this id.
+        request.transactionalId = self.progressID
         request.acks = -1
         request.timeoutMs = Int32(Self.attemptTimeout.milliseconds / 2)
         request.topicData = [topic]
         let action = "writing to \(partition)"
-        let response = try await self.ask(.leader(partition), request, newest: Self.newestByName, action) {
-            $0.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+        do {
+            let response = try await self.ask(.leader(partition), request, newest: Self.newestByName, action) {
+                $0.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+            }
+            try await self.obey(throttleMs: response.throttleTimeMs)
+        } catch let error as ClientError where error.code == .refused(.invalidTxnState) {
+            throw APIError.conflict(
+                "the leader of \(partition) refuses a batch that is older than half of producer.id.expiration.ms; "
+                    + "try again, and if that fails, check the clocks or raise that config")
         }
-        try await self.obey(throttleMs: response.throttleTimeMs)
     }
 
     private static func batch(of jobs: [QueueJob], at time: Timestamp, as attempt: RedriveProgress.Attempt) throws
