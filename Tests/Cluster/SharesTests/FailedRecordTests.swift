@@ -53,6 +53,19 @@ extension PartitionHarness {
         #expect(next.fetch() == "1-3x1")
     }
 
+    @Test("A new leader writes no letter for a worker without permission, and delivers its record again")
+    func forbidden() {
+        let test = PartitionHarness(sizes: [1, 1]) { $0.hasDeadLetters = true }
+        test.machine.letterWriters = [PartitionHarness.bob]
+        #expect(test.fetch(PartitionHarness.alice, 1) == "0-0x1")
+        test.acknowledge((0...0, .reject))
+        #expect(test.fetch(PartitionHarness.bob) == "1-1x1")
+        test.acknowledge((1...1, .reject), by: PartitionHarness.bob)
+        let next = test.successor()
+        #expect(next.takeLetters() == ["1x1 rejected"])
+        #expect(next.fetch() == "0-0x2")
+    }
+
     @Test("Later letters share a write, and those that did not fit follow at once")
     func batching() {
         let test = self.rejecting()

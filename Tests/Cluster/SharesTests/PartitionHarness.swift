@@ -29,6 +29,7 @@ final class PartitionHarness {
         self.machine = SharePartition(leaderEpoch: 5, policy: policy)
         self.stored = stored
         self.batches = []
+        self.machine.letterWriters = [Self.alice, Self.bob]
         for size in sizes { self.batches.append(ShareBatch(self.logEnd, self.logEnd + (size - 1))) }
         for holder in [Self.alice, Self.bob] { self.run { $0.attach(holder, now: self.now, effects: &$1) } }
         if settles { self.settle() }

@@ -11,7 +11,7 @@ struct DeliveryWindow: Sendable {
         case void
         /// Released, and available after a pause. It is stored as available.
         case delayed
-        /// Never delivered again, and finished when its dead letter is written.
+        /// Not delivered again, and finished when its dead letter is written.
         case archiving
 
         var stored: DeliveryRange.State {
@@ -356,7 +356,7 @@ struct DeliveryWindow: Sendable {
 
     // MARK: - Dead letters
 
-    /// The letters of the records that are stored as archiving. An earlier letter could be for a record that the next leader
+    /// The letters of the records whose failure is stored. An earlier letter could be for a record that the next leader
     /// delivers again.
     func dueLetters(_ policy: SharePolicy) -> [DeadLetter] {
         var letters: [DeadLetter] = []
@@ -391,15 +391,19 @@ struct DeliveryWindow: Sendable {
     // MARK: - Writes
 
     /// Begins the next write. It has all changes that are not confirmed, so it also replaces one that has failed.
-    mutating func beginWrite(_ policy: SharePolicy) -> ShareState {
+    ///
+    /// - Parameter letterWriters: only their records are stored as archiving, because the next leader writes those letters
+    ///   as any worker. It delivers the records of other sessions again.
+    mutating func beginWrite(_ policy: SharePolicy, letterWriters: Set<ShareHolder>) -> ShareState {
         self.begunWrite += 1
         if policy.letsRecordsWait { self.joinFinishedRuns() }
         let open = self.runs.drop(while: \.isFinished)
         var state = ShareState(startOffset: open.first?.first ?? self.endOffset)
         for run in open where run.write > self.confirmedWrite && run.state != .void {
+            let isForbidden = run.state == .archiving && !letterWriters.contains(run.holder)
             state.ranges.extend(
                 DeliveryRange(
-                    firstOffset: run.first, lastOffset: run.last, state: run.state.stored,
+                    firstOffset: run.first, lastOffset: run.last, state: isForbidden ? .available : run.state.stored,
                     deliveryCount: run.deliveryCount))
         }
         state.finishedCount = Int32(clamping: open.reduce(0) { $0 + ($1.isFinished ? $1.length : 0) })

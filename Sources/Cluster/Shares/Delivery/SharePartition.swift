@@ -38,6 +38,8 @@ package struct SharePartition: Sendable {
             }
         }
     }
+    /// The sessions that had permission to write to the dead-letter topic at their latest request.
+    package var letterWriters: Set<ShareHolder> = []
     /// Without a backoff, delayed records count towards the limit of locks again, and could stall the partition for hours.
     private var mustShortenPauses = false
     /// The epoch with which the state is read, and the latest one since, with no other leader between.
@@ -311,7 +313,7 @@ extension SharePartition {
             return .coordinator(.read, ShareState(leaderEpoch: self.leaderEpoch))
         }
         guard self.mustWrite else { return nil }
-        var state = self.window.beginWrite(self.policy)
+        var state = self.window.beginWrite(self.policy, letterWriters: self.letterWriters)
         state.stateEpoch = self.stateEpoch
         state.leaderEpoch = self.leaderEpoch
         return .coordinator(.write, state)

@@ -17,7 +17,7 @@ import Telemetry
 /// The clients on whose behalf the dead letters of a share partition are written.
 struct ShareWorkers: Sendable {
     var callers: [ShareHolder: Caller] = [:]
-    /// Stands in for the workers of an earlier leader.
+    /// Stands in for the workers of an earlier leader, which has checked their permission.
     var latest: Caller?
 
     /// The first worker of `letters` that may write to the topic, and the letters of its principal. Nil if no worker is known.
@@ -27,6 +27,8 @@ struct ShareWorkers: Sendable {
         guard let latest = self.latest, let first = letters.first else { return nil }
         func worker(_ holder: ShareHolder) -> Caller { self.callers[holder] ?? latest }
         let holders: [ShareHolder] = Set(letters.map(\.holder)).sorted()
+        // A reset of the group has dropped the letters of an unknown session.
+        guard holders.allSatisfy({ $0.rawValue == 0 || self.callers[$0] != nil }) else { return nil }
         let allowed = Set(holders.filter { worker($0).allows(.write, on: .topic, topic, audit: .probe) })
         let permitted = letters.filter { allowed.contains($0.holder) }
         guard let holder = permitted.first?.holder else {

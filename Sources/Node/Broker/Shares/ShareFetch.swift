@@ -27,6 +27,7 @@ struct ShareFetch {
     private let request: Request
     private let leader: ShareLeader
     private let waiter: UInt64
+    private let mayWriteLetters: Bool
     /// Nil if the request acquires nothing.
     private var limits: ShareCall.Limits?
     /// The indexes of the parts that are fetched, in the order of the session.
@@ -55,7 +56,10 @@ struct ShareFetch {
         self.holder = turn.holder
         self.waiter = waiter
         self.leader = leader
-        self.settings = leader.settings(of: session.group)
+        let settings = leader.settings(of: session.group)
+        self.settings = settings
+        self.mayWriteLetters =
+            settings.letterTopic.map { request.allows(.write, on: .topic, $0, audit: .probe) } ?? false
         self.cold = ColdPass(account: request.caller.account, isShareGroup: true)
         self.deadline = request.loop.now + (call.limits?.maxWait ?? .zero)
         self.parts = call.partitions.map { SharePart(id: $0.id, isNamed: true) }
@@ -95,6 +99,7 @@ struct ShareFetch {
             else {
                 return .failure(epoch == nil ? .notLeader : .notAcquired)
             }
+            queue.note(self.request.caller, as: self.holder, mayWrite: self.mayWriteLetters)
             let now = self.request.loop.now
             return queue.change { machine, effects in
                 machine.policy = self.settings.policy
@@ -120,6 +125,7 @@ struct ShareFetch {
                     .checkLeadership()
             case .success(let queue):
                 self.parts[index].queue = queue
+                queue.note(self.request.caller, as: self.holder, mayWrite: self.mayWriteLetters)
                 queue.withMachine { machine in
                     machine.policy = self.settings.policy
                     machine.join(self.waiter, of: self.holder, isDemanding: limits.minBytes > 1)

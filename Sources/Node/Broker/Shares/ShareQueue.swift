@@ -23,12 +23,14 @@ final class ShareQueue: Sendable {
     private let account: Account
     /// The stored bytes for each offset in the last read, and of its largest batch.
     private let density = Mutex<(offsetBytes: Int, batchBytes: Int)?>(nil)
-    /// Empty unless the group has a dead-letter topic. Its lock is acquired before that of the machine.
+    /// Its lock is acquired before that of the machine.
     private let workers = Mutex(ShareWorkers())
 
     /// How long one call looks for the coordinator. The leadership is checked between calls.
     private static let patience = Interval.milliseconds(500)
     private static let searchTimeout = Interval.seconds(30)
+    /// Ended sessions are forgotten after at most this many new ones, because that takes a pass over all.
+    private static let pruningStep = 16
 
     init(_ key: SharePartitionKey, replica: Partition, epoch: LeaderEpoch, account: Account, leader: ShareLeader) {
         self.key = key
@@ -115,15 +117,26 @@ final class ShareQueue: Sendable {
 
     // MARK: - Dead letters
 
-    /// Takes the client of a session that may read the partition.
-    func note(_ caller: Caller, as holder: ShareHolder) {
+    /// Takes the client of a session that may read the partition. A group without a dead-letter topic needs this too,
+    /// because it can get one while the session holds records.
+    ///
+    /// - Parameter mayWrite: whether the group has that topic, and the client may write to it.
+    func note(_ caller: Caller, as holder: ShareHolder, mayWrite: Bool) {
         self.workers.withLock { workers in
-            if workers.callers[holder] == nil {
-                let needed = self.withMachine { $0.letterHolders }
+            if workers.callers.count.isMultiple(of: Self.pruningStep), workers.callers[holder] == nil {
+                let needed: Set<ShareHolder> = self.withMachine { $0.letterHolders }
                 workers.callers = workers.callers.filter { needed.contains($0.key) }
+                self.withMachine { $0.letterWriters.formIntersection(needed) }
             }
             workers.callers[holder] = caller
-            workers.latest = caller
+            if mayWrite || workers.latest == nil { workers.latest = caller }
+            self.withMachine { machine -> Void in
+                if mayWrite {
+                    _ = machine.letterWriters.insert(holder)
+                } else {
+                    _ = machine.letterWriters.remove(holder)
+                }
+            }
         }
     }
 

@@ -9,6 +9,7 @@ struct ShareSettings: Sendable {
     var policy = SharePolicy()
     var isolation = FetchIsolation.highWatermark
     var reset = ShareOffsetReset.latest
+    var letterTopic: String?
 }
 
 /// The broker's defaults for `ShareSettings`, and its limits for the configs of a group.
@@ -54,7 +55,8 @@ struct ShareDefaults: Sendable {
         settings.policy.deliveryCountMax = Int16(clamping: self.deliveryCountMax.value(in: configs))
         settings.policy.lockCountMax = self.lockCountMax.value(in: configs)
         settings.policy.allowsRenewal = configs["share.renew.acknowledge.enable"]?.trimmed.lowercased() != "false"
-        settings.policy.hasDeadLetters = DeadLetterConfigKey.topicName(in: configs) != nil
+        settings.letterTopic = DeadLetterConfigKey.topicName(in: configs)
+        settings.policy.hasDeadLetters = settings.letterTopic != nil
         if let backoff = Self.interval(configs["apus.share.retry.backoff.ms"]) {
             settings.policy.backoff = backoff
             if let most = Self.interval(configs["apus.share.retry.backoff.max.ms"]) {

@@ -72,10 +72,6 @@ final class WaitingShareCall: DelayedFetch {
         case .failure(let refusal): self.fetch.parts[index].acknowledgeError = refusal
         case .success(false): break
         case .success(true):
-            if self.fetch.settings.policy.hasDeadLetters {
-                let key = SharePartitionKey(group: self.fetch.session.group, partition: self.fetch.parts[index].id)
-                self.leader.queue(key)?.note(self.request.caller, as: self.fetch.holder)
-            }
             self.storingCount += 1
             self.fetch.parts[index].storing = waiter
             self.loop.confined.produces[ProduceWaiterID(rawValue: waiter)] = .journal { self.stored(index, $0) }
@@ -105,9 +101,6 @@ final class WaitingShareCall: DelayedFetch {
     private func beginFetching() {
         self.cancelTimer()
         guard self.fetch.join() else { return self.answer() }
-        if self.fetch.settings.policy.hasDeadLetters {
-            for part in self.fetch.parts { part.queue?.note(self.request.caller, as: self.fetch.holder) }
-        }
         self.step = .fetching
         self.read()
     }

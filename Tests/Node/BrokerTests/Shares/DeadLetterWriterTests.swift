@@ -124,15 +124,16 @@ extension TestNode {
         #expect(try test.writtenLetters().count == 3)
     }
 
-    @Test("Both the worker and the caller that names the topic need Write on it")
-    func forbidden() throws {
+    @Test("Both the worker and the caller that names the topic need Write on it", arguments: [false, true])
+    func forbidden(restarts: Bool) throws {
         let test = try TestNode.sharing(
             seed: 3,
             [
                 "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                 "allow.everyone.if.no.acl.found": "true",
             ])
-        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 1))
+        let id = try test.queue("jobs", records: 1)
+        let member = ShareTestMember("a", test, reading: id)
         #expect(try test.setShareLevel(2) == .noError)
         #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
         #expect(try test.directLetters(to: "dlq.jobs") == .noError)
@@ -142,8 +143,17 @@ extension TestNode {
         #expect(test.letterProblem().hasPrefix("the worker User:ANONYMOUS may not write"))
         #expect(try test.directLetters(to: "dlq.jobs") == .topicAuthorizationFailed)
         #expect(try test.writtenLetters() == [])
+        if restarts {
+            test.kill()
+            try test.start()
+            #expect(test.runUntilServing())
+        }
         try test.permit(.write, on: .topic, "dlq.jobs", from: "*")
+        if restarts {
+            #expect(try ShareTestMember("b", test, reading: id).fetch { $0.maxWaitMs = 5000 } == "0-0x2 [0]")
+        }
         #expect(test.letterProblem() == "")
-        #expect(try test.writtenLetters() == ["||jobs|0|0|queue|1|Offset rejected by client."])
+        let expected: [String] = restarts ? [] : ["||jobs|0|0|queue|1|Offset rejected by client."]
+        #expect(try test.writtenLetters() == expected)
     }
 }
