@@ -2,6 +2,7 @@ import ApusCore
 import KafkaAdmin
 import KafkaClient
 import RecordsAPI
+import Simulation
 import Testing
 
 /// The share group `q` reads `t`, which has the jobs a, b and c. The tests write the letters of `dlq.t` themselves.
@@ -48,7 +49,7 @@ struct RedriveTests {
 
     /// Ends a redrive of the job a when the job is appended, and before its letter is settled.
     private func interruptAfterAppend(_ api: APICluster) throws {
-        try self.write(api, offset: 0)
+        try self.write(api, offset: 0, copy: "a")
         let makeKafka = api.makeKafka
         let hasFinished = try api.withKafka { kafka -> Bool in
             let own = makeKafka()
@@ -78,17 +79,44 @@ struct RedriveTests {
         }
     }
 
-    @Test("an interrupted batch that may have been deleted is reported, and its letters stay listed")
-    func doubt() throws {
+    @Test(
+        "an interrupted batch that may be deleted stops each redrive until the user decides", arguments: [false, true])
+    func doubt(discards: Bool) throws {
         try self.run { api in
             try self.interruptAfterAppend(api)
+            try self.write(api, offset: 1)
+            let decision: String = discards ? "discard" : "allow_duplicates"
+            let end: Int = discards ? 4 : 5
             try api.play(
                 #"""
                 POST topics/t/delete-records {"all":true} -> 200
-                POST group/redrive?id=q {"all":true} -> 409 message~cannot tell whether
-                GET group/dead-letters?id=q -> 200 data.id=[0:0]; data.interrupted=[false]
-                POST group/redrive?id=q {"all":true,"discard":true} -> 200 done=1
-                GET records?topic=t -> 200 partitions.end=[4]
+                POST group/redrive?id=q {"all":true,"trust_letters":true} -> 409 message~cannot tell whether
+                POST group/redrive?id=q {"letters":["0:1"],"discard":true} -> 200 done=1
+                POST group/redrive?id=q {"letters":["0:0"],"trust_letters":true} -> 409 message~cannot tell whether
+                GET group/dead-letters?id=q -> 200 data.id=[0:0]; data.interrupted=[true]
+                POST group/redrive?id=q {"all":true,"trust_letters":true,"\#(decision)":true} -> 200 done=1
+                POST group/redrive?id=q {"all":true} -> 200 done=0; failed=0
+                GET records?topic=t -> 200 partitions.end=[\#(end)]
+                """#)
+        }
+    }
+
+    @Test("the leader refuses a batch that is half as old as the expiration of its producer")
+    func stalled() throws {
+        try self.run(["producer.id.expiration.ms": "600000"]) { api in
+            try self.write(api, offset: 0)
+            // To the broker, the client now looks as if it were suspended for six minutes before each request.
+            api.cluster.nodes[0].machine.clock.wallStart += 360_000
+            for _ in 0..<2 {
+                let hasFinished = try api.withKafka { kafka -> Bool in await Self.redrive(kafka) }
+                #expect(!hasFinished)
+            }
+            try api.play(
+                #"""
+                GET group/dead-letters?id=q -> 200 data.interrupted=[true]
+                GET records?topic=t -> 200 records.value.data=[a,b,c]
+                POST group/redrive?id=q {"all":true} -> 200 done=1
+                GET records?topic=t -> 200 records.value.data=[a,b,c,a]
                 """#)
         }
     }

@@ -13,6 +13,8 @@ package struct RedriveOrder: Sendable {
     package var cursor: LetterCursor?
     /// Also sends jobs that the source topic does not confirm.
     package var trustsLetters = false
+    /// Treats an interrupted batch as not sent if it can be neither found nor repeated.
+    package var allowsDuplicates = false
     /// Removes the letters from the list without sending their jobs.
     package var discards = false
 
@@ -82,7 +84,7 @@ extension DeadLetterQueue {
 ///
 /// 1. Commit an attempt, which names the letters and a new producer epoch. This fails if another redrive has taken over.
 /// 2. Append the jobs with that epoch. A later redrive repeats this step if the log lacks the batch. If both send it,
-///    the leader stores it once.
+///    the leader stores it once, or refuses the one that comes too late to be compared.
 /// 3. Commit the letters as settled, alone or together with the next attempt.
 private struct Redrive {
     typealias Log = DeadLetterQueue.Log
@@ -145,20 +147,26 @@ private struct Redrive {
         self.result.skippedCount = missing.count
     }
 
-    /// Completes the batch of an interrupted redrive. If that is impossible, it drops the attempt and throws.
+    /// Completes the batch of an interrupted redrive. If that is impossible, the attempt stays stored, and stops each
+    /// redrive until its letters are discarded or an order allows duplicates.
     mutating func finishAttempt(in log: inout Log) async throws {
-        guard let attempt = log.progress.attempt else { return }
+        guard var attempt = log.progress.attempt else { return }
+        let settled = log.progress.settled
+        attempt.letters = OffsetRanges(attempt.letters.ranges.flatMap { settled.gaps(in: $0).ranges })
+        // The order reports the letters that fail when it reaches them.
+        let before = self.result
         let letters = try await self.sendAgain(attempt, in: log)
+        self.result = before
+        if letters.isEmpty, !self.order.allowsDuplicates, let first = attempt.letters.ranges.first {
+            if self.order.discards { return }
+            let id = LetterID(partition: log.partition.partition, offset: first.lowerBound)
+            throw APIError.conflict(
+                "cannot tell whether an interrupted redrive has sent the letters that the list marks from \(id) on; "
+                    + "discard them, or allow duplicates")
+        }
         for letter in letters { log.progress.settled.insert(letter.id.range) }
         log.progress.attempt = nil
         try await self.commit(log)
-        guard !letters.isEmpty else {
-            let first: Offset = attempt.letters.ranges.first?.lowerBound ?? 0
-            throw APIError.conflict(
-                "cannot tell whether an interrupted redrive has sent letters from offset \(first) to before "
-                    + "\(attempt.letters.end) of \(log.partition); they stay listed, so send them again or discard them"
-            )
-        }
         guard !self.order.discards else { return }
         self.result.doneCount += letters.count
         self.resumed.formUnion(letters.map { $0.id })
@@ -170,6 +178,7 @@ private struct Redrive {
         let letters = try await self.read(attempt.letters, in: log, until: .distantFuture).letters
         guard let source = letters.first?.source, self.sources.contains(source) else { return [] }
         var left = Self.letters(of: source, among: letters)
+        let time: Timestamp = self.queue.client.admin.cluster.wallTime
         do {
             let presence = try await self.queue.client.presence(of: attempt, in: source)
             if presence == .stored { return letters }
@@ -178,7 +187,7 @@ private struct Redrive {
             else { return [] }
             let entries = try await self.takeBatch(from: &left)
             guard OffsetRanges(entries.map { $0.letter.id.range }) == attempt.letters else { return [] }
-            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
+            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             return letters
         } catch {
             // A caller with more rights can still finish the attempt.
@@ -242,11 +251,13 @@ private struct Redrive {
         let attempt = RedriveProgress.Attempt(
             producer: self.identity.id, epoch: self.identity.epoch, earliest: ends[source]?.offset ?? 0,
             letters: OffsetRanges(letters.map { $0.id.range }))
+        // After the commit, another redrive can send the batch.
+        let time: Timestamp = self.queue.client.admin.cluster.wallTime
         log.progress.attempt = attempt
         try await self.commit(log)
         log.progress.attempt = nil
         do {
-            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt)
+            try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             self.noteDone(letters, in: &log)
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
