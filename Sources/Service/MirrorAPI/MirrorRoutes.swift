@@ -371,10 +371,10 @@ package final class MirrorRoutes: Sendable {
                     atFailoverOf: Cutovers.topics(call[patterns], in: before), in: before, isDryRun: call[isDryRun])
                 let topics = Cutovers.topics(call[patterns], in: await self.mirrors.status(of: link))
                 guard !call[isDryRun] else { return (topics, omissions, false) }
-                try await call.audit("mirror:\(link.name)") {
+                let unchecked: [Omission] = try await call.audit("mirror:\(link.name)") {
                     try await self.cutovers.failOver(topics, of: link, patterns: call[patterns])
                 }
-                return (topics, omissions, true)
+                return (topics, omissions + unchecked, true)
             }
         }
     }

@@ -110,6 +110,51 @@ struct TurnPlanTests {
         #expect(steps == [.begin, .takeOver, .endLink, .beginUndo, .release])
     }
 
+    @Test("a failback is refused at the site that has taken over last, unless that has only abandoned a failback")
+    func wrongSide() throws {
+        var own = try self.lineage.turnedLink(own: nil, id: 8, file: "b", clusterID: "a")
+        own.state = .ended
+        var topic = self.mirror(.promoted)
+        try FailbackPlan.checkSide(own, topics: [topic], lineage: self.lineage)
+        topic.sharedEnds = [9]
+        #expect(throws: TurnHalt.self) { try FailbackPlan.checkSide(own, topics: [topic], lineage: self.lineage) }
+        own.formerIDs = [5]
+        try FailbackPlan.checkSide(own, topics: [topic], lineage: self.lineage)
+    }
+
+    @Test(
+        "a failover waits until a reopened transaction is aborted for good, and names a partition that it cannot check")
+    func reopened() {
+        var leader = self.log(on: 1)
+        var follower = self.log(on: 2)
+        let id = leader.id
+        func look(_ logs: [TurningLog], known: Set<TopicIDPartition> = []) -> ReopenedTransactions {
+            ReopenedTransactions(in: [self.topic], logs: [id: logs], known: known)
+        }
+        #expect(look([]).omissions.count == 1)
+        #expect(look([]).partitions.isEmpty)
+        #expect(look([leader]).omissions.isEmpty)
+        #expect(look([leader], known: [id]).obstacle == nil)
+        #expect(look([], known: [id]).obstacle == "the leader of t-0 does not answer")
+        follower.openProducers = [3]
+        #expect(look([follower]).obstacle == "the leader of t-0 does not answer")
+        leader.endOffset = 6
+        #expect(look([leader, follower]).obstacle == "the marker in t-0 is not replicated")
+        leader.openProducers = [3, ProducerID.firstMirrored]
+        #expect(look([leader]).abortable.first?.openProducers == follower.openProducers)
+    }
+
+    @Test("the source's records count as copies of ours only between the end of its turn and its next promotion")
+    func followed() {
+        var lineage = self.lineage
+        lineage.link.state = .active
+        #expect(lineage.followedIDs.isEmpty)
+        lineage.topics[0].isPromoted = false
+        #expect(lineage.followedIDs == [TopicID.zero])
+        lineage.link.state = .turning
+        #expect(lineage.followedIDs.isEmpty)
+    }
+
     @Test("a step is given up at its limit, or at the second refusal in a row")
     func patience() {
         let start = Instant(nanoseconds: 0)

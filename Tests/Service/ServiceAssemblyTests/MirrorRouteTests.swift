@@ -88,6 +88,23 @@ struct MirrorRouteTests {
         }
     }
 
+    @Test("a queue is reported until queues are copied, and is not set back after it has worked here")
+    func queue() throws {
+        try self.run(canTurn: true) { api in
+            try api.withSource { try await $0.setOffsets([Self.orders: 1], of: "q", isShareGroup: true) }
+            try api.play(
+                """
+                until POST mirrors/old/sync -> 200 omissions.reason~dead-letter
+                PATCH mirrors/old {"queues":true} -> 200
+                until GET mirrors/old -> 200 equal_groups=2
+                """)
+            try api.withKafka { try await Admin($0).setOffsets([Self.orders: 3], of: "q", isShareGroup: true) }
+            try api.play("until POST mirrors/old/sync -> 200 omissions.reason~further here")
+            let starts = try api.withKafka { try await Admin($0).offsets(of: "q", isShareGroup: true) }
+            #expect(starts == [Self.orders: 3])
+        }
+    }
+
     @Test("a promotion whose command is interrupted promotes nothing")
     func interruption() throws {
         try self.run { api in

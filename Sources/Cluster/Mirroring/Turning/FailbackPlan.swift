@@ -77,6 +77,19 @@ package struct FailbackPlan: Sendable {
         }
     }
 
+    /// Throws if this cluster has taken over later than the other one. Both have an ended link then, and a failback here would
+    /// stop and cut the site that clients use.
+    ///
+    /// - Parameter topics: those of `own`. After an abandoned failback they have no shared ends, and it may begin again.
+    package static func checkSide(_ own: MirrorLink, topics: [MirrorTopic], lineage: Lineage) throws(TurnHalt) {
+        guard own.state == .ended, own.formerIDs.first == lineage.link.id,
+            topics.contains(where: { !$0.sharedEnds.isEmpty })
+        else { return }
+        throw .refusal(
+            "this cluster has taken over last, so run the failback on the other side; to set the newer records of this "
+                + "cluster aside instead, run 'apus mirror delete \(own.name)' here first")
+    }
+
     /// The move that ends the pending cuts of a topic. Throws while a replica that can be elected may have its tail.
     ///
     /// It needs nothing from the other side, because pending cuts also hold up a failover.
@@ -129,7 +142,7 @@ package struct FailbackPlan: Sendable {
 
     /// The log of a partition's current leader; nil if it has not answered.
     package func leader(of index: PartitionIndex, in topic: TopicImage) -> TurningLog? {
-        self.replicas(of: index, in: topic).first { $0.isLeader && $0.leaderEpoch == topic[index]?.leaderEpoch }
+        topic.leaderLog(of: index, among: self.logs)
     }
 
     /// By index. All are known once `next` has returned `report` or `settle`.

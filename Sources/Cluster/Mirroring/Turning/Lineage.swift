@@ -35,6 +35,12 @@ package struct Lineage: Equatable, Sendable {
         self.topics = topics
     }
 
+    /// The ids at the source of the topics that take only its records. Until a turn is done, they may have their own.
+    package var followedIDs: Set<TopicID> {
+        guard self.link.state != .turning else { return [] }
+        return Set(self.topics.filter { !$0.isPromoted }.map(\.sourceID))
+    }
+
     /// The link in the other direction: `own` if that is one already, or else a new one.
     ///
     /// - Parameter own: the link of the same name in the reader's cluster, whose id is `clusterID`.

@@ -69,10 +69,12 @@ package final class Cutovers: Sendable {
             if status.link.isReversing {
                 let reason = "a reversal is unfinished, so the source may be writable; run 'apus mirror failback' there"
                 omissions.append(Omission(.topic, topic.name, reason))
-            } else if topic.mirror.state == .stopped {
-                let reason =
-                    "its failback is unfinished, so its last records may be only in an aside topic, and groups may be "
-                    + "beyond its end; check their offsets before producers write"
+            } else if status.link.state == .turning {
+                var reason = "its failback or reversal is unfinished, so the other side may be writable too"
+                if topic.mirror.state != .stopping {
+                    reason +=
+                        ". It may be cut or emptied already; check the offsets of its groups before producers write"
+                }
                 omissions.append(Omission(.topic, topic.name, reason))
             }
         }
@@ -96,9 +98,9 @@ package final class Cutovers: Sendable {
         }
     }
 
-    /// Makes topics writable without the source.
+    /// Makes topics writable without the source. Returns the omissions that it finds only now.
     package func failOver(_ topics: [MirrorStatus.Topic], of link: MirrorLink, patterns: [String]?)
-        async throws(MirrorRefusal)
+        async throws(MirrorRefusal) -> [Omission]
     {
         if let topic = topics.first(where: { !$0.mirror.cuts.isEmpty }) {
             throw MirrorRefusal(
@@ -106,13 +108,14 @@ package final class Cutovers: Sendable {
                 "topic '\(topic.name)' is being cut; 'apus mirror failback \(link.name)' finishes that, even without the source"
             )
         }
-        try await self.mirrors.abortReopenedTransactions(in: topics, of: link)
+        let omissions = try await self.mirrors.abortReopenedTransactions(in: topics, of: link)
         let moves = topics.map { $0.promoted(by: .failOver) }
         let refused = try await self.mirrors.release(moves, of: link, patterns: patterns)
         for topic in topics {
             guard let refusal = refused[topic.id], refusal.code != .unknownTopicID else { continue }
             throw MirrorRefusal(refusal.code, "topic '\(topic.name)' has not failed over: \(refusal)")
         }
+        return omissions
     }
 }
 

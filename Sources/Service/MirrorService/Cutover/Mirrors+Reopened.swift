@@ -5,24 +5,26 @@ import KafkaClient
 import Mirroring
 
 extension Mirrors {
-    /// Aborts the transactions that a cut has opened again, and whose markers have not come from the source yet.
-    ///
-    /// They have producer ids of this cluster. After a failover, the next commit of such a producer would commit them too.
-    func abortReopenedTransactions(in topics: [MirrorStatus.Topic], of link: MirrorLink) async throws(MirrorRefusal) {
-        guard !link.formerIDs.isEmpty else { return }
-        let chosen = Set(topics.map(\.id))
-        let affected = Set(await self.logsWithOwnTransactions(in: chosen, of: link).map(\.id.topicID))
-        guard !affected.isEmpty else { return }
+    /// Aborts the `ReopenedTransactions` before a failover. Returns the topics that it could not check.
+    func abortReopenedTransactions(in topics: [MirrorStatus.Topic], of link: MirrorLink) async throws(MirrorRefusal)
+        -> [Omission]
+    {
+        guard !link.formerIDs.isEmpty else { return [] }
+        let first = await self.reopenedTransactions(in: topics.map(\.id), of: link, known: [])
+        let affected: [TopicID] = Set(first.partitions.map(\.topicID)).sorted()
+        guard !affected.isEmpty else { return first.omissions }
         // Until a topic is stopped, its transactions may still be those of a coordinator.
         let unsealed = Set(topics.filter { link.state == .turning && $0.mirror.state == .stopping }.map(\.id))
-        _ = try await self.move(affected.sorted().map { MovedTopic($0, .hold) }, of: link)
+        _ = try await self.move(affected.map { MovedTopic($0, .hold) }, of: link)
         let admin = Admin(self.clients.makeClient(id: "apus-mirror"), timeout: Self.timeout)
         defer { admin.cluster.close() }
         var cause = "its leader has not written the marker"
         let isDone = await self.wait {
             do {
-                let logs = await self.logsWithOwnTransactions(in: affected, of: link)
-                return try await self.abort(in: logs, unsealed: unsealed, admin) == 0
+                let found = await self.reopenedTransactions(in: affected, of: link, known: first.partitions)
+                cause = found.obstacle ?? cause
+                let count = try await self.abort(in: found.abortable, unsealed: unsealed, admin)
+                return count == 0 && found.obstacle == nil
             } catch {
                 cause = "\(error)"
                 return false
@@ -34,13 +36,15 @@ extension Mirrors {
                 "a transaction from before the failback cannot be aborted, and its topic is stopped: \(cause); repeat the "
                     + "command, or fail over the other topics with --topics")
         }
+        return first.omissions
     }
 
-    private func logsWithOwnTransactions(in topics: Set<TopicID>, of link: MirrorLink) async -> [TurningLog] {
-        let logs: [TurningLog] = await self.logs(of: link).sorted { $0.key < $1.key }.flatMap(\.value)
-        return logs.filter { log in
-            log.isLeader && topics.contains(log.id.topicID) && log.openProducers.contains { $0 < .firstMirrored }
-        }
+    private func reopenedTransactions(in topics: [TopicID], of link: MirrorLink, known: Set<TopicIDPartition>) async
+        -> ReopenedTransactions
+    {
+        let logs = await self.logs(of: link)
+        let image = self.image
+        return ReopenedTransactions(in: topics.compactMap { image.topic(id: $0) }, logs: logs, known: known)
     }
 
     /// Returns the number of markers that it has sent. A leader that does not know of the hold yet drops them.
@@ -54,9 +58,7 @@ extension Mirrors {
             guard let topic = self.image.topic(id: log.id.topicID) else { continue }
             let name = TopicPartition(topic: topic.name, partition: log.id.partition)
             for producer in try await admin.producers(of: name) where log.openProducers.contains(producer.id) {
-                guard producer.id < .firstMirrored, !unsealed.contains(topic.id) || !live.contains(producer.id) else {
-                    continue
-                }
+                if unsealed.contains(topic.id), live.contains(producer.id) { continue }
                 try await admin.abortTransaction(of: producer, in: name)
                 count += 1
             }

@@ -101,7 +101,8 @@ extension LinkRound {
                     // The last round of the reversal copies it.
                     guard !self.isReversal else { continue }
                     let reason =
-                        "it is a share group; set its start with 'apus groups reset-offsets --share', or use --queues"
+                        "it is a share group, and only --queues copies its start offsets and its configs, such as a "
+                        + "dead-letter topic; without that, failed jobs are dropped here"
                     self.report.omissions.append(Omission(.group, id, reason))
                 } else {
                     groups.append(group)
@@ -206,7 +207,7 @@ private struct GroupCopier: Sendable {
         }
     }
 
-    /// Gives a share group the source's start offsets.
+    /// Raises the start offsets of a share group to the source's. It lowers none, because its workers may have moved here.
     private func copyStarts(_ source: [TopicPartition: GroupPosition], of group: ListedGroup, kind: LinkRound.Kind)
         async throws(ClientError) -> Outcome
     {
@@ -214,16 +215,13 @@ private struct GroupCopier: Sendable {
         if try await self.clients.ours.isShareGroup(group.id) {
             ours = try await self.clients.ours.offsets(of: group.id, isShareGroup: true)
         }
-        var starts: [TopicPartition: Offset] = [:]
-        var hasJobs = false
         let image = self.mirrors.image
-        for (name, position) in source {
-            guard let end = self.ends[name], let mirror = image.mirrorTopic(named: name.topic),
-                self.states.contains(mirror.state)
-            else { continue }
-            if position.offset < end { hasJobs = true }
-            if ours[name] != min(position.offset, end) { starts[name] = min(position.offset, end) }
+        let ends: [TopicPartition: Offset] = self.ends.filter { name, _ in
+            guard source[name] != nil, let mirror = image.mirrorTopic(named: name.topic) else { return false }
+            return self.states.contains(mirror.state)
         }
+        let copy = GroupCopy(source: source, ours: ours.mapValues { GroupPosition($0) }, ends: ends)
+        let starts: [TopicPartition: Offset] = copy.commits.mapValues(\.offset)
         do throws(ClientError) {
             if !starts.isEmpty { try await self.clients.ours.setOffsets(starts, of: group.id, isShareGroup: true) }
         } catch {
@@ -232,6 +230,13 @@ private struct GroupCopier: Sendable {
                 Omission(
                     .group, group.id, "it has members here, which keep their start offsets", isFault: kind == .whole))
         }
+        if let name = copy.rewinds.keys.min() {
+            let reason =
+                "its start in \(name) is further here than at the source, and stays because the group may have worked "
+                + "here; 'apus groups reset-offsets' sets it back"
+            return .omitted(Omission(.group, group.id, reason))
+        }
+        let hasJobs = source.contains { name, position in position.offset < (ends[name] ?? position.offset) }
         guard hasJobs, self.isLast || kind == .parting else { return .equal }
         return .omitted(
             Omission(.group, group.id, "jobs that it has finished beyond its start offsets are delivered again"))

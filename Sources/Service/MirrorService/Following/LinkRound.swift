@@ -254,16 +254,21 @@ struct LinkRound {
         }
         let ends = await self.clients.source.offsets(.end, of: promoted.compactMap { source.topics[$0.topic.name] })
         self.memory.lateWrites.keep(Set(self.mirrors.image.mirrorTopics(of: self.link.name).map(\.topic.id)))
-        var late: [String] = []
+        var late: [TopicImage] = []
         for (topic, mirror) in promoted where self.memory.lateWrites.isLate(topic, mirror, ends: ends[topic.name] ?? [])
         {
-            late.append(topic.name)
+            late.append(topic)
         }
         guard !late.isEmpty else { return }
-        // After a turn, the source's topics grow because they copy ours.
-        let upstream = try await self.clients.source.upstreamTopics(waitSeconds: 0)
-        let turned = Set(upstream.filter { $0.condition != .promoted }.map(\.name))
-        self.report.lateTopics = late.filter { !turned.contains($0) }
+        // After a turn, the source's topics grow because they copy ours. What they copy from a third cluster is late.
+        var turned: Set<TopicID> = []
+        do {
+            turned = try await self.clients.lineage(of: self.link.name).followedIDs
+        } catch let halt as TurnHalt {
+            // A refusal means that the source shows no such mirror.
+            guard halt.isRefusal else { throw MirrorProblem(halt.differences.map(\.reason).joined(separator: "; ")) }
+        }
+        self.report.lateTopics = late.filter { !turned.contains($0.id) }.map(\.name)
     }
 
     // MARK: - ACLs

@@ -104,6 +104,9 @@ struct Failback {
         if let followed = self.followed, link != own || link.id != followed {
             throw TurnHalt.refusal("another command has ended this turn")
         }
+        if let own {
+            try FailbackPlan.checkSide(own, topics: image.mirrorTopics(of: name).map(\.mirror), lineage: lineage)
+        }
         guard let peer = self.turn.peer else { return link }
         if peer.action == .finish {
             if link == own, link.id == peer.id || link.state != .turning { return link }
