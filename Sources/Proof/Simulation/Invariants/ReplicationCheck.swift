@@ -52,7 +52,7 @@ package final class ReplicationCheck: Check {
                 "leader \(node) of \(now.name) went from \(was.highWatermark) back to \(now.highWatermark) in epoch "
                     + "\(now.leaderEpoch)")
         }
-        let lostEnd = memory.predatesElection(now, on: node) ? memory.forks[now.id]?.map(\.end).max() : nil
+        let lostEnd = memory.forksMissed(by: now, on: node).map(\.end).max()
         let committed = max(memory.claimedEnd(now.id), lostEnd ?? 0)
         if now.highWatermark > committed, memory.logs[node]?[now.id]?.isUnreadable != true {
             throw Violation(
@@ -65,7 +65,7 @@ package final class ReplicationCheck: Check {
     private func checkPrefix(_ node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
         guard let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id] else { return }
         var end = min(now.highWatermark, log.batches.endOffset)
-        if memory.predatesElection(now, on: node) { end = min(end, memory.keptEnd(of: now.id, after: .unknown) ?? end) }
+        for fork in memory.forksMissed(by: now, on: node) { end = min(end, fork.start ?? end) }
         guard end > log.verifiedEnd else { return }
         // A leader knows no epochs below its log start, so a follower's records there may diverge. No client can read them.
         if let conflict = log.firstDifference(

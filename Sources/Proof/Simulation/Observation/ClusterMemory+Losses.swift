@@ -28,20 +28,32 @@ extension ClusterMemory {
         self.forks[id]?.filter { $0.epoch > epoch }.compactMap(\.start).min()
     }
 
+    /// The forks whose records a replica may still take for committed.
+    func forksMissed(by replica: PartitionFigures, on node: NodeID) -> [LogFork] {
+        guard let forks = self.forks[replica.id] else { return [] }
+        if self.predatesElection(replica, on: node) { return forks }
+        return forks.filter { fork in
+            guard fork.isCutMissed(by: replica) else { return false }
+            return replica.leaderEpoch < fork.epoch || self.isOutOfSync(replica, on: node)
+        }
+    }
+
     /// Whether a replica may still have its log from before an unclean election, because it is not in sync since.
     func predatesElection(_ replica: PartitionFigures, on node: NodeID) -> Bool {
-        guard let fork = self.forks[replica.id]?.last else { return false }
+        guard let fork = self.forks[replica.id]?.last(where: { !$0.isCut }) else { return false }
         guard let start = fork.start, replica.leaderEpoch >= fork.epoch else { return true }
-        if replica.epochs.contains(where: { $0.epoch >= fork.epoch && $0.startOffset < replica.logEndOffset }) {
-            return false
-        }
+        if replica.hasRecords(since: fork.epoch) { return false }
         // The leader of a tiered partition first continues its log with the store, and so do its followers.
         if self.metadata.needsObjectStore(topic: replica.name.topic),
             replica.highWatermark < start || self.metadata.partition(replica.id)?.leaderRecoveryState == .recovering
         {
             return true
         }
-        return replica.role != .leader
+        return self.isOutOfSync(replica, on: node)
+    }
+
+    private func isOutOfSync(_ replica: PartitionFigures, on node: NodeID) -> Bool {
+        replica.role != .leader
             && !(self.isRegistered(node) && self.metadata.partition(replica.id)?.isr.contains(node) == true)
     }
 

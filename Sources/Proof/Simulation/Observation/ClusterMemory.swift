@@ -23,7 +23,7 @@ package final class ClusterMemory {
     var keyed: [TopicIDPartition: KeyedLog] = [:]
     /// The name of each topic, also after its deletion.
     var topicNames: [TopicID: String] = [:]
-    /// The unclean elections of each partition, in ascending order.
+    /// The unclean elections and the cuts of each partition, in ascending order.
     var forks: [TopicIDPartition: [LogFork]] = [:]
     private var epochHistories: [TopicIDPartition: EpochHistory] = [:]
     /// The leader that has last raised `claimed`.

@@ -29,7 +29,6 @@ struct LogFork {
         self.init(epoch: epoch, isAllowed: true, committedEnd: committedEnd)
         self.isCut = true
         self.start = offset
-        self.keptEpoch = epoch
     }
 
     /// The offsets of the committed records that are given up.
@@ -39,9 +38,15 @@ struct LogFork {
         batch.epoch < self.epoch && self.start.map { batch.endOffset > $0 } == true
     }
 
+    /// Whether the log of a replica still ends with records that this cut removes.
+    func isCutMissed(by replica: PartitionFigures) -> Bool {
+        guard self.isCut, let start = self.start else { return false }
+        return replica.logEndOffset > start && !replica.hasRecords(since: self.epoch)
+    }
+
     /// Whether a batch with exactly these offsets can be among the lost ones.
     func mayHaveLost(batch offsets: Range<Offset>) -> Bool {
-        guard self.lost.overlaps(offsets) else { return false }
+        guard !self.isCut, self.lost.overlaps(offsets) else { return false }
         return self.lostBatches.allSatisfy { batch in
             let lost = batch.baseOffset..<batch.endOffset
             return lost == offsets || !lost.overlaps(offsets)
@@ -72,6 +77,8 @@ struct LogFork {
 
     /// Takes what a leader from before the election has committed.
     mutating func noteCommit(by former: PartitionFigures, upTo committedEnd: Offset) {
+        // A failback has saved nothing beyond the end that it has cut.
+        guard !self.isCut else { return }
         self.end = max(self.end, committedEnd)
         guard let start = self.start, let own = former.epochs.first(where: { $0.epoch > self.keptEpoch }),
             own.startOffset < committedEnd
@@ -81,6 +88,10 @@ struct LogFork {
 }
 
 extension PartitionFigures {
+    func hasRecords(since epoch: LeaderEpoch) -> Bool {
+        self.epochs.contains { $0.epoch >= epoch && $0.startOffset < self.logEndOffset }
+    }
+
     /// Nil before the first epoch that the log knows.
     fileprivate func epoch(at offset: Offset) -> LeaderEpoch? { self.epochs.last { $0.startOffset <= offset }?.epoch }
 

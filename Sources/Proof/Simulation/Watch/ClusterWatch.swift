@@ -249,7 +249,7 @@ package final class ClusterWatch {
             self.follow(partition, now, of: node)
         }
         if self.memory.logs[node]?[now.id]?.isUnreadable == true { self.noteUnobserved(now) }
-        if !self.memory.predatesElection(now, on: node) {
+        if self.memory.forksMissed(by: now, on: node).isEmpty {
             self.extendCommitted(partition, now, of: node)
             if was?.compactedEnd != now.compactedEnd || was?.role != now.role || hasRetrieved {
                 self.compareRecords(of: partition, now, of: node)

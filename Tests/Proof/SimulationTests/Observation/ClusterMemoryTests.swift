@@ -90,6 +90,32 @@ struct ClusterMemoryTests {
         #expect(self.memory.losses(of: self.partition) == expected)
     }
 
+    @Test("A cut excuses only the tail of a replica that has not made it, and no later commit or acknowledgement")
+    func cutExcuses() {
+        func passes(_ replica: PartitionFigures, cutAt offset: Offset = 5, end: Offset = 9) -> Bool {
+            let memory = ClusterMemory()
+            memory.forks[self.partition] = [LogFork(cutAt: offset, epoch: 4, committedEnd: end)]
+            memory.noteCommit(by: replica, in: replica.leaderEpoch)
+            do {
+                try ReplicationCheck().check(.replica(1, was: nil, now: replica), in: memory)
+                return true
+            } catch {
+                return false
+            }
+        }
+        let stale = self.figures(.leader, epoch: 3, highWatermark: 9)
+        #expect(passes(stale))
+        #expect(!passes(stale, end: 8))
+        #expect(!passes(self.figures(.leader, epoch: 4, highWatermark: 9)))
+        var returned = self.figures(.follower(of: 2), epoch: 4, highWatermark: 9)
+        #expect(passes(returned))
+        #expect(!passes(returned, cutAt: 9, end: 12))
+        returned.epochs = [.init(epoch: 4, startOffset: 5)]
+        #expect(!passes(returned))
+        let tail: Range<Offset> = 5..<9
+        #expect(!LogFork(cutAt: 5, epoch: 4, committedEnd: 9).mayHaveLost(batch: tail))
+    }
+
     @Test("Below its first epoch, an unclean leader has kept no batch of a later epoch")
     func forkBelowFirstEpoch() {
         var committed = BatchList()

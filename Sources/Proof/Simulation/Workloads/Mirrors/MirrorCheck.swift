@@ -23,7 +23,7 @@ final class MirrorCheck: Check {
         }
         guard case .committed(let id, let from, _) = observation, let ours = memory.committed[id],
             let name = memory.metadata.topic(id: id.topicID)?.name,
-            let mirror = memory.metadata.mirrorTopic(named: name), mirror.state != .promoted, !mirror.isTurning,
+            let mirror = memory.metadata.mirrorTopic(named: name), mirror.state != .promoted, mirror.state != .stopping,
             let link = memory.metadata.mirrorLink(named: mirror.link)
         else { return }
         let sourceID = TopicIDPartition(topicID: mirror.sourceID, partition: id.partition)
@@ -31,15 +31,16 @@ final class MirrorCheck: Check {
         let isCompacted = self.source.mayCompact(sourceID)
         let mayHaveGaps = isCompacted || name == "expiring"
         let isTurned = !link.formerIDs.isEmpty
-        // A transaction that a cut has reopened goes on under the id that it had here.
-        func isCopy(_ own: ProducerID, of other: ProducerID) -> Bool {
-            isTurned ? link.isSameProducer(own, other) : link.producerID(of: other) == own
+        func hasProducer(_ batch: BatchDigest, of original: BatchDigest) -> Bool {
+            if link.producerID(of: original.producer) == batch.producer { return true }
+            // A transaction that a cut has reopened goes on under the id that it had here.
+            return link.isSameProducer(batch.producer, original.producer) && ours.isInOpenTransaction(batch)
         }
         for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
             let original = theirs.batch(at: batch.baseOffset)
             let isSame = original.map {
                 $0.endOffset == batch.endOffset && $0.isAbort == batch.isAbort
-                    && isCopy(batch.producer, of: $0.producer)
+                    && hasProducer(batch, of: $0)
                     && (isCompacted || $0.records == batch.records && $0.timestamp == batch.timestamp)
             }
             // Records on a failing disk are served from memory, but cannot be observed.
@@ -137,6 +138,13 @@ final class MirrorCheck: Check {
 extension BatchList {
     /// The producers of another cluster that have a transaction without a marker.
     var openForeignProducers: Set<ProducerID> { self.openProducers.filter { $0 >= .firstMirrored } }
+
+    /// Whether a batch continues or ends a transaction that an earlier one has begun.
+    fileprivate func isInOpenTransaction(_ batch: BatchDigest) -> Bool {
+        let previous = self.batches.last { $0.endOffset <= batch.baseOffset && $0.producer == batch.producer }
+        guard let previous else { return false }
+        return batch.isTransactional && previous.isTransactional && !previous.isMarker
+    }
 
     var openProducers: Set<ProducerID> {
         self.batches.reduce(into: []) { open, batch in

@@ -67,9 +67,23 @@ final class TurnCheck: Check {
             guard mirror.cuts.isEmpty || self.isSplit else {
                 throw Violation(.wholeReversal, "\(name) is cut without a failover")
             }
+            if mirror.cuts.isEmpty { try self.checkCutsAreMade(in: topic, memory) }
         }
         if memory.isWritable(name), other.isWritable(name), !self.isSplit {
             throw Violation(.oneWritableSite, "\(name) is writable at both sites without a failover")
+        }
+    }
+
+    /// A cut may end only when no replica that a clean election can choose has the tail.
+    private func checkCutsAreMade(in topic: TopicImage, _ memory: ClusterMemory) throws(Violation) {
+        for index in topic.partitionIndexes {
+            let id = TopicIDPartition(topicID: topic.id, partition: index)
+            guard let forks = memory.forks[id], let state = topic[index] else { continue }
+            for node in state.isr + state.eligibleLeaders {
+                guard let replica = memory.replicas[node]?[id], forks.contains(where: { $0.isCutMissed(by: replica) })
+                else { continue }
+                throw Violation(.samePrefix, "node \(node) may lead \(memory.name(id)), although it has missed a cut")
+            }
         }
     }
 
