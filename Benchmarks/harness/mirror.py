@@ -330,9 +330,9 @@ def produced_bytes(cluster: Cluster) -> float:
 
 
 def exchanged_bytes(clusters: Clusters) -> float:
-    """All requests and responses on the listeners for clients, without the batches of producers."""
+    """All requests and responses on the listeners for clients."""
     counters = tuple(f'apus_network_{way}_bytes_total{{listener="PLAINTEXT"' for way in ("received", "sent"))
-    return float(sum(sum(cluster.series(counters)) - produced_bytes(cluster) for cluster in clusters))
+    return float(sum(sum(cluster.series(counters)) for cluster in clusters))
 
 
 def drill(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
@@ -343,15 +343,17 @@ def drill(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
         traffic.produce_volume(old, TOPIC, plan.mirrored / 2, PARTITIONS)
         there.link("--topics", TOPIC)
         await_copy(there)
-        exchanged_before, written_before = exchanged_bytes(there), produced_bytes(new)
+        exchanged_before, written_before, shared = exchanged_bytes(there), produced_bytes(new), produced_bytes(old)
         there.mirror("failover")
         traffic.produce_volume(old, TOPIC, plan.mirrored / 100, PARTITIONS)
         traffic.produce_volume(new, TOPIC, plan.mirrored, PARTITIONS)
         written = produced_bytes(new) - written_before
+        # The failback produces too, but its records for the aside topic do not pass these listeners.
+        stranded = produced_bytes(old) - shared
         back.mirror("failback", "--source", client_file(new))
         await_copy(back)
         await_copy(back.reverse())
-        exchanged = exchanged_bytes(there) - exchanged_before
+        exchanged = exchanged_bytes(there) - exchanged_before - written - stranded
     if exchanged < written:
         raise RuntimeError(f"the listeners have counted {exchanged:.0f} bytes, although {written:.0f} were copied")
     say(f"{kind}: a drill moves {exchanged / 1e6:.1f} MB between the sites for {written / 1e6:.1f} MB of new records")
