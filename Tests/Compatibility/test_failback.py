@@ -13,7 +13,7 @@ from types import SimpleNamespace
 import pytest
 import share_groups
 from cluster import Cluster, create_topic, free_port, wait_until
-from confluent_kafka import KafkaError, TopicPartition
+from confluent_kafka import Consumer, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from managed import MANAGEMENT
 from mirrors import EARLIEST, Broker, Mirror, mirroring_broker, numbered
@@ -199,6 +199,22 @@ def test_a_failback_waits_for_an_open_transaction_and_continues_after_a_kill(eas
     assert exported_values(east) == [b"stranded"]
 
 
+def test_a_failback_that_was_given_up_can_begin_again(east, west, there, back):
+    topic = begin(there)
+    there.run("failover")
+    west.write(topic, [b"new"])
+    producer = east.transaction(topic, [b"stranded"])
+    interrupt(back, "failback")
+
+    back.run("failover")
+
+    producer.commit_transaction()
+    east.write(topic, [b"later"])
+    back.turn("failback")
+    back.assert_equal(topic)
+    assert exported_values(east) == [b"stranded", b"later"]
+
+
 def test_a_source_that_has_lost_copied_records_diverges_before_the_failover(east, west, there, back, tmp_path):
     topic, data = begin(there), east.node.folder / "data"
     east.node.stop()
@@ -338,6 +354,21 @@ def test_a_group_that_only_east_has_skips_no_new_record(east, west, there, back)
     assert [east.committed(group, topic).offset for group in offsets] == [10, 10, 3]
 
 
+def test_no_topic_is_cut_while_a_group_reads_it(east, there, back):
+    topic = begin(there)
+    there.run("failover")
+    east.write(topic, [b"stranded"])
+
+    with contextlib.closing(Consumer(east.client | {"group.id": "readers", "auto.offset.reset": "earliest"})) as consumer:
+        consumer.subscribe([topic])
+        wait_until(lambda: consumer.poll(0.1) is not None and consumer.assignment(), 20, "the group reads")
+        assert "group 'readers' has members" in back.refusal("failback")
+        east.write(topic, [b"later"])
+
+    wait_until(lambda: back.turn("failback", code=None)["step"] == "done", 20, "the group has left")
+    assert exported_values(east) == [b"stranded", b"later"]
+
+
 def with_logins(port):
     """ACLs, which do not apply to the tests' own clients, and a listener for alice."""
     return [AUTHORIZER, "super.users=User:ANONYMOUS", "sasl.enabled.mechanisms=PLAIN",
@@ -387,12 +418,12 @@ def test_the_turns_need_the_rights_that_the_manual_names(east, west, there, back
     topic = begin(there)
     there.run("failover")
 
-    assert "Describe on the cluster" in back.refusal("failback")
+    assert "Describe on that cluster" in back.refusal("failback")
     east.write(topic, [b"stranded"])
     west.shell.run(f"{grant} --cluster --operation Describe")
     back.turn("failback")
 
-    assert "Alter on the cluster" in back.refusal("reverse")
+    assert "Alter on that cluster" in back.refusal("reverse")
     west.write(topic, [b"new"])
     west.shell.run(f"{grant} --cluster --operation Alter")
     back.turn("reverse")
