@@ -21,6 +21,7 @@ LAG_SECONDS = 10
 BATCH_RECORDS = 100
 #: 50 MB/s in all partitions together.
 BATCHES_PER_SECOND = 50e6 / traffic.RECORD / BATCH_RECORDS / PARTITIONS
+RELEASED_READS = ['apus_log_cache_fetched_bytes_total{result="miss"', "apus_log_cache_read_ahead_bytes_total"]
 
 
 class Transfer(NamedTuple):
@@ -66,6 +67,15 @@ def read(port: int, partition: int, batch: bytes, begin: float, seconds: float) 
     return fetches
 
 
+def evictions(cluster: Cluster) -> dict[str, float]:
+    """The MB that were read again because the kernel had evicted them, and because Apus had released them."""
+    counters = dict(line.split() for line in Path("/proc/vmstat").read_text().splitlines())
+    found = {"lagging-evicted": int(counters["workingset_refault_file"]) * os.sysconf("SC_PAGE_SIZE") / 1e6}
+    if cluster.name == "apus":
+        found["lagging-released"] = sum(sum(cluster.series(start)) for start in RELEASED_READS) / 1e6
+    return found
+
+
 def lagging(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
     # What was written before the consumer's first fetch is part of the warm-up.
     warm_up = max(plan.client_warm_up[cluster.name], 2.2 * LAG_SECONDS)
@@ -78,7 +88,7 @@ def lagging(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[st
             [pool.submit(work, port, index, batch, begin + delay + index / 100, seconds - delay)
              for index, (_, port) in enumerate(leaders)] for work, delay in [(write, 0), (read, LAG_SECONDS)])
         wait_until(begin + warm_up)
-        busy, disk = cluster.cpu_seconds(), gigabytes_from_disk(cluster)
+        busy, disk, before = cluster.cpu_seconds(), gigabytes_from_disk(cluster), evictions(cluster)
         writes, fetches = ([each for client in clients for each in client.result() if each.start > begin + warm_up]
                            for clients in (writers, readers))
         busy, disk = cluster.cpu_seconds() - busy, gigabytes_from_disk(cluster) - disk
@@ -88,6 +98,7 @@ def lagging(cluster: Cluster, plan: Plan, say: Callable[[str], None]) -> dict[st
     gigabytes = sum(each.batches for each in writes + fetches) / 2 * BATCH_RECORDS * traffic.RECORD / 1e9
     found = {"lagging-cpu": busy / gigabytes, "lagging-disk": disk * 1000,
              "lagging-latency": p99(taken, is_sustained=late < 0.1 * seconds)}
+    found |= {name: megabytes - before[name] for name, megabytes in evictions(cluster).items()}
     say(f"a lagging consumer: {found['lagging-cpu']:.2f} CPU s/GB, p50 {taken[len(taken) // 2]:.1f} ms, "
         f"p99 {percentile(taken):.1f} ms, {disk:.2f} GB from the disk; the clients ended {late:.1f} s late")
     return found

@@ -82,6 +82,8 @@ SECTIONS = [
         Figure("lagging-cpu", "lagging consumer: CPU to produce and fetch a GB", "s/GB", 2, None, 0.25),
         Figure("lagging-latency", "lagging consumer: fetch p99", "ms", 1, None, 1),
         Figure("lagging-disk", "lagging consumer: bytes read from the disk", "MB", 0, 1),
+        Figure("lagging-released", "lagging consumer: bytes read because the broker had released them", "MB", 0, 1),
+        Figure("lagging-evicted", "lagging consumer: bytes that any process read because the kernel had evicted them", "MB", 0, 1),
     ]),
     Section("Reading old records", {"cold-read"},
             "A producer writes 1 MB/s meanwhile. The controls are near 1 on a machine with cores and disk to spare.", [
