@@ -251,7 +251,6 @@ extension MirrorTopic: ConfigPart {
         self.sharedEnds = try reader.tagged("MirrorTopic.0", or: [] as [Offset])
         self.starts = try reader.tagged("MirrorTopic.1", or: [] as [Offset])
         self.cuts = try reader.tagged("MirrorTopic.2", or: [] as [LogCut])
-        self.missedCuts = try reader.tagged("MirrorTopic.3", or: [] as [LogCut])
     }
     package func encode(into writer: inout PartWriter) {
         (self.link as String).encode(into: &writer)
@@ -267,7 +266,6 @@ extension MirrorTopic: ConfigPart {
         writer.put(self.sharedEnds as [Offset], tagged: "MirrorTopic.0")
         writer.put(self.starts as [Offset], tagged: "MirrorTopic.1")
         writer.put(self.cuts as [LogCut], tagged: "MirrorTopic.2")
-        writer.put(self.missedCuts as [LogCut], tagged: "MirrorTopic.3")
     }
 }
 
@@ -281,6 +279,17 @@ extension LogCut: ReportPart {
         (self.partition as PartitionIndex).encode(into: &writer)
         (self.offset as Offset).encode(into: &writer)
         (self.leaderEpoch as LeaderEpoch).encode(into: &writer)
+    }
+}
+
+extension MissedCuts: ConfigPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try TopicIDPartition(from: &reader)
+        self.cuts = try [LogCut](from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as TopicIDPartition).encode(into: &writer)
+        (self.cuts as [LogCut]).encode(into: &writer)
     }
 }
 

@@ -1,5 +1,6 @@
 package import ApusCore
 package import Authorization
+import KafkaPrimitives
 
 extension MetadataImage {
     /// The links that this release can read, ordered by name.
@@ -27,6 +28,28 @@ extension MetadataImage {
             if let topic = self.topic(named: resource.name) { found.append((topic, mirror)) }
         }
         return found.sorted { $0.topic.name < $1.topic.name }
+    }
+
+    /// The cuts that an out-of-sync replica of a partition may have missed.
+    package func missedCuts(of id: TopicIDPartition) -> [LogCut] {
+        guard let text = self.configurations[MissedCuts.resource]?[MissedCuts.key(of: id)] else { return [] }
+        return MissedCuts(hexadecimal: text)?.cuts ?? []
+    }
+
+    /// The lowest of the cuts that a replica must make before it takes a role.
+    ///
+    /// - Parameters:
+    ///   - takenEpoch: the last leader epoch that the replica has taken since its log was opened.
+    ///   - logEpoch: the latest in its log. Only an earlier one shows that the log may have missed a cut which has ended.
+    package func dueCut(of id: TopicIDPartition, takenEpoch: LeaderEpoch, logEpoch: LeaderEpoch?) -> LogCut? {
+        var cuts: [LogCut] = []
+        if let logEpoch { cuts = self.missedCuts(of: id).filter { logEpoch < $0.leaderEpoch } }
+        if self.hasMirrorLinks, let topic = self.topic(id: id.topicID), let mirror = self.mirrorTopic(named: topic.name)
+        {
+            cuts += mirror.cuts.filter { $0.partition == id.partition }
+        }
+        cuts.removeAll { $0.leaderEpoch <= takenEpoch }
+        return cuts.min { $0.offset < $1.offset }
     }
 
     /// The names of the topics to which clients cannot write, in order.

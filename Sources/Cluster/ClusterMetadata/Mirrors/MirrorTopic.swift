@@ -43,8 +43,6 @@ package struct MirrorTopic: Hashable, Sendable {
     package var starts: [Offset] = []
     /// The cuts that in-sync replicas may still have to make. Empty unless it is stopped.
     package var cuts: [LogCut] = []
-    /// The latest cuts that have ended while a replica was out of sync. An unclean election may choose that replica.
-    package var missedCuts: [LogCut] = []
 
     /// The raw values are stored.
     package enum State: String, CaseIterable, Sendable {
@@ -52,7 +50,7 @@ package struct MirrorTopic: Hashable, Sendable {
     }
 
     package static let key = "apus.mirror"
-    /// The most `starts`, `cuts` and `missedCuts`, each. They must fit into the value of a config.
+    /// The most `starts` and `cuts`. They must fit into the value of a config.
     package static let offsetsMax = 500
 
     package init(link: String, sourceID: TopicID, followsConfigs: Bool, at time: Timestamp) {
@@ -73,16 +71,6 @@ package struct MirrorTopic: Hashable, Sendable {
 
     /// Whether neither clients nor the link add records to it.
     package var isTurning: Bool { self.state == .stopping || self.state == .stopped }
-
-    /// The cut that a replica must make before it takes a role.
-    ///
-    /// - Parameter latestEpoch: that of its log. Only an earlier one proves that the log has missed a cut which has ended.
-    package func cut(of partition: PartitionIndex, latestEpoch: LeaderEpoch?) -> LogCut? {
-        if let pending = self.cuts.first(where: { $0.partition == partition }) { return pending }
-        guard let latestEpoch else { return nil }
-        // Nothing is appended between two cuts of a partition, so the last is the lowest.
-        return self.missedCuts.last { $0.partition == partition && latestEpoch < $0.leaderEpoch }
-    }
 
     /// The value of `safeSince` after a change of `delete.retention.ms`. A higher one brings no tombstone back, so the copy
     /// gets no more time than it had.
@@ -123,9 +111,7 @@ package struct MirrorTopic: Hashable, Sendable {
             guard self.cuts == cuts else { return self.cuts.isEmpty ? self : nil }
             next.cuts = []
         case (.recopy, .stopped):
-            // The leader epochs of the new topic begin at 0 again.
             next.cuts = []
-            next.missedCuts = []
         case (.join(let safeSince), .stopped):
             next.state = .mirroring
             next.safeSince = safeSince

@@ -19,7 +19,7 @@ extension Controller {
                 refusals.append(MirrorRefusal(error.code, error.message ?? error.code.description))
             }
         }
-        // Only the deletion of a link can have more records than a batch.
+        // Only the deletion of a link or of missed cuts can have more records than a batch.
         let isAtomic = draft.records.count <= RecordDraft.userRecordsMax
         return self.finish(draft, refusals, now: context.now, isAtomic: isAtomic)
     }

@@ -77,13 +77,7 @@ extension RecordDraft {
         guard next != mirror else { return }
         try link.checkAllows(moved.move)
         if case .cut = moved.move { return try self.beginCuts(of: topic, as: next) }
-        if case .endCut(let cuts) = moved.move {
-            for cut in cuts {
-                guard let state = topic[cut.partition], state.isr.count < state.replicas.count else { continue }
-                next.missedCuts.append(cut)
-            }
-            next.missedCuts = Array(next.missedCuts.suffix(MirrorTopic.offsetsMax))
-        }
+        if case .endCut(let cuts) = moved.move { try self.keepMissedCuts(cuts, of: topic) }
         // The logs of an abandoned failback may end with records that the source never had.
         if next.state == .promoted, !(link.state == .turning && mirror.isTurning) {
             next.sharedEnds = Array(moved.sharedEnds.prefix(topic.partitions.count))
@@ -137,7 +131,7 @@ extension RecordDraft {
         }
     }
 
-    private mutating func appendUnlessTooLong(_ record: ConfigRecord) throws(ControllerError) {
+    mutating func appendUnlessTooLong(_ record: ConfigRecord) throws(ControllerError) {
         if let tooLong = Controller.valueTooLong([record.name: record.value ?? ""]) { throw tooLong }
         self.append(.config(record))
     }

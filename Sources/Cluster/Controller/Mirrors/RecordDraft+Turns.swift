@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import KafkaPrimitives
 import KafkaStoredMessages
 
 /// The changes of failbacks and reversals. The takeover and the undoing of a reversal exclude each other here, in one log,
@@ -19,6 +20,7 @@ extension RecordDraft {
         {
             try trial.deleteLink(old.id)
         }
+        trial.forgetMadeCuts()
         var turning = link
         turning.state = .turning
         try trial.createLink(turning)
@@ -58,7 +60,7 @@ extension RecordDraft {
         self.removeLink(link)
     }
 
-    /// Stores the cuts of `mirror` with new leader epochs. A replica that misses the cuts finds the divergence by these.
+    /// Stores the cuts of `mirror` with new leader epochs. A replica takes such an epoch only after its cut.
     mutating func beginCuts(of topic: TopicImage, as mirror: MirrorTopic) throws(ControllerError) {
         try self.checkRoomForTopic()
         guard !self.image.needsObjectStore(topic: topic.name) else {
@@ -87,6 +89,32 @@ extension RecordDraft {
         for cut in stored.cuts {
             precondition(raised?[cut.partition]?.leaderEpoch == cut.leaderEpoch, "a cut begins its leader epoch")
         }
+    }
+
+    /// Stores those of the ending cuts that a replica may not have made.
+    mutating func keepMissedCuts(_ cuts: [LogCut], of topic: TopicImage) throws(ControllerError) {
+        try self.checkRoomForTopic()
+        for cut in cuts {
+            let id = TopicIDPartition(topicID: topic.id, partition: cut.partition)
+            let earlier = self.image.missedCuts(of: id)
+            guard self.hasReplicaOutOfSync(id), !earlier.contains(cut) else { continue }
+            let value = MissedCuts(id: id, cuts: earlier + [cut]).hexadecimal
+            try self.appendUnlessTooLong(MissedCuts.resource.record(key: MissedCuts.key(of: id), value: value))
+        }
+    }
+
+    /// Deletes the missed cuts of the partitions that are deleted, or whose replicas are all in sync.
+    private mutating func forgetMadeCuts() {
+        let stored = self.image.configuration(of: MissedCuts.resource)
+        for (key, text) in stored.sorted(by: { $0.key < $1.key }) {
+            guard let missed = MissedCuts(hexadecimal: text), !self.hasReplicaOutOfSync(missed.id) else { continue }
+            self.set(key, to: nil, of: MissedCuts.resource)
+        }
+    }
+
+    private func hasReplicaOutOfSync(_ id: TopicIDPartition) -> Bool {
+        guard let state = self.image.partition(id) else { return false }
+        return state.isr.count < state.replicas.count
     }
 
     /// Checks the replacement of a link.

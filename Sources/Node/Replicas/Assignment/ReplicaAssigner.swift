@@ -73,7 +73,8 @@ package final class ReplicaAssigner: Sendable {
         for id in changed { self.apply(id, &round) }
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
-        self.applyConfigurations(delta.changedConfigurations.subtracting([LossReportStore.resource]), image)
+        self.applyConfigurations(
+            delta.changedConfigurations.subtracting([LossReportStore.resource, MissedCuts.resource]), image)
         self.applyBrokers(round.demoted.symmetricDifference(self.demoted).union(delta.changedBrokers).sorted(), round)
         self.demoted = round.demoted
         self.mover.applied(image)
@@ -338,10 +339,10 @@ package final class ReplicaAssigner: Sendable {
 
     /// Cuts the log if the metadata says so. Returns whether the replica may take its assignment.
     private func makeCut(of partition: Partition, _ image: MetadataImage) -> Bool {
-        guard image.hasMirrorLinks, let mirror = image.mirrorTopic(named: partition.topicPartition.topic),
-            let cut = mirror.cut(of: partition.id.partition, latestEpoch: partition.progress.latestEpoch),
-            partition.leaderEpoch < cut.leaderEpoch
-        else { return true }
+        let logEpoch = partition.progress.latestEpoch
+        guard let cut = image.dueCut(of: partition.id, takenEpoch: partition.leaderEpoch, logEpoch: logEpoch) else {
+            return true
+        }
         self.fetchers.stopFetching(partition.id)
         let name = LogValue(partition.topicPartition)
         do throws(LogError) {

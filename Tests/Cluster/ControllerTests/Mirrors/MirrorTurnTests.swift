@@ -63,6 +63,23 @@ private struct TurningSite {
         try self.change(.replace(old, by: new), refusal: refusal)
     }
 
+    /// Begins and ends cuts, and returns the last one with its epoch.
+    mutating func cut(_ partitions: [PartitionIndex], at offset: Offset) throws -> LogCut {
+        try self.move(.seal)
+        try self.move(.cut(partitions.map { LogCut(partition: $0, offset: offset) }))
+        let cuts: [LogCut] = self.mirror?.cuts ?? []
+        try self.move(.endCut(cuts))
+        return try #require(cuts.last)
+    }
+
+    /// Deletes the link, and stops the topic for a new one.
+    mutating func turnAgain() throws {
+        try self.move(.failOver)
+        try self.change(.delete(link: 7))
+        try self.change(.beginTurn(MirrorLink(name: "l", id: 7, file: "f")))
+        try self.stop()
+    }
+
     mutating func finishTurn() throws {
         try self.move(.seal)
         try self.move(.join(safeSince: 0))
@@ -103,26 +120,39 @@ struct MirrorTurnTests {
         try site.finishTurn()
     }
 
-    @Test("A cut that a replica has missed outlasts the failback and a failover, but not a recopy")
-    func missedCut() throws {
+    @Test("Missed cuts outlast their link and the next turn, and a replica makes the lowest that it has missed")
+    func missedCuts() throws {
         var site = try TurningSite()
         let topic = site.topic
         try site.test.removeFromISR(topic, 2, partition: 1)
-        try site.move(.seal)
-        try site.move(.cut([LogCut(partition: 0, offset: 30), LogCut(partition: 1, offset: 40)]))
-        let cuts: [LogCut] = site.mirror?.cuts ?? []
-        let missed = try #require(cuts.last)
-        try site.move(.endCut(cuts))
-        var recopied = site
-        try recopied.move(.recopy(partitionCount: 2))
-        #expect(recopied.mirror?.missedCuts == [])
-        try site.finishTurn()
+        let first = try site.cut([0, 1], at: 40)
+        try site.turnAgain()
+        let second = try site.cut([1], at: 90)
         try site.move(.failOver)
-        let mirror = try #require(site.mirror)
-        #expect(mirror.cut(of: 1, latestEpoch: 0) == missed)
-        #expect(mirror.cut(of: 1, latestEpoch: missed.leaderEpoch) == nil)
-        #expect(mirror.cut(of: 1, latestEpoch: nil) == nil)
-        #expect(mirror.cut(of: 0, latestEpoch: 0) == nil)
+        try site.change(.delete(link: 7))
+        let image = site.test.image
+        let id = TopicIDPartition(topicID: topic, partition: 1)
+        #expect(image.dueCut(of: id, takenEpoch: .unknown, logEpoch: 0) == first)
+        #expect(image.dueCut(of: id, takenEpoch: first.leaderEpoch, logEpoch: 0) == second)
+        #expect(image.dueCut(of: id, takenEpoch: .unknown, logEpoch: first.leaderEpoch) == second)
+        #expect(image.dueCut(of: id, takenEpoch: .unknown, logEpoch: second.leaderEpoch) == nil)
+        #expect(image.dueCut(of: id, takenEpoch: .unknown, logEpoch: nil) == nil)
+        #expect(image.missedCuts(of: TopicIDPartition(topicID: topic, partition: 0)).isEmpty)
+    }
+
+    @Test("The missed cuts of all waves are kept, and the next turn deletes those of a deleted topic")
+    func manyMissedCuts() throws {
+        var site = try TurningSite(partitions: 501)
+        let topic = site.topic
+        let indexes: [PartitionIndex] = (0..<Int32(501)).map { PartitionIndex($0) }
+        for index in indexes { try site.test.removeFromISR(topic, 2, partition: index) }
+        _ = try site.cut(Array(indexes.dropLast()), at: 40)
+        _ = try site.cut([500], at: 40)
+        #expect(site.test.image.configuration(of: MissedCuts.resource).count == 501)
+        try site.move(.recopy(partitionCount: 501))
+        site.topic = site.test.image.topicIDs["t"] ?? TopicID.zero
+        try site.turnAgain()
+        #expect(site.test.image.configuration(of: MissedCuts.resource).isEmpty)
     }
 
     @Test("A recopy replaces a stopped topic once, with its configs and replication factor")
