@@ -78,6 +78,10 @@ package final class Cutovers: Sendable {
                 omissions.append(Omission(.topic, topic.name, reason))
             }
         }
+        if isDryRun, !status.link.formerIDs.isEmpty {
+            let reopened = await self.mirrors.reopenedTransactions(in: topics.map(\.id), of: status.link, known: [])
+            omissions += reopened.omissions
+        }
         let chosen = Set(topics.map(\.name))
         return omissions.filter { omission in
             guard omission.kind == .topic else { return omission.kind != .config }

@@ -39,7 +39,7 @@ extension Mirrors {
         return first.omissions
     }
 
-    private func reopenedTransactions(in topics: [TopicID], of link: MirrorLink, known: Set<TopicIDPartition>) async
+    func reopenedTransactions(in topics: [TopicID], of link: MirrorLink, known: Set<TopicIDPartition>) async
         -> ReopenedTransactions
     {
         let logs = await self.logs(of: link)
