@@ -484,7 +484,7 @@ let targets: [Target] =
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "ManagementAPI", "Networking",
                     "RegularExpressions", "Reporting", "Serving", "ClientMetrics", "ProtobufFormat", "SchemaAPI",
                     "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ServiceContext", "Telemetry",
-                    "Shares",
+                    "RequestChannels", "Shares",
                 ]),
             target(
                 "AdministrationAPI",

@@ -7,8 +7,9 @@ import Testing
 
 /// The share group `q` reads `t`, which has the jobs a, b and c. The tests write the letters of `dlq.t` themselves.
 struct RedriveTests {
-    private func run(_ properties: [String: String] = [:], _ test: (APICluster) throws -> Void) throws {
-        try APICluster.run(properties) { api in
+    private func run(brokers: Int = 1, _ properties: [String: String] = [:], _ test: (APICluster) throws -> Void) throws
+    {
+        try APICluster.run(brokers: brokers, properties) { api in
             for topic in ["t", "other", "dlq.t"] { try api.createTopic(topic) }
             for topic in ["t", "other"] { try api.produce(["a", "b", "c"], at: [0, 0, 0], to: topic) }
             try api.play(
@@ -97,6 +98,47 @@ struct RedriveTests {
                 POST group/redrive?id=q {"all":true,"trust_letters":true,"\#(decision)":true} -> 200 done=1
                 POST group/redrive?id=q {"all":true} -> 200 done=0; failed=0
                 GET records?topic=t -> 200 partitions.end=[\#(end)]
+                """#)
+        }
+    }
+
+    @Test("a batch whose retry is refused while it waits for a replica is sent once", arguments: [false, true])
+    func refusedRetry(losesConnection: Bool) throws {
+        let properties = [
+            "min.insync.replicas": "1", "apus.failover.silence.ms": "0",
+            "share.coordinator.state.topic.num.partitions": "1", "share.coordinator.state.topic.min.isr": "1",
+            "share.coordinator.state.topic.replication.factor": "1",
+        ]
+        try self.run(brokers: 3, properties) { api in
+            try api.play(#"POST group/redrive?id=q {"all":true} -> 200 done=0"#)
+            // Only the jobs depend on a second broker.
+            for topic in ["__consumer_offsets", "__transaction_state", "__share_group_state", "t"] {
+                let replicas: String = topic == "t" ? "[1,2]" : "[1]"
+                try api.play(
+                    #"""
+                    POST reassignments {"partitions":[{"topic":"\#(topic)","partition":0,"replicas":\#(replicas)}]} -> 200
+                    until GET topics/\#(topic)/partitions -> 200 data.0.isr=\#(replicas)
+                    """#)
+            }
+            try api.allow("bob", "ALL GROUP *", "WRITE TRANSACTIONAL_ID *", "READ TOPIC *", "WRITE TOPIC t")
+            try api.play(#"until bob: POST group/redrive?id=q {"all":true} -> 200 done=0"#)
+            try self.write(api, offset: 0)
+            let leader = api.cluster.node(1).machine
+            let follower = api.cluster.node(2).machine
+            api.world.network.changeLink(from: follower, to: leader) { $0.brokerCuts = 1 }
+            let redrive = api.open(#"POST group/redrive?id=q {"all":true}"#, APICluster.login("bob"))
+            api.pass(.seconds(2))
+            try api.play("DELETE acls?resource_type=TOPIC&resource_name=t -> 200 data.resource_name=[t]")
+            api.pass(.seconds(1))
+            if losesConnection { api.world.network.breakConnections(of: leader, to: leader, .lost, delay: .zero) }
+            try api.expect(redrive, "409 message~TOPIC_AUTHORIZATION_FAILED; message~may have stored")
+            api.world.network.changeLink(from: follower, to: leader) { $0.brokerCuts = 0 }
+            try api.play(
+                #"""
+                until GET records?topic=t -> 200 records.value.data=[a,b,c,a]
+                GET group/dead-letters?id=q -> 200 data.interrupted=[true]
+                POST group/redrive?id=q {"all":true} -> 200 done=1
+                GET records?topic=t -> 200 records.value.data=[a,b,c,a]
                 """#)
         }
     }

@@ -261,10 +261,6 @@ private struct Redrive {
             self.noteDone(letters, in: &log)
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
-            // The leader may have stored the batch, and refused only its retry.
-            let presence = try await self.queue.client.presence(of: attempt, in: source)
-            if presence == .stored { return self.noteDone(letters, in: &log) }
-            guard presence == .absent else { throw error }
             let causedByOneJob: [ErrorCode] = [.messageTooLarge, .recordListTooLarge, .invalidRecord, .corruptMessage]
             guard entries.count > 1, causedByOneJob.contains(code) else { return self.result.fail(letters, "\(error)") }
             try await self.send(Array(entries.prefix(entries.count / 2)), in: &log)

@@ -1,10 +1,13 @@
 import ApusCore
+import EventLoop
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import ManagementAPI
+import Networking
+import RequestChannels
 
 /// The Kafka requests of a redrive. Each is idempotent, and is repeated while its leader or coordinator moves.
 struct RedriveClient: Sendable {
@@ -36,6 +39,8 @@ struct RedriveClient: Sendable {
         /// Records were deleted where it could be, or they are too many to search.
         case unknown
     }
+
+    private typealias Answer<Response> = (response: Response?, code: ErrorCode)
 
     private enum Recipient {
         case leader(TopicPartition)
@@ -222,6 +227,7 @@ struct RedriveClient: Sendable {
     /// The batch is not part of a transaction, because workers read aborted records by default.
     ///
     /// - Parameter time: when the batch was certainly not committed yet. The leader refuses it if that is too long ago.
+    /// - Throws: a refusal whose code rules out an append only if no earlier request can have stored the batch.
     func append(
         _ jobs: [QueueJob], to partition: TopicPartition, as attempt: RedriveProgress.Attempt, at time: Timestamp
     ) async throws {
@@ -241,16 +247,49 @@ struct RedriveClient: Sendable {
         request.acks = -1
         request.timeoutMs = Int32(Self.attemptTimeout.milliseconds / 2)
         request.topicData = [topic]
-        let action = "writing to \(partition)"
+        var mayBeStored = false
         do {
-            let response = try await self.ask(.leader(partition), request, newest: Self.newestByName, action) {
-                $0.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+            let response: ProduceResponse = try await self.retry(.leader(partition), "writing to \(partition)") {
+                (node: NodeID) async throws -> Answer<ProduceResponse> in
+                guard let answer = await self.sendOnce(request, to: node) else { return (nil, .leaderNotAvailable) }
+                if AttemptResult.answered(answer.code).mayBeStored { mayBeStored = true }
+                return answer
             }
             try await self.obey(throttleMs: response.throttleTimeMs)
         } catch let error as ClientError where error.code == .refused(.invalidTxnState) {
             throw APIError.conflict(
                 "the leader of \(partition) refuses a batch that is older than half of producer.id.expiration.ms; "
                     + "try again, and if that fails, check the clocks or raise that config")
+        } catch let error as ClientError {
+            guard mayBeStored, case .refused(let code) = error.code, !AttemptResult.answered(code).mayBeStored
+            else { throw error }
+            // A search cannot decide this now, because the batch may still wait for its replicas.
+            throw APIError.conflict(
+                "\(error); an earlier try may have stored the jobs, so remove the cause and repeat the redrive")
+        }
+    }
+
+    /// Unlike `ClusterClient.request`, this does not hide a lost response. Nil if the request was not sent.
+    private func sendOnce(_ request: ProduceRequest, to node: NodeID) async -> Answer<ProduceResponse>? {
+        let cluster = self.admin.cluster
+        typealias Outcome = Result<ProduceResponse, ChannelError>
+        let dropped: Outcome? = Outcome.failure(.disconnected(.requested("the thread has ended")))
+        let outcome: Outcome? = await awaitCompletion(ifDropped: dropped) { completion in
+            cluster.loop.execute {
+                guard let channel = cluster.channel(to: node) else {
+                    cluster.requestRefresh()
+                    return completion(nil)
+                }
+                channel.send(request, newest: Self.newestByName, timeout: Self.attemptTimeout) { completion($0) }
+            }
+        }
+        guard let outcome else { return nil }
+        switch outcome {
+        case .success(let response):
+            return (response, response.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError)
+        case .failure(.refused(let code)): return (nil, code)
+        case .failure(.disconnected): return (nil, .requestTimedOut)
+        case .failure: return (nil, .unknownServerError)
         }
     }
 
@@ -284,6 +323,21 @@ struct RedriveClient: Sendable {
         _ recipient: Recipient, _ request: Message, newest: Int16, _ action: String,
         code: (Message.Response) -> ErrorCode
     ) async throws -> Message.Response {
+        try await self.retry(recipient, action) { (node: NodeID) async throws -> Answer<Message.Response> in
+            do throws(ClientError) {
+                let response = try await self.admin.cluster.request(
+                    request, newest: newest, to: .broker(node), timeout: Self.attemptTimeout)
+                return (response, code(response))
+            } catch {
+                guard error.code == .timedOut else { throw error }
+                return (nil, .requestTimedOut)
+            }
+        }
+    }
+
+    private func retry<Response>(
+        _ recipient: Recipient, _ action: String, send: (NodeID) async throws -> Answer<Response>
+    ) async throws -> Response {
         let cluster = self.admin.cluster
         let deadline: Instant = cluster.now + self.admin.timeout
         var pauseMs: Int64 = 2
@@ -291,15 +345,9 @@ struct RedriveClient: Sendable {
             let found = try await self.find(recipient)
             var failure = found.code
             if failure == .noError {
-                do throws(ClientError) {
-                    let response = try await cluster.request(
-                        request, newest: newest, to: .broker(found.node), timeout: Self.attemptTimeout)
-                    failure = code(response)
-                    if failure == .noError { return response }
-                } catch {
-                    guard error.code == .timedOut else { throw error }
-                    failure = .requestTimedOut
-                }
+                let answer = try await send(found.node)
+                failure = answer.code
+                if failure == .noError, let response = answer.response { return response }
             }
             guard Self.isTemporary(failure), cluster.now < deadline else {
                 throw ClientError.refused(failure, nil, action)

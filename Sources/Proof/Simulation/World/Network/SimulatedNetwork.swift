@@ -249,7 +249,7 @@ package struct SimulatedLink: Hashable, Sendable {
     /// The number of faults that currently cut the link.
     package internal(set) var cuts = 0
     /// The number of faults that cut it for all ports but that of controllers.
-    var brokerCuts = 0
+    package var brokerCuts = 0
 
     package static let controllerPort: UInt16 = 9093
 
