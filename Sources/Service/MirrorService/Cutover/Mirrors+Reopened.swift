@@ -3,6 +3,7 @@ import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
 import Mirroring
+import ServiceContext
 
 extension Mirrors {
     /// Aborts the `ReopenedTransactions` before a failover. Returns the topics that it could not check.

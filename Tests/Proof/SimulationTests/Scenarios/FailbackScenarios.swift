@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import NodeAssembly
 import Replicas
 import Simulation
 import TestSupport
