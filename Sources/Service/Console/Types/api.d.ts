@@ -30,6 +30,7 @@ declare namespace API {
     "features": FeatureList;
     "findings": Findings;
     "group": GroupDetails;
+    "group/dead-letters": DeadLetterPage;
     "groups": GroupSummaryPage;
     "log-dirs": LogDirectoryList;
     "login": LoginMethods;
@@ -37,6 +38,7 @@ declare namespace API {
     "mirrored-topics": MirroredTopics;
     "mirrors": MirrorList;
     "mirrors/{mirror}": Mirror;
+    "mirrors/{mirror}/lineage": MirrorPayload;
     "openapi.json": unknown;
     "overview": Overview;
     "quorum": Quorum;
@@ -360,6 +362,31 @@ declare namespace API {
     downtime_seconds: number;
   }
 
+  interface DeadLetter {
+    /** PARTITION:OFFSET in the dead-letter topic. */
+    id: string;
+    partition: number;
+    offset: Int64;
+    time: Time;
+    source_topic: string;
+    source_partition: number;
+    source_offset: Int64;
+    delivery_count: number | null;
+    cause: string;
+    /** Whether the letter contains the job. */
+    has_copy: boolean;
+    /** A redrive has begun to send it, and has not finished. */
+    interrupted: boolean;
+  }
+
+  interface DeadLetterPage {
+    /** Null if the group has no dead-letter topic. */
+    topic: string | null;
+    /** By partition and offset. */
+    data: DeadLetter[];
+    cursor: string | null;
+  }
+
   interface DecodedData {
     schema_id?: number;
     /** A subject with the schema, preferably the topic's. */
@@ -533,6 +560,8 @@ declare namespace API {
     last_given_up: Int64 | null;
     /** For how long new records have waited for the first unfinished one. */
     stalled_seconds: number | null;
+    /** Of a share group, since the brokers started. */
+    jobs: QueueJobs | null;
     /** Why the state of a share group is unknown here. */
     problem: string | null;
   }
@@ -667,9 +696,15 @@ declare namespace API {
     throttle: Int64 | null;
     storage: "local" | "tiered" | "cloud" | null;
     replication_factor: number | null;
+    /** beginning, end, or milliseconds since 1970. */
+    start: string;
+    /** Patterns for names that begin with __. */
+    reserved_topics: string[];
+    queues: boolean;
     /** Failed or promoting if one of its topics is. */
-    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted" | "turning";
     paused: boolean;
+    reversal: "switching" | "undoing" | "undone" | "done" | null;
     topic_count: number;
     /** Null while the source or a leader is silent. */
     lag_records: Int64 | null;
@@ -708,6 +743,15 @@ declare namespace API {
     cause: "missed_tombstones" | "earlier_start" | null;
   }
 
+  interface MirrorDivergence {
+    partition: number;
+    /** The logs are equal below this offset. */
+    diverged_at: Int64;
+    /** At the site that becomes the mirror. */
+    own_end: Int64;
+    source_end: Int64;
+  }
+
   interface MirrorFailover {
     /** False in a dry run. */
     failed_over: boolean;
@@ -731,6 +775,11 @@ declare namespace API {
     fault: boolean;
   }
 
+  interface MirrorPayload {
+    /** Hexadecimal digits, which only brokers read. */
+    payload: string;
+  }
+
   interface MirrorPreview {
     name: string;
     /** The client file in apus.mirror.credentials.dir. */
@@ -745,6 +794,11 @@ declare namespace API {
     throttle: Int64 | null;
     storage: "local" | "tiered" | "cloud" | null;
     replication_factor: number | null;
+    /** beginning, end, or milliseconds since 1970. */
+    start: string;
+    /** Patterns for names that begin with __. */
+    reserved_topics: string[];
+    queues: boolean;
     /** False in a dry run. */
     created: boolean;
     /** Those that are copied. */
@@ -799,9 +853,15 @@ declare namespace API {
     throttle: Int64 | null;
     storage: "local" | "tiered" | "cloud" | null;
     replication_factor: number | null;
+    /** beginning, end, or milliseconds since 1970. */
+    start: string;
+    /** Patterns for names that begin with __. */
+    reserved_topics: string[];
+    queues: boolean;
     /** Failed or promoting if one of its topics is. */
-    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted" | "turning";
     paused: boolean;
+    reversal: "switching" | "undoing" | "undone" | "done" | null;
     topic_count: number;
     /** Null while the source or a leader is silent. */
     lag_records: Int64 | null;
@@ -827,7 +887,7 @@ declare namespace API {
 
   interface MirrorTopic {
     topic: string;
-    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted" | "turning";
     since: Time;
     partitions: number;
     /** Null while the source or a leader is silent. */
@@ -855,9 +915,26 @@ declare namespace API {
     cause: "missed_tombstones" | "earlier_start" | null;
   }
 
+  interface MirrorTurn {
+    step: "checking" | "stopping" | "saving" | "cutting" | "copying" | "turning" | "planned" | "done" | "undone" | "refused";
+    topics: MirrorTurnedTopic[];
+    /** What it waits for, or why it is refused; at most 1,000. */
+    differences: MirrorDifference[];
+    omissions: MirrorOmission[];
+  }
+
+  interface MirrorTurnedTopic {
+    topic: string;
+    action: "resume" | "cut" | "recopy" | "create" | "keep" | "conflict";
+    reason: string | null;
+    /** It keeps the records that the other site lacks. */
+    aside_topic: string | null;
+    partitions: MirrorDivergence[];
+  }
+
   interface MirroredTopic {
     topic: string;
-    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted";
+    state: "mirroring" | "paused" | "failed" | "promoting" | "promoted" | "turning";
     /** Null while the source or a leader is silent. */
     lag_records: Int64 | null;
     /** Whether it may lack more, as when its source is a mirror that is behind. */
@@ -1064,6 +1141,21 @@ declare namespace API {
     missing_brokers: number[];
   }
 
+  interface QueueJobs {
+    accepted: Int64;
+    /** Includes expired locks and ended sessions. */
+    released: Int64;
+    rejected: Int64;
+    /** The dead letters that were written. */
+    dead: Int64;
+    /** The jobs that wait for a retry now. */
+    delayed: Int64;
+    /** The jobs that wait for their dead letter now. */
+    awaiting_letter: Int64;
+    /** Why the letters cannot be written. */
+    letter_problem: string | null;
+  }
+
   interface Quorum {
     leader: number;
     epoch: number;
@@ -1244,6 +1336,23 @@ declare namespace API {
 
   interface RecoveryList {
     data: Recovery[];
+  }
+
+  interface RedriveFailure {
+    id: string;
+    reason: string;
+  }
+
+  interface RedriveResult {
+    /** The letters that were sent back or discarded. */
+    done: number;
+    /** The chosen ids that were not in the list. */
+    skipped: number;
+    /** The letters that stay in the list. */
+    failed: number;
+    /** The first 200 of those. */
+    failures: RedriveFailure[];
+    cursor: string | null;
   }
 
   interface Replica {
