@@ -22,8 +22,15 @@ TOPIC, COPY, ENABLE = (f"errors.deadletterqueue.{name}" for name in ("topic.name
 LIMIT, BACKOFF = "share.delivery.count.limit", "apus.share.retry.backoff.ms"
 REJECTED, EXHAUSTED = "Offset rejected by client.", "Offset delivery count exceeded the threshold."
 CREATE = "errors.deadletterqueue.auto.create.topics.enable"
+# The nodes log in to each other as a super user, so that ACLs apply to the anonymous clients.
+NODE_LOGIN = [
+    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
+    "super.users=User:node",
+    *(f"listener.name.{listener}.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
+      'username="node" password="secret" user_node="secret";' for listener in ("internal", "controller"))]
 INSPECTED = [*QUICK, AUTHORIZER, "allow.everyone.if.no.acl.found=true", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
-             "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0"]
+             "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0", *NODE_LOGIN]
 UPGRADE = "features upgrade -f share.version=2"
 INVALID_REQUEST, INVALID_RECORD_STATE = 42, 121
 quick_cluster = pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])
