@@ -512,6 +512,31 @@ def test_writes_at_the_old_source_are_reported_until_the_failback(east, west, th
 # Reverse
 
 
+def test_a_swap_leaves_the_configs_of_a_group_that_stays(east, west, there, back):
+    begin(there)
+    group = f"{there.name}-stayers"
+    east.shell.run("topics create --topic unmirrored")
+    east.commit(group, TopicPartition("unmirrored", 0, 0))
+    east.shell.run(f"configs set --group {group} consumer.session.timeout.ms=50000")
+    there.turn("reverse")
+
+    east.shell.run(f"configs set --group {group} consumer.session.timeout.ms=55000")
+
+    wait_until(lambda: "keeps its configs" in json.dumps(back.json("status")), 20, "the configs are compared", pause=0.5)
+    assert east.shell.configs(f"--group {group}")["consumer.session.timeout.ms"] == "55000"
+
+
+def test_a_queue_that_is_chosen_by_name_brings_the_progress_of_its_redrives(east, west, there):
+    topic = begin(there, "--queues")
+    there.run("alter", "--groups", "workers")
+    for group in ("others", "workers"):
+        east.commit(f"{group}.apus-redrive", TopicPartition(topic, 0, 3))
+
+    there.turn("reverse")
+
+    assert re.findall(r"(\w+)\.apus-redrive", west.shell.run("groups list").stdout) == ["workers"]
+
+
 def test_an_interrupted_swap_is_undone_and_another_is_continued(east, west, there, back):
     topic = begin(there)
     producer = east.transaction(topic, [b"open"])

@@ -60,7 +60,7 @@ package struct TopicPlan: Equatable, Sendable {
     }
 
     private mutating func consider(_ topic: SourceTopic, _ image: MetadataImage, isReserved: Bool) {
-        if topic.isInternal || InternalTopic.isInternal(topic.name) || topic.name.hasPrefix("__apus_") {
+        if topic.isInternal || Self.isNeverCopied(topic.name) {
             self.omissions.append(Omission(.topic, topic.name, "it is internal"))
         } else if Self.isInternal(topic.name), !isReserved {
             self.omissions.append(
@@ -76,6 +76,11 @@ package struct TopicPlan: Equatable, Sendable {
 
     /// Brokers and cloud providers keep writing to their own topics, and mark only some of them as internal.
     package static func isInternal(_ topic: String) -> Bool { topic.hasPrefix("__") }
+
+    /// Whether no pattern selects it. The operator deletes an aside topic, which would fail its copy and block a reversal.
+    package static func isNeverCopied(_ topic: String) -> Bool {
+        InternalTopic.isInternal(topic) || topic.hasPrefix("__apus_") || topic.hasPrefix(AsideTopic.prefix)
+    }
 
     package static let createdAgain = "the source has deleted the topic and created it again"
 }

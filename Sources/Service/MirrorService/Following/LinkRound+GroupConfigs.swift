@@ -8,8 +8,10 @@ extension LinkRound {
     /// Sets the configs that the chosen groups have at the source. It removes none: after a failback, the source may never
     /// have had them, and a queue would lose its dead-letter topic.
     ///
-    /// - Parameter listed: the chosen groups that exist at the source.
-    mutating func copyGroupConfigs(of listed: [String]) async throws(ClientError) {
+    /// - Parameters:
+    ///   - listed: the chosen groups that exist at the source.
+    ///   - related: those of them that read a mirrored topic there.
+    mutating func copyGroupConfigs(of listed: [String], related: Set<String>) async throws(ClientError) {
         var groups = listed
         do throws(ClientError) {
             groups = try await self.clients.source.configurableGroups().filter(Self.matcher(self.link.groups))
@@ -30,7 +32,7 @@ extension LinkRound {
             do throws(ClientError) {
                 var values: [String: String] = [:]
                 for setting in try outcome.result.get() where setting.isOwn { values[setting.name] = setting.value }
-                try await self.configure(group, with: values)
+                try await self.configure(group, with: values, isRelated: related.contains(group))
             } catch {
                 self.report.omissions.append(
                     Omission(.group, group, "some of its configs are not copied: \(error)", isFault: error.mayPass))
@@ -38,7 +40,18 @@ extension LinkRound {
         }
     }
 
-    private mutating func configure(_ group: String, with source: [String: String]) async throws(ClientError) {
+    /// Whether a group reads topics here, and none of them is a copy.
+    private func isOwn(_ group: String) async throws(ClientError) -> Bool {
+        let isShareGroup = try await self.clients.ours.isShareGroup(group)
+        let offsets: [TopicPartition: Offset] = try await self.clients.ours.offsets(
+            of: group, isShareGroup: isShareGroup)
+        let image = self.mirrors.image
+        return !offsets.isEmpty && offsets.keys.allSatisfy { image.mirrorTopic(named: $0.topic)?.isFollowing != true }
+    }
+
+    private mutating func configure(_ group: String, with source: [String: String], isRelated: Bool)
+        async throws(ClientError)
+    {
         let image = self.mirrors.image
         let ours = image.configuration(of: ConfigResource(kind: .group, name: group))
         if let name = ours.keys.filter({ source[$0] == nil }).min() {
@@ -47,6 +60,11 @@ extension LinkRound {
         }
         let changes = source.filter { ours[$0.key] != $0.value.trimmed }.sorted { $0.key < $1.key }
             .map { SettingChange(.set, $0.key, $0.value) }
+        // After a turn of some topics, the source has old configs of the groups that have stayed here.
+        if !changes.isEmpty, !isRelated, try await self.isOwn(group) {
+            let reason = "it reads only this cluster's own topics, so it keeps its configs"
+            return self.report.omissions.append(Omission(.group, group, reason))
+        }
         // A cluster without dead letters refuses their configs, which must not keep the others out.
         let letterKeys = [DeadLetterConfigKey.topic, DeadLetterConfigKey.copiesRecord]
         let plain = changes.filter { !letterKeys.contains($0.name) }

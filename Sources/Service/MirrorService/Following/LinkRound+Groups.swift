@@ -12,6 +12,17 @@ extension LinkRound {
 
     private var copiesQueues: Bool { self.link.copiesQueues || self.isReversal && self.promoted != nil }
 
+    /// Whether a group's offsets are copied. A queue brings the progress of its redrives, or its letters would be sent twice.
+    static func groupMatcher(_ link: MirrorLink, withQueues: Bool) -> (String) -> Bool {
+        let isChosen = Self.matcher(link.groups)
+        let suffixLength = RedriveGroup.id(for: "").utf8.count
+        return { (id: String) -> Bool in
+            if isChosen(id) { return true }
+            guard withQueues, RedriveGroup.matches(id) else { return false }
+            return isChosen(String(decoding: id.utf8.dropLast(suffixLength), as: UTF8.self))
+        }
+    }
+
     mutating func copyGroups(_ source: ClientMetadata, _ status: MirrorStatus) async throws {
         var ends: [TopicPartition: Offset] = [:]
         // The last round of a promotion must not be overtaken by a periodic one that has read older offsets.
@@ -54,7 +65,7 @@ extension LinkRound {
         if self.kind != .dryRun, isWhole {
             let own = await self.findOwnGroups(besides: related, copier)
             self.report.omissions += own
-            if self.copiesQueues { try await self.copyGroupConfigs(of: groups.map(\.listed.id)) }
+            if self.copiesQueues { try await self.copyGroupConfigs(of: groups.map(\.listed.id), related: related) }
         }
     }
 
@@ -63,7 +74,7 @@ extension LinkRound {
         let (admin, image) = (self.clients.ours, self.mirrors.image)
         let brokers: [NodeID] = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         let outcomes = await admin.onEach(of: brokers) { node throws(ClientError) in try await admin.groups(on: node) }
-        let isChosen = Self.matcher(self.link.groups)
+        let isChosen = Self.groupMatcher(self.link, withQueues: self.copiesQueues)
         var omissions: [Omission] = []
         for outcome in outcomes {
             if let error = outcome.error {
@@ -83,7 +94,7 @@ extension LinkRound {
     }
 
     private mutating func listGroups(on brokers: [NodeID]) async -> (groups: [SourceGroup], isWhole: Bool) {
-        let (isChosen, admin) = (Self.matcher(self.link.groups), self.clients.source)
+        let (isChosen, admin) = (Self.groupMatcher(self.link, withQueues: self.copiesQueues), self.clients.source)
         var groups: [SourceGroup] = []
         let outcomes = await admin.onEach(of: brokers) { node throws(ClientError) in
             let version = try await admin.cluster.version(of: .offsetFetch, at: node, timeout: admin.timeout)

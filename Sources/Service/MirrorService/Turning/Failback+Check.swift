@@ -104,7 +104,7 @@ extension Failback {
         let isChosen = round.isChosen
         let isReserved = LinkRound.matcher(link.reservedTopics)
         for name in image.topicIDs.sortedKeys() where isChosen(name) && !turned.contains(name) {
-            guard !TopicPlan.isInternal(name) || isReserved(name) && !InternalTopic.isInternal(name) else { continue }
+            guard !TopicPlan.isInternal(name) || isReserved(name) && !TopicPlan.isNeverCopied(name) else { continue }
             if source.topics[name] == nil {
                 topics.append(
                     TurnedTopic(name: name, action: .keep, reason: "only the old source has it, and it stays writable"))

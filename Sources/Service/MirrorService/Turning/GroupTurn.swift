@@ -32,7 +32,7 @@ struct GroupTurn: Sendable {
     /// Returns the groups that keep their offsets because they have members.
     func correctAll() async throws -> [Omission] {
         let groups = try await self.groups()
-        let chosen = Set(groups.map(\.id).filter(LinkRound.matcher(self.link.groups)))
+        let chosen = Set(groups.map(\.id).filter(LinkRound.groupMatcher(self.link, withQueues: true)))
         var omissions: [Omission] = []
         for start in stride(from: 0, to: groups.count, by: LinkRound.groupsAtOnce) {
             let part = groups[start...].prefix(LinkRound.groupsAtOnce)

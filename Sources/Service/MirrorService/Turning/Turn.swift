@@ -189,7 +189,9 @@ extension LinkClients {
                 throw TurnHalt.refusal(
                     "\(text); the mirror's user needs \(right) on that cluster, and Describe on its topics")
             case 404 where body == nil:
-                throw TurnHalt.refusal("\(text); it needs this release, and the promoted mirror")
+                throw TurnHalt.refusal(
+                    "\(text); check the name, and that --source names the old source's file that leads to the new one, "
+                        + "which needs this release")
             case 404, 405: throw TurnHalt.refusal(absence)
             case 429, 500...: throw TurnHalt.delay(text)
             default: throw TurnHalt.refusal(text)
