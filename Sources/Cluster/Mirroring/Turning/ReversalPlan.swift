@@ -82,7 +82,7 @@ package enum ReversalPlan: Equatable, Sendable {
 
     private static func promoted(_ link: MirrorLink) -> TurnHalt {
         .refusal(
-            "topics of the mirror are promoted; once all are, run 'apus mirror failback \(link.name)' at the old source"
-        )
+            "topics of the mirror are promoted; once all are, run 'apus mirror failback \(link.name)' at the old "
+                + "source, and after that 'apus mirror reverse' there")
     }
 }

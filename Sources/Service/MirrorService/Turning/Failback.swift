@@ -113,6 +113,9 @@ struct Failback {
             throw TurnHalt.refusal(
                 "the reversal has not stopped the topics; run 'apus mirror failback \(name)' at the old source")
         }
+        if let own, own.id == peer.id, own.state == .ended {
+            throw TurnHalt.refusal("a failover has made its topics writable again; undo this reversal first")
+        }
         guard link.id == peer.id, link.state == .turning else {
             throw TurnHalt.refusal(
                 "an earlier turn is left here; end it with 'apus mirror failover \(name)' at the source")

@@ -75,7 +75,10 @@ package final class Turns: Sendable {
             throw MirrorRefusal(.invalidRequest, "the payload cannot be read; run the same release on both sides")
         }
         guard peer.action != .release else {
-            try await self.mirrors.commit(.release(link: peer.id))
+            // A failover here has ended the link, and made its topics writable already.
+            if self.mirrors.image.mirrorLink(id: peer.id)?.state != .ended {
+                try await self.mirrors.commit(.release(link: peer.id))
+            }
             var progress = TurnProgress()
             progress.step = .undone
             return progress.hexadecimal
