@@ -603,6 +603,60 @@ def test_a_failover_ends_an_interrupted_swap_and_a_failback_follows(east, west, 
     assert exported_values(east) == [b"open"]
 
 
+def test_a_swap_is_undone_after_a_failover_at_its_source(east, west, there, back):
+    topic = begin(there)
+    producer = east.transaction(topic, [b"open"])
+    interrupt(there, "reverse")
+    back.run("failover")
+    producer.commit_transaction()
+
+    assert "undo this reversal" in there.refusal("reverse")
+    assert there.json("reverse", "--undo")["step"] == "undone"
+
+    east.write(topic, [b"later"])
+    there.turn("reverse")
+    assert west.values(topic)[10:] == [b"open", b"later"]
+
+
+def test_a_swap_keeps_records_that_only_the_old_source_has_deleted(east, west, there, back):
+    topic = begin(there)
+    there.run("failover")
+    east.delete_records(topic, 0, 8)
+    back.turn("failback")
+
+    assert "lacks the records before offset 8" in back.refusal("reverse")
+    assert west.values(topic) == labelled("shared", 10)
+
+
+def test_a_second_failback_deletes_records_only_with_consent(east, west, there, back):
+    topic = begin(there)
+    there.run("failover")
+    east.delete_records(topic, 0, 8)
+    back.turn("failback")
+    back.run("failover")
+
+    assert "lacks the records before offset 8" in there.refusal("failback")
+    assert west.values(topic) == labelled("shared", 10)
+    assert "deletes offsets 0 to 7" in json.dumps(there.turn("failback", "--discard-earlier"))
+
+
+def test_a_failback_only_lists_records_that_retention_explains(west, there, back):
+    topic = begin(there)
+    there.run("failover")
+    west.delete_records(topic, 0, 10)
+    west.shell.run(f"configs set --topic {topic} retention.ms=1")
+
+    assert "deletes offsets 0 to 9" in json.dumps(back.turn("failback"))
+
+
+def test_a_swap_names_a_topic_that_the_source_has_deleted(east, there, back):
+    topic = begin(there)
+    east.shell.run(f"topics delete -t {topic}")
+    wait_until(lambda: not east.offsets(topic), 20, "the topic is deleted")
+
+    assert "it was deleted at the source" in there.refusal("reverse")
+
+
 # Starts and reserved names
 
 

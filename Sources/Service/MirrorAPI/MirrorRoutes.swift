@@ -39,9 +39,12 @@ package final class MirrorRoutes: Sendable {
     private static let start = Input<String>.text(1...100).map { text throws(APIError) -> MirrorLink.Start in
         if text == "beginning" { return .beginning }
         if text == "end" { return .end }
-        if let milliseconds = Int64(text), milliseconds >= 0 { return .time(Timestamp(milliseconds)) }
+        // A smaller number is a year, a date or a count of seconds, and would copy everything.
+        if let milliseconds = Int64(text), milliseconds >= 100_000_000_000 { return .time(Timestamp(milliseconds)) }
         guard let time = InternetTime.timestamp(ofISO8601: text) else {
-            throw .invalid("must be beginning, end, a time such as 2026-11-21T10:00:00Z, or milliseconds since 1970")
+            throw .invalid(
+                "must be beginning, end, a time such as 2026-11-21T10:00:00Z, or milliseconds since 1970 (12 digits or more)"
+            )
         }
         return .time(time)
     }

@@ -138,7 +138,7 @@ enum MirrorCommand {
         [
             OptionDeclaration("--source", value: "FILE", source + " Not needed to continue."),
             .flag("--dry-run", "Only check, and tell what would happen to each topic."),
-            .flag("--discard-earlier", "Let the old source delete its records from before the mirror's --start."),
+            .flag("--discard-earlier", "Let the old source delete the early records that the new one lacks."),
             OptionDeclaration("--wait", value: "SECONDS", "How long each step may wait; default: 120."),
         ]
     }

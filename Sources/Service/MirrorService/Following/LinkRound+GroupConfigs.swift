@@ -6,7 +6,7 @@ import Mirroring
 
 extension LinkRound {
     /// Sets the configs that the chosen groups have at the source. It removes none: after a failback, the source may never
-    /// have had them, and a queue would lose its dead-letter topic.
+    /// have had them, and a queue would lose its dead-letter topic. A dry run only reports.
     ///
     /// - Parameters:
     ///   - listed: the chosen groups that exist at the source.
@@ -53,6 +53,7 @@ extension LinkRound {
         async throws(ClientError)
     {
         let image = self.mirrors.image
+        let isDryRun = self.kind == .dryRun
         let ours = image.configuration(of: ConfigResource(kind: .group, name: group))
         if let name = ours.keys.filter({ source[$0] == nil }).min() {
             self.report.omissions.append(
@@ -61,28 +62,40 @@ extension LinkRound {
         let changes = source.filter { ours[$0.key] != $0.value.trimmed }.sorted { $0.key < $1.key }
             .map { SettingChange(.set, $0.key, $0.value) }
         // After a turn of some topics, the source has old configs of the groups that have stayed here.
-        if !changes.isEmpty, !isRelated, try await self.isOwn(group) {
+        if !isDryRun, !changes.isEmpty, !isRelated, try await self.isOwn(group) {
             let reason = "it reads only this cluster's own topics, so it keeps its configs"
             return self.report.omissions.append(Omission(.group, group, reason))
         }
         // A cluster without dead letters refuses their configs, which must not keep the others out.
         let letterKeys = [DeadLetterConfigKey.topic, DeadLetterConfigKey.copiesRecord]
         let plain = changes.filter { !letterKeys.contains($0.name) }
-        if !plain.isEmpty { try await self.clients.ours.alter(.group(group), plain) }
+        if !isDryRun, !plain.isEmpty { try await self.clients.ours.alter(.group(group), plain) }
         if let topic = source[DeadLetterConfigKey.topic] ?? ours[DeadLetterConfigKey.topic], !topic.isEmpty {
             // The source's users must not direct records into a topic of this cluster's own.
-            guard image.mirrorTopic(named: topic)?.link == self.link.name else {
+            let isPlanned = isDryRun && self.newTopics.contains { $0.name == topic }
+            guard isPlanned || image.mirrorTopic(named: topic)?.link == self.link.name else {
                 let reason = "its dead-letter configs are not copied, because their topic is not mirrored"
                 return self.report.omissions.append(Omission(.group, group, reason))
             }
             let key = DeadLetterConfigKey.isEnabled
-            if image.configuration(of: .topic(topic))[key] == nil,
+            let stored: String? = image.configuration(of: .topic(topic))[key]
+            if !isDryRun, stored == nil,
                 try await self.clients.source.setting(key, of: [topic])[topic]?.lowercased() == "true"
             {
                 try await self.clients.ours.alter(.topic(topic), [SettingChange(.set, key, "true")])
             }
+            // `ConfigCopy` has listed it, because other topics do not get it.
+            if stored?.lowercased() != "false" {
+                self.report.omissions.removeAll { $0.kind == .config && $0.name == "\(topic): \(key)=true" }
+            }
+            if isDryRun, (image.features[FeatureName.share] ?? 0) < 2 {
+                let reason =
+                    "its dead-letter configs are not copied until you run "
+                    + "'apus features upgrade --feature share.version=2' here"
+                self.report.omissions.append(Omission(.group, group, reason))
+            }
         }
         let letters = changes.filter { letterKeys.contains($0.name) }
-        if !letters.isEmpty { try await self.clients.ours.alter(.group(group), letters) }
+        if !isDryRun, !letters.isEmpty { try await self.clients.ours.alter(.group(group), letters) }
     }
 }

@@ -65,7 +65,10 @@ extension LinkRound {
         if self.kind != .dryRun, isWhole {
             let own = await self.findOwnGroups(besides: related, copier)
             self.report.omissions += own
-            if self.copiesQueues { try await self.copyGroupConfigs(of: groups.map(\.listed.id), related: related) }
+        }
+        // The dry run of a turn does not know which topics will be mirrors.
+        if isWhole, self.copiesQueues, self.kind != .dryRun || self.link.formerIDs.isEmpty {
+            try await self.copyGroupConfigs(of: groups.map(\.listed.id), related: related)
         }
     }
 

@@ -15,6 +15,10 @@ extension Failback {
             throw TurnHalt.refusal("a cluster has at most \(MirrorLink.countMax) mirrors; delete one")
         }
         let source = try await clients.describeSource(nil, of: plan.link)
+        let orphans = Set(lineage.topics.filter { !$0.isPromoted && image.topic(id: $0.sourceID) == nil }.map(\.id))
+        if let orphan = source.sortedTopics(among: nil).first(where: { orphans.contains($0.id) }) {
+            throw TurnHalt.refusal("it was deleted at the source; delete its copy too", topic: orphan.name)
+        }
         let names = try Self.copies(of: plan.pairs, in: source).map(\.name)
         if let name = try await clients.source.unreadable(among: names).first {
             throw TurnHalt.refusal("the user of \(self.file) lacks Read on it on the other side", topic: name)
@@ -51,23 +55,61 @@ extension Failback {
         }
     }
 
-    /// A mirror follows the start of its source, which would delete the records that a late start has left out.
+    /// A mirror follows the start of its source, which deletes our earlier records. This lists them, and refuses without
+    /// consent unless retention explains that the other side lacks them.
     func checkStarts(of pairs: [FailbackPlan.Pair], _ lineage: Lineage, _ link: MirrorLink, _ clients: LinkClients)
         async throws
     {
-        guard lineage.link.start != .beginning, !self.turn.request.discardsEarlier else { return }
+        guard !pairs.isEmpty else { return }
         let names = pairs.map(\.topic.name)
         let copies = try Self.copies(of: pairs, in: try await clients.describeSource(names, of: link))
         let source = try await clients.source.bounds(of: copies)
         let ours = try await clients.ours.bounds(of: try await clients.ours.topics(names))
-        let earlier = ours.sorted { $0.key < $1.key }.compactMap { name, own -> Difference? in
-            guard let start = source[name]?.lowerBound, !own.isEmpty, own.lowerBound < start else { return nil }
-            let reason =
-                "the other side lacks the records before offset \(start), so a mirror would delete them; save what "
-                + "you need, and add --discard-earlier"
-            return Difference(name.topic, name.partition, reason)
+        var earlier: [TopicPartition: Range<Offset>] = [:]
+        for (name, own) in ours {
+            guard let start = source[name]?.lowerBound, !own.isEmpty, own.lowerBound < start else { continue }
+            earlier[name] = own.lowerBound..<min(start, own.upperBound)
         }
-        try TurnHalt.require(none: earlier, isRefusal: true)
+        if !self.turn.request.discardsEarlier {
+            var needed = earlier
+            if lineage.link.start == .beginning { needed = try await self.unexpired(among: earlier, clients) }
+            let differences = needed.sorted { $0.key < $1.key }.map { name, range -> Difference in
+                let reason =
+                    "the other side lacks the records before offset \(range.upperBound), so a mirror would delete "
+                    + "them; save what you need, and add --discard-earlier"
+                return Difference(name.topic, name.partition, reason)
+            }
+            try TurnHalt.require(none: differences, isRefusal: true)
+        }
+        let notes = earlier.map { name, range -> Omission in
+            let reason =
+                "the old source deletes offsets \(range.lowerBound) to \(range.upperBound.rawValue - 1) of partition "
+                + "\(name.partition), which the new one lacks"
+            return Omission(.topic, name.topic, reason)
+        }
+        self.turn.note(omissions: notes)
+    }
+
+    /// Those of our ranges with a record that the other side's retention and compaction cannot have deleted.
+    private func unexpired(among ranges: [TopicPartition: Range<Offset>], _ clients: LinkClients) async throws
+        -> [TopicPartition: Range<Offset>]
+    {
+        let names: [String] = Set(ranges.keys.map(\.topic)).sorted()
+        let policies = try await clients.source.setting("cleanup.policy", of: names)
+        let sizes = try await clients.source.setting("retention.bytes", of: names)
+        let ages = try await clients.source.setting("retention.ms", of: names)
+        let now: Int64 = self.mirrors.time.rawValue
+        var positions: [TopicPartition: StartPosition] = [:]
+        for name in ranges.keys {
+            let size: Int64 = sizes[name.topic].flatMap { Int64($0) } ?? -1
+            let age: Int64 = ages[name.topic].flatMap { Int64($0) } ?? -1
+            guard size < 0, policies[name.topic]?.contains("delete") != false else { continue }
+            positions[name] = StartPosition.earliest
+            if age >= 0, age < now { positions[name] = StartPosition.timestamp(Timestamp(rawValue: now - age)) }
+        }
+        guard !positions.isEmpty else { return [:] }
+        let oldest = try await clients.ours.listOffsets(positions)
+        return ranges.filter { name, range in range.contains(oldest[name]?.offset ?? Offset.unknown) }
     }
 
     /// Our ACLs that the link takes over. Those that only we have are listed in the progress.

@@ -261,6 +261,10 @@ private struct Redrive {
             self.noteDone(letters, in: &log)
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
+            if code == .policyViolation {
+                let reason = "a mirror keeps \(source) read-only here; redrive at the site that clients write to"
+                return self.result.fail(letters, reason)
+            }
             let causedByOneJob: [ErrorCode] = [.messageTooLarge, .recordListTooLarge, .invalidRecord, .corruptMessage]
             guard entries.count > 1, causedByOneJob.contains(code) else { return self.result.fail(letters, "\(error)") }
             try await self.send(Array(entries.prefix(entries.count / 2)), in: &log)

@@ -321,7 +321,7 @@ export function turn(kind, mirror = "") {
       ? [
         { name: "name", label: "Mirror", required: true, value: mirror },
         { name: "source", label: "Client file", hint },
-        { name: "discard", label: "Discard records from before the mirror's start", type: "checkbox" },
+        { name: "discard", label: "Discard records from before the new source's start", type: "checkbox" },
       ]
       : [],
     submit: hint ? "Plan" : title,
