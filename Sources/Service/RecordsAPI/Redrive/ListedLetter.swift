@@ -61,6 +61,11 @@ package struct ListedLetter: Sendable {
         if let copy = self.copy {
             if let original, original.key == copy.key, original.value == copy.value { return .send(original) }
             if isTrusted { return .send(copy) }
+            guard original != nil else {
+                return .refuse(
+                    "\(place) is deleted, unreadable, aborted or held back by an open transaction; "
+                        + "wait for that to end, trust the letter to send its copy, or discard it")
+            }
             return .refuse("\(place) does not have this job; trust the letter to send its copy, or discard it")
         }
         guard let original else {
@@ -99,7 +104,7 @@ struct QueueJob: Hashable, Sendable {
     let value: ByteSlice?
     let headers: [RecordHeader]
     /// The compression of its batch. The job may fit its topic only when it is compressed.
-    let codec: CompressionCodec
+    var codec: CompressionCodec
 
     /// An empty header takes two bytes in a batch, and about `headerOverhead` in memory.
     private static let headersMax = 10_000

@@ -19,6 +19,9 @@ package struct RedriveProgress: Equatable, Sendable {
     package var settled = OffsetRanges()
     var attempt: Attempt?
 
+    /// Of the usual 4 KiB of metadata, this leaves room for one more window, its attempt, and chosen letters.
+    private static let passedBytesMax = 1536
+
     package init() {}
 
     /// Nil unless `text` has the layout above.
@@ -38,6 +41,13 @@ package struct RedriveProgress: Equatable, Sendable {
         } catch {
             return nil
         }
+    }
+
+    /// Whether a pass may leave more failed letters behind. In full metadata, no attempt could ever close a gap.
+    func hasRoom(toPass offset: Offset) -> Bool {
+        var passed = RedriveProgress()
+        passed.settled = OffsetRanges(self.settled.ranges.filter { $0.lowerBound < offset })
+        return passed.text.utf8.count <= Self.passedBytesMax
     }
 
     package var text: String {
