@@ -97,6 +97,30 @@ def test_the_copy_of_a_deleted_job_is_sent_only_on_trust(cluster):
     assert queue.sent_back() == queue.jobs[::-1]
 
 
+def test_a_refused_job_is_reported_in_the_words_of_the_leader(cluster):
+    queue = Queue(cluster, 1)
+    produce(queue.settings, queue.topic, [{"value": b"no key"}])
+    with queue.rejecting():
+        queue.await_letters(2)
+    queue.shell.run(f"configs set --topic {queue.topic} cleanup.policy=compact")
+    assert "Compacted topic cannot accept message without key" in queue.redrive("--all", code=3).stderr
+
+
+@pytest.mark.parametrize(("topic", "configs", "problem"), [
+    ("letters", None, "lacks the prefix 'dlq.'; choose another topic"),
+    ("dlq.missing", None, "does not exist; create it with errors.deadletterqueue.group.enable=true"),
+    ("dlq.plain", "", "takes no dead letters; set errors.deadletterqueue.group.enable=true on it"),
+    ("dlq.compacted", "--config errors.deadletterqueue.group.enable=true --config cleanup.policy=compact",
+     "is compacted; set cleanup.policy=delete on it"),
+    ("dlq.fit", "--config errors.deadletterqueue.group.enable=true", None)])
+def test_choosing_a_topic_that_takes_no_letters_gives_a_warning(cluster, topic, configs, problem):
+    shell = Shell(cluster.program, "-b", cluster.plain)
+    if configs is not None:
+        shell.run(f"topics create --topic {topic} {configs}")
+    warning = f"warning: failed jobs will wait, because topic '{topic}' {problem}\n" if problem else ""
+    assert shell.run(f"configs set --group careless errors.deadletterqueue.topic.name={topic}").stderr == warning
+
+
 def test_a_redrive_ends_although_its_jobs_die_again(cluster):
     queue = Queue(cluster, 900)
     with queue.rejecting():

@@ -185,6 +185,7 @@ enum ConfigsCommand {
             isValidation ? "Can change" : operation == .delete ? "Deleted" : operation == .set ? "Set" : "Changed"
         let lines = outcomes.filter { $0.error == nil }.map { "\(verb) \(list) for \($0.subject)." }
         AdminOutput.show(.array(values), or: lines, parsed, terminal)
+        if !lines.isEmpty { DeadLetterCommands.warnOfUnfitTopic(in: changes, parsed, terminal) }
         return AdminOutput.finish(outcomes, terminal)
     }
 

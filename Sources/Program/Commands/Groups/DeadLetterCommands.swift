@@ -1,6 +1,8 @@
 import ApusCore
+import ClusterMetadata
 import CommandLineArguments
 import KafkaAdmin
+import KafkaClient
 import ManagementAPI
 import RecordsAPI
 
@@ -70,6 +72,49 @@ enum DeadLetterCommands {
         for failure in result.failures { terminal.complain("letter \(failure.id): \(failure.reason)") }
         guard result.failedCount > 0 else { return 0 }
         return result.doneCount > 0 ? AdminOutput.partialStatus : 1
+    }
+
+    /// Warns if `changes` name a topic that takes no letters. Brokers accept such a name, and object only when a job fails.
+    static func warnOfUnfitTopic(in changes: [SettingChange], _ parsed: ParsedCommand, _ terminal: Terminal) {
+        let topic: String = changes.first { $0.name == DeadLetterConfigKey.topic }?.value?.trimmed ?? ""
+        guard !topic.isEmpty else { return }
+        // The change is made, so a failed check must not fail the command.
+        do {
+            let problems: [String] = try ClientSession.administer(parsed) { admin -> [String] in
+                try await self.problems(of: topic, admin)
+            }
+            for problem in problems {
+                terminal.complain("warning: failed jobs will wait, because topic '\(topic)' \(problem)")
+            }
+        } catch {
+            terminal.complain("warning: cannot check whether topic '\(topic)' takes dead letters: \(error)")
+        }
+    }
+
+    /// Leaves out what the caller may not describe.
+    private static func problems(of topic: String, _ admin: Admin) async throws -> [String] {
+        let brokers = try await admin.describeCluster().brokers.prefix(1).map { SettingOwner.broker($0.node) }
+        let outcomes = try await admin.settings(of: [SettingOwner.topic(topic)] + brokers)
+        var values: [String: String] = [:]
+        for outcome in outcomes {
+            for config in outcome.value ?? [] { values[config.name] = config.value?.trimmed }
+        }
+        if let prefix = values["errors.deadletterqueue.topic.name.prefix"], !topic.hasPrefix(prefix) {
+            return ["lacks the prefix '\(prefix)'; choose another topic"]
+        }
+        var problems: [String] = []
+        let enabling = "\(DeadLetterConfigKey.isEnabled)=true"
+        if let error = outcomes.first?.error, error.code == .refused(.unknownTopicOrPartition),
+            values["errors.deadletterqueue.auto.create.topics.enable"] == "false"
+        {
+            problems.append("does not exist; create it with \(enabling)")
+        }
+        if values[DeadLetterConfigKey.isEnabled] == "false" {
+            problems.append("takes no dead letters; set \(enabling) on it")
+        }
+        let policies: [String] = (values["cleanup.policy"] ?? "").split(separator: ",").map { String($0).trimmed }
+        if policies.contains("compact") { problems.append("is compacted; set cleanup.policy=delete on it") }
+        return problems
     }
 
     private static func order(_ parsed: ParsedCommand) throws -> RedriveOrder {

@@ -70,7 +70,12 @@ extension GroupReport {
         if let time = row.unownedSince.flatMap({ PartitionLag.age(of: $0, now: self.now) }) {
             notes.append("last commit \(Self.duration(time)) ago")
         }
-        if let time = row.delivery?.stalledFor { notes.append("at the limit of locks for \(Self.duration(time))") }
+        if let time = row.delivery?.stalledFor {
+            // Where jobs can wait, more locks do not help.
+            let kinds: [String] = ["delayed", "awaiting_letter"]
+            let hasWaiting = kinds.contains { (kind: String) -> Bool in (row.delivery?.jobs[kind] ?? 0) > 0 }
+            notes.append("at the limit of \(hasWaiting ? "unfinished jobs" : "locks") for \(Self.duration(time))")
+        }
         if let count = row.delivery?.givenUp, let last = row.delivery?.lastGivenUp {
             notes.append("\(count) given up (the last at offset \(last))")
         }

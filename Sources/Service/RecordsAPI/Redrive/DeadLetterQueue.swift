@@ -95,7 +95,8 @@ package struct DeadLetterQueue: Sendable {
             guard var progress = RedriveProgress(text: text), progress.settled.end <= end else {
                 throw APIError.conflict(
                     "group '\(self.client.progressID.excerpt)' no longer tells which letters of \(partition) were sent "
-                        + "back, because it was reset or the topic has lost records; delete it to list all letters again"
+                        + "back, because it was reset or the topic has lost records; "
+                        + "delete that group to list all letters again"
                 )
             }
             progress.settled.insert(Offset(0)..<start)

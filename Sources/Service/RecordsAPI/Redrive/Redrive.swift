@@ -207,7 +207,10 @@ private struct Redrive {
                     try await self.send(entries, in: &log)
                 }
             } else {
-                self.result.fail(left, "the group does not read \(source), or you may not describe that topic")
+                self.result.fail(
+                    left,
+                    "the group does not read \(source), or you may not describe that topic; "
+                        + "if the topic or the group was created again, start a worker first")
             }
         }
         try await self.commit(log)

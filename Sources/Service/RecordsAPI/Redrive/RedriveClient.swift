@@ -253,6 +253,9 @@ struct RedriveClient: Sendable {
                 (node: NodeID) async throws -> Answer<ProduceResponse> in
                 guard let answer = await self.sendOnce(request, to: node) else { return (nil, .leaderNotAvailable) }
                 if AttemptResult.answered(answer.code).mayBeStored { mayBeStored = true }
+                if answer.code != .noError, !Self.isTemporary(answer.code) {
+                    throw ClientError.refused(answer.code, Self.reason(in: answer.response), "writing to \(partition)")
+                }
                 return answer
             }
             try await self.obey(throttleMs: response.throttleTimeMs)
@@ -267,6 +270,13 @@ struct RedriveClient: Sendable {
             throw APIError.conflict(
                 "\(error); an earlier try may have stored the jobs, so remove the cause and repeat the redrive")
         }
+    }
+
+    /// The leader's words for a refusal.
+    private static func reason(in response: ProduceResponse?) -> String? {
+        guard let answer = response?.responses.first?.partitionResponses.first else { return nil }
+        let words: String? = answer.recordErrors.first?.batchIndexErrorMessage ?? answer.errorMessage
+        return words.map { String($0.prefix(300)) }
     }
 
     /// Unlike `ClusterClient.request`, this does not hide a lost response. Nil if the request was not sent.

@@ -74,6 +74,11 @@ struct GroupCommandTests {
                 Total lag 2, about 200 B, waiting for 5 s
 
                 """)
+        let waiting =
+            #"{"offsets":[{"topic":"orders","partition":0,"in_flight":"0","redelivered":"0","#
+            + #""stalled_seconds":3,"jobs":{"delayed":"10000"}}]}"#
+        report.add(details: try #require(JSONValue(Array(waiting.utf8))))
+        #expect(report.text.contains("at the limit of unfinished jobs for 3 s, 10000 awaiting a retry"))
     }
 
     @Test("A streams group shows its topology, its tasks and why it is not ready, without control characters")

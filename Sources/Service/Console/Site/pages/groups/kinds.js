@@ -42,15 +42,22 @@ export function stalledPartitions({ offsets }) {
   const stalled = offsets.filter(({ stalled_seconds }) => (stalled_seconds ?? 0) >= STALLED_SECONDS);
   return stalled.length > 0 && notice(
     "warn",
-    stalled.slice(0, STALLED_SHOWN).map(({ topic, partition, committed, stalled_seconds }) =>
-      h(
+    stalled.slice(0, STALLED_SHOWN).map(({ topic, partition, committed, stalled_seconds, jobs }) => {
+      if (Number(jobs?.delayed) > 0 || Number(jobs?.awaiting_letter) > 0) {
+        return h(
+          "p",
+          h("strong", `${topic}-${partition} is at its limit of unfinished jobs. `),
+          `For ${duration(stalled_seconds)}, new records have waited for the retries or dead letters of older ones.`,
+        );
+      }
+      return h(
         "p",
         h("strong", `${topic}-${partition} is at its limit of locks. `),
         `For ${duration(stalled_seconds)}, new records have waited until a consumer finishes `,
         recordLink(`the record at offset ${count(committed)}`, topic, partition, committed),
         ". If such jobs are normal, raise share.partition.max.record.locks in the configs.",
-      )
-    ),
+      );
+    }),
   );
 }
 
