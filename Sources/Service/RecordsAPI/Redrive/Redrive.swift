@@ -114,6 +114,12 @@ private struct Redrive {
                     self.result.next = LetterCursor(partition: log.partition.partition, rest: start..<range.upperBound)
                     return
                 }
+                guard log.progress.hasRoom(toPass: start) else {
+                    let id = LetterID(partition: log.partition.partition, offset: start)
+                    var text = "the redrive has stopped at \(id), because too many letters before it have failed"
+                    if let first = self.result.failures.first { text += ", such as \(first.id) (\(first.reason))" }
+                    throw APIError.conflict(text + "; remove the cause or discard those by their ids, and repeat it")
+                }
                 let window = try await self.read(wanted, in: log, until: deadline)
                 // Later lists skip the records of other groups, and the ranges around those records join.
                 let others = OffsetRanges(window.letters.map { $0.id.range }).gaps(in: start..<window.end)
@@ -264,6 +270,12 @@ private struct Redrive {
             self.noteDone(letters, in: &log)
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
+            if code == .messageTooLarge, entries.count == 1, entries[0].job.codec == CompressionCodec.none {
+                // A letter's copy has lost the compression with which the job fitted its topic.
+                var compressed: Entry = entries[0]
+                compressed.job.codec = .gzip
+                return try await self.send([compressed], in: &log)
+            }
             let causedByOneJob: [ErrorCode] = [.messageTooLarge, .recordListTooLarge, .invalidRecord, .corruptMessage]
             guard entries.count > 1, causedByOneJob.contains(code) else { return self.result.fail(letters, "\(error)") }
             try await self.send(Array(entries.prefix(entries.count / 2)), in: &log)
