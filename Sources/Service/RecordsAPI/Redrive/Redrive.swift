@@ -114,6 +114,12 @@ private struct Redrive {
                     self.result.next = LetterCursor(partition: log.partition.partition, rest: start..<range.upperBound)
                     return
                 }
+                guard log.progress.hasRoom(toPass: start) else {
+                    let id = LetterID(partition: log.partition.partition, offset: start)
+                    var text = "the redrive has stopped at \(id), because too many letters before it have failed"
+                    if let first = self.result.failures.first { text += ", such as \(first.id) (\(first.reason))" }
+                    throw APIError.conflict(text + "; remove the cause or discard those by their ids, and repeat it")
+                }
                 let window = try await self.read(wanted, in: log, until: deadline)
                 // Later lists skip the records of other groups, and the ranges around those records join.
                 let others = OffsetRanges(window.letters.map { $0.id.range }).gaps(in: start..<window.end)
@@ -207,7 +213,10 @@ private struct Redrive {
                     try await self.send(entries, in: &log)
                 }
             } else {
-                self.result.fail(left, "the group does not read \(source), or you may not describe that topic")
+                self.result.fail(
+                    left,
+                    "the group does not read \(source), or you may not describe that topic; "
+                        + "if the topic or the group was created again, start a worker first")
             }
         }
         try await self.commit(log)
@@ -264,6 +273,12 @@ private struct Redrive {
             if code == .policyViolation {
                 let reason = "a mirror keeps \(source) read-only here; redrive at the site that clients write to"
                 return self.result.fail(letters, reason)
+            }
+            if code == .messageTooLarge, entries.count == 1, entries[0].job.codec == CompressionCodec.none {
+                // A letter's copy has lost the compression with which the job fitted its topic.
+                var compressed: Entry = entries[0]
+                compressed.job.codec = .gzip
+                return try await self.send([compressed], in: &log)
             }
             let causedByOneJob: [ErrorCode] = [.messageTooLarge, .recordListTooLarge, .invalidRecord, .corruptMessage]
             guard entries.count > 1, causedByOneJob.contains(code) else { return self.result.fail(letters, "\(error)") }
