@@ -83,6 +83,7 @@ def test_chosen_letters_and_then_all_are_sent_back_once(cluster):
     wait_until(lambda: "Jobs accepted 0, released 0, rejected 3, dead 3" in queue.shell.run(f"groups describe -g {queue.group}").stdout,
                30, "the jobs are counted")
     assert "PARTITION:OFFSET" in queue.redrive("--letter 1", code=2).stderr
+    assert "no such letter" in queue.redrive("--letter 0:99", code=1).stderr
     assert queue.redrive("--letter 0:1").stdout == "Sent back 1 letter.\n"
     assert queue.redrive("--letter 0:1").stdout == "Sent back 0 letters. Not in the list: 1.\n"
     assert queue.redrive("--all").stdout == "Sent back 2 letters.\n"
@@ -103,7 +104,25 @@ def test_a_refused_job_is_reported_in_the_words_of_the_leader(cluster):
     with queue.rejecting():
         queue.await_letters(2)
     queue.shell.run(f"configs set --topic {queue.topic} cleanup.policy=compact")
-    assert "Compacted topic cannot accept message without key" in queue.redrive("--all", code=3).stderr
+    assert "Compacted topic cannot accept message without key" in queue.redrive("--letter 0:1", code=1).stderr
+
+
+def test_a_job_does_not_replace_a_newer_value_in_a_compacted_topic(cluster):
+    queue = Queue(cluster, 1, copies=True)
+    queue.shell.run(f"configs set --topic {queue.topic} cleanup.policy=compact")
+    produce(queue.settings, queue.topic, [{"key": b"k0", "value": b"newer"}])
+    for options in ("--all", "--all --trust-letters"):
+        assert "would replace any newer value" in queue.redrive(options, code=1).stderr
+    assert queue.redrive("--all --discard").stdout == "Discarded 1 letter.\n"
+    assert queue.sent_back() == [(b"k0", b"newer", None)]
+
+
+def test_letters_of_one_job_in_different_batches_yield_one_record(cluster):
+    queue = Queue(cluster, 300)
+    letters = read_to_end(queue.settings, f"dlq.{queue.topic}", offset=0)[0]
+    produce(queue.settings, f"dlq.{queue.topic}", [{"headers": letter.headers()} for letter in letters])
+    assert queue.redrive("--all").stdout == "Sent back 600 letters.\n"
+    assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
 
 
 @pytest.mark.parametrize(("topic", "configs", "problem"), [

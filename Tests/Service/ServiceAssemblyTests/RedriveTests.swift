@@ -175,7 +175,7 @@ struct RedriveTests {
                 POST group/redrive?id=q {} -> 400 field=letters
                 POST group/redrive?id=q {"all":true,"cursor":"0:5-4"} -> 400 field=cursor
                 POST group/redrive?id=q {"letters":["0:1","0:1"]} -> 200 done=1
-                POST group/redrive?id=q {"letters":["0:1","0:4","0:9","7:0"]} -> 200 done=0; skipped=4
+                POST group/redrive?id=q {"letters":["0:1","0:4","0:9","7:0"]} -> 200 done=0; skipped=1; failures.id=[0:4,0:9,7:0]
                 POST group/redrive?id=q {"letters":["0:0"],"discard":true} -> 200 done=1
                 GET group/dead-letters?id=q -> 200 data.id=[0:2,0:3]
                 """#)
@@ -189,6 +189,9 @@ struct RedriveTests {
                 GET records?topic=t -> 200 records.value.data=[a,b,c,b,c]
                 POST group/reset?id=q.apus-redrive {"to":"latest","execute":true} -> 200
                 GET group/dead-letters?id=q -> 409 message~was reset
+                DELETE topics/dlq.t -> 204
+                until GET group/dead-letters?id=q -> 409 message~does not exist
+                POST group/redrive?id=q {"all":true} -> 409 message~does not exist
                 """#)
         }
     }

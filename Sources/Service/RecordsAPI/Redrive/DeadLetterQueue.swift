@@ -75,10 +75,14 @@ package struct DeadLetterQueue: Sendable {
         return name.isEmpty ? nil : name
     }
 
-    /// All partitions in ascending order; none if the topic does not exist yet.
+    /// All partitions in ascending order.
     func logs(of topic: String) async throws -> [Log] {
         let admin = self.client.admin
-        guard let count = try await admin.topics([topic]).first?.partitions.count else { return [] }
+        guard let count = try await admin.topics([topic]).first?.partitions.count else {
+            throw APIError.conflict(
+                "the dead-letter topic '\(topic.excerpt)' does not exist; create it with "
+                    + "\(DeadLetterConfigKey.isEnabled)=true, unless the cluster creates it for the first letter")
+        }
         // The progress is read before the ends, so it lies beyond an end only if the log has lost records.
         let stored = try await self.client.storedProgress()
         var earliest: [TopicPartition: StartPosition] = [:]
@@ -168,6 +172,8 @@ package struct DeadLetterPage: Sendable {
 package struct LetterCursor: Hashable, Sendable {
     let partition: PartitionIndex
     let rest: Range<Offset>
+    /// The jobs that the pass has sent back. `text` omits them, so each HTTP request begins with none.
+    var sent: Set<JobOrigin> = []
 
     var text: String { "\(self.partition):\(self.rest.lowerBound)-\(self.rest.upperBound)" }
 

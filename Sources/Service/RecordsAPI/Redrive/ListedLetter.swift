@@ -97,6 +97,13 @@ extension LetterID {
     }
 }
 
+/// Identifies the record of a job. The time tells it from a record of a topic that was created again.
+struct JobOrigin: Hashable, Sendable {
+    let source: TopicPartition
+    let offset: Offset
+    let time: Timestamp
+}
+
 /// The content of a job. It owns its bytes, so it keeps no fetched batch alive.
 struct QueueJob: Hashable, Sendable {
     let time: Timestamp

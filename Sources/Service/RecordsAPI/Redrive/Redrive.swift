@@ -28,9 +28,9 @@ package struct RedriveOrder: Sendable {
 package struct RedriveResult: Sendable {
     /// The letters that were sent back or discarded.
     package fileprivate(set) var doneCount = 0
-    /// The chosen ids that were not in the list.
+    /// The chosen ids that had left the list before.
     package fileprivate(set) var skippedCount = 0
-    /// The letters that stay in the list.
+    /// The letters that stay in the list, and the chosen ids that name no letter.
     package private(set) var failedCount = 0
     /// The first `RedriveOrder.lettersMax` of those.
     package private(set) var failures: [(id: LetterID, reason: String)] = []
@@ -49,9 +49,13 @@ package struct RedriveResult: Sendable {
     }
 
     fileprivate mutating func fail(_ letters: [ListedLetter], _ reason: String) {
-        self.failedCount += letters.count
-        for letter in letters.prefix(RedriveOrder.lettersMax - self.failures.count) {
-            self.failures.append((id: letter.id, reason: reason))
+        self.fail(ids: letters.map { $0.id }, reason)
+    }
+
+    fileprivate mutating func fail(ids: [LetterID], _ reason: String) {
+        self.failedCount += ids.count
+        for id in ids.prefix(RedriveOrder.lettersMax - self.failures.count) {
+            self.failures.append((id: id, reason: reason))
         }
     }
 }
@@ -88,7 +92,8 @@ extension DeadLetterQueue {
 /// 3. Commit the letters as settled, alone or together with the next attempt.
 private struct Redrive {
     typealias Log = DeadLetterQueue.Log
-    typealias Entry = (letter: ListedLetter, job: QueueJob)
+    /// A letter's copy has no `origin`, because two letters with one source offset can have different copies.
+    typealias Entry = (letter: ListedLetter, job: QueueJob, origin: JobOrigin?)
 
     let queue: DeadLetterQueue
     let order: RedriveOrder
@@ -98,7 +103,10 @@ private struct Redrive {
     var result = RedriveResult()
     /// The letters that `finishAttempt` has counted.
     var resumed: Set<LetterID> = []
+    /// The jobs that this pass has stored. Their further letters need no record.
+    var sent: Set<JobOrigin> = []
 
+    private static let sentMax = 100_000
     /// A batch ends with the job that brings it to this size.
     private static let batchBytesMax = 512 << 10
     /// Chosen letters may split the progress into this many ranges. That leaves room for a redrive of all letters.
@@ -106,12 +114,14 @@ private struct Redrive {
 
     mutating func settleAll(in logs: [Log]) async throws {
         let deadline: Instant = self.queue.now + DeadLetterQueue.callTimeMax
+        self.sent = self.order.cursor?.sent ?? []
         for var log in logs {
             let range = log.range(from: self.order.cursor)
             var wanted = log.progress.settled.gaps(in: range)
             while let start = wanted.ranges.first?.lowerBound {
                 guard self.queue.now < deadline else {
-                    self.result.next = LetterCursor(partition: log.partition.partition, rest: start..<range.upperBound)
+                    self.result.next = LetterCursor(
+                        partition: log.partition.partition, rest: start..<range.upperBound, sent: self.sent)
                     return
                 }
                 guard log.progress.hasRoom(toPass: start) else {
@@ -150,7 +160,14 @@ private struct Redrive {
                 left.removeAll { $0.offset < window.end }
             }
         }
-        self.result.skippedCount = missing.count
+        for id in missing.sorted(by: { $0.description < $1.description }) {
+            let log: Log? = logs.first { $0.partition.partition == id.partition }
+            if log?.progress.settled.contains(id.offset) == true {
+                self.result.skippedCount += 1
+            } else {
+                self.result.fail(ids: [id], "the group has no such letter; take an id from its list of dead letters")
+            }
+        }
     }
 
     /// Completes the batch of an interrupted redrive. If that is impossible, the attempt stays stored, and stops each
@@ -210,7 +227,15 @@ private struct Redrive {
             } else if self.sources.contains(source) {
                 while !left.isEmpty {
                     let entries = try await self.takeBatch(from: &left)
-                    try await self.send(entries, in: &log)
+                    var unsent: [Entry] = []
+                    for entry in entries {
+                        if let origin = entry.origin, self.sent.contains(origin) {
+                            self.noteDone([entry.letter], in: &log)
+                        } else {
+                            unsent.append(entry)
+                        }
+                    }
+                    try await self.send(unsent, in: &log)
                 }
             } else {
                 self.result.fail(
@@ -243,13 +268,29 @@ private struct Redrive {
             if case .reached(let offset) = scan.end { end = offset }
             while let letter = letters.first, letter.sourceOffset < end {
                 letters.removeFirst()
-                switch letter.choose(original: found.jobs[letter.sourceOffset], isTrusted: self.order.trustsLetters) {
-                case .send(let job): entries.append((letter: letter, job: job))
+                let original: QueueJob? = found.jobs[letter.sourceOffset]
+                switch letter.choose(original: original, isTrusted: self.order.trustsLetters) {
+                case .send(let job):
+                    let origin = JobOrigin(source: letter.source, offset: letter.sourceOffset, time: job.time)
+                    entries.append((letter: letter, job: job, origin: job == original ? origin : nil))
                 case .refuse(let reason): self.result.fail([letter], reason)
                 }
             }
         }
-        return entries
+        let keyed: [ListedLetter] = entries.filter { $0.job.key != nil }.map { $0.letter }
+        guard let topic = keyed.first?.source.topic, try await self.isCompacted(topic) else { return entries }
+        self.result.fail(
+            keyed,
+            "topic '\(topic)' is compacted, so the job would replace any newer value of its key; "
+                + "produce the job yourself if it is still current, and discard the letter")
+        return entries.filter { $0.job.key == nil }
+    }
+
+    private func isCompacted(_ topic: String) async throws -> Bool {
+        let outcomes = try await self.queue.client.admin.settings(of: [SettingOwner.topic(topic)])
+        let configs: [DescribedSetting] = try outcomes.first?.result.get() ?? []
+        let policy: String = configs.first { $0.name == "cleanup.policy" }?.value ?? ""
+        return policy.split(separator: ",").contains { String($0).trimmed == "compact" }
     }
 
     private mutating func send(_ entries: [Entry], in log: inout Log) async throws {
@@ -268,6 +309,8 @@ private struct Redrive {
         do {
             try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             self.noteDone(letters, in: &log)
+            let origins: [JobOrigin] = entries.compactMap { $0.origin }
+            if self.sent.count < Self.sentMax { self.sent.formUnion(origins) }
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
             if code == .policyViolation {

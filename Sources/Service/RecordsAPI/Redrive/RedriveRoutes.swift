@@ -102,8 +102,8 @@ extension RedriveResult {
             o.field("reason", .string) { $0.reason }
         }
         o.field("done", .int, "The letters that were sent back or discarded.") { $0.doneCount }
-        o.field("skipped", .int, "The chosen ids that were not in the list.") { $0.skippedCount }
-        o.field("failed", .int, "The letters that stay in the list.") { $0.failedCount }
+        o.field("skipped", .int, "The chosen ids that had left the list before.") { $0.skippedCount }
+        o.field("failed", .int, "The letters that stay in the list, and unknown ids.") { $0.failedCount }
         o.field("failures", failure.list, "The first 200 of those.") { $0.failures }
         o.field("cursor", .string.orNull) { $0.next?.text }
     }
