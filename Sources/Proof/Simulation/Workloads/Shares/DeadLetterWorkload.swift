@@ -34,7 +34,8 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
     private var random: SeededRandom
     /// The processes that wait for their next redrive.
     private var idle: [(client: SimulatedClient, admin: Admin)] = []
-    private var redriveCount = 0
+    /// The processes whose redrive has not returned. That of a killed process may never return.
+    private var busy: [SimulatedClient] = []
     /// Each kill needs another machine.
     private var killCountLeft = 6
     private var lastRedrive = "none has ended"
@@ -117,7 +118,8 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
         if self.workers.hasBegun, !self.isWinding, Int.random(in: 0..<15, using: &self.random) == 0 { self.produce() }
         // Two redrives could keep fencing each other.
         let countMax = self.isWinding ? 1 : 2
-        if self.redriveCount < countMax, Int.random(in: 0..<40, using: &self.random) == 0, self.ledger.needsRedrive {
+        self.busy.removeAll { !$0.host.isAlive }
+        if self.busy.count < countMax, Int.random(in: 0..<40, using: &self.random) == 0, self.ledger.needsRedrive {
             self.beginRedrive()
         }
         self.context.world.schedule(outsideOfHosts: { [weak self] in self?.tick() }, after: .milliseconds(10))
@@ -171,13 +173,13 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
             let client = self.context.makeClient("redrive")
             self.idle.append((client, Admin(client.makeCluster(), timeout: .seconds(10))))
         }
-        self.redriveCount += 1
         Task { await self.redrive() }
     }
 
     private func redrive() async {
-        defer { self.redriveCount -= 1 }
         guard let process = self.idle.popLast() else { return }
+        self.busy.append(process.client)
+        defer { self.busy.removeAll { $0 === process.client } }
         let isKilled = Bool.random(using: &self.random) && self.killCountLeft > 0 && !self.isWinding
         if isKilled {
             self.killCountLeft -= 1
