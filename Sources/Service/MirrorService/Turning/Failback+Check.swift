@@ -90,20 +90,18 @@ extension Failback {
         self.turn.note(omissions: notes)
     }
 
-    /// Those of our ranges with a record that the other side's retention and compaction cannot have deleted.
+    /// Those of our ranges with a record whose absence on the other side neither its age nor compaction explains.
     private func unexpired(among ranges: [TopicPartition: Range<Offset>], _ clients: LinkClients) async throws
         -> [TopicPartition: Range<Offset>]
     {
         let names: [String] = Set(ranges.keys.map(\.topic)).sorted()
         let policies = try await clients.source.setting("cleanup.policy", of: names)
-        let sizes = try await clients.source.setting("retention.bytes", of: names)
         let ages = try await clients.source.setting("retention.ms", of: names)
         let now: Int64 = self.mirrors.time.rawValue
         var positions: [TopicPartition: StartPosition] = [:]
         for name in ranges.keys {
-            let size: Int64 = sizes[name.topic].flatMap { Int64($0) } ?? -1
             let age: Int64 = ages[name.topic].flatMap { Int64($0) } ?? -1
-            guard size < 0, policies[name.topic]?.contains("delete") != false else { continue }
+            guard policies[name.topic]?.contains("delete") != false else { continue }
             positions[name] = StartPosition.earliest
             if age >= 0, age < now { positions[name] = StartPosition.timestamp(Timestamp(rawValue: now - age)) }
         }
