@@ -1346,9 +1346,9 @@ declare namespace API {
   interface RedriveResult {
     /** The letters that were sent back or discarded. */
     done: number;
-    /** The chosen ids that were not in the list. */
+    /** The chosen ids that had left the list before. */
     skipped: number;
-    /** The letters that stay in the list. */
+    /** The letters that stay in the list, and unknown ids. */
     failed: number;
     /** The first 200 of those. */
     failures: RedriveFailure[];
