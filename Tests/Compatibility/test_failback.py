@@ -644,6 +644,8 @@ def test_a_failback_only_lists_records_that_retention_explains(west, there, back
     topic = begin(there)
     there.run("failover")
     west.delete_records(topic, 0, 10)
+    west.shell.run(f"configs set --topic {topic} retention.bytes=1000000000")
+    assert "--discard-earlier" in back.refusal("failback")
     west.shell.run(f"configs set --topic {topic} retention.ms=1")
 
     assert "deletes offsets 0 to 9" in json.dumps(back.turn("failback"))

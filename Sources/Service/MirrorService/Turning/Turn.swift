@@ -19,12 +19,15 @@ final class Turn: Sendable {
 
     private struct State {
         var progress = TurnProgress()
+        /// Includes those that `progress` does not list, so that a repeated step counts none twice.
+        var omissions: Set<Omission> = []
         var askedAt: Instant
         var patience: Interval
     }
 
     /// Keeps the differences and omissions of a response small.
     private static let listedMax = 1000
+    private static let countedMax = 100_000
 
     init(_ request: TurnRequest, peer: PeerRequest?, mirrors: Mirrors) {
         self.request = request
@@ -102,11 +105,27 @@ final class Turn: Sendable {
     /// Adds to the progress. A topic replaces an earlier one of its name.
     func note(topics: [TurnedTopic] = [], omissions: [Omission] = []) {
         let names = Set(topics.map(\.name))
+        let all: Set<Omission> = self.state.withLock { state in
+            if state.omissions.count < Self.countedMax { state.omissions.formUnion(omissions) }
+            return state.omissions
+        }
+        let listed: [Omission]? = omissions.isEmpty ? nil : self.list(all)
         self.update { progress in
             let others = progress.topics.filter { !names.contains($0.name) }
             progress.topics = (others + topics).sorted { $0.name < $1.name }
-            progress.omissions = Array(Set(progress.omissions + omissions).sorted().prefix(Self.listedMax))
+            if let listed { progress.omissions = listed }
         }
+    }
+
+    /// The first omissions, after one that counts the rest. Its name sorts before any topic's, so a reversal keeps it.
+    private func list(_ omissions: Set<Omission>) -> [Omission] {
+        let listed: [Omission] = Array(omissions.sorted().prefix(Self.listedMax))
+        let rest: Int = omissions.count - listed.count
+        guard rest > 0 else { return listed }
+        let side: String = self.peer == nil ? "this cluster" : "the source"
+        let count: String = omissions.count < Self.countedMax ? "\(rest)" : "at least \(rest)"
+        let reason = "\(side) lists \(listed.count) notes and has \(count) more, which may name deleted records"
+        return [Omission(.topic, "(others)", reason)] + listed
     }
 
     /// Does nothing once the turn is over.
