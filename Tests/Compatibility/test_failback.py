@@ -526,7 +526,7 @@ def test_a_swap_leaves_the_configs_of_a_group_that_stays(east, west, there, back
     assert east.shell.configs(f"--group {group}")["consumer.session.timeout.ms"] == "55000"
 
 
-def test_a_queue_that_is_chosen_by_name_brings_the_progress_of_its_redrives(east, west, there):
+def test_a_queue_that_is_chosen_by_name_brings_the_progress_of_its_redrives(east, west, there, back):
     topic = begin(there, "--queues")
     there.run("alter", "--groups", "workers")
     for group in ("others", "workers"):
