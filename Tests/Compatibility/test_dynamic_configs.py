@@ -73,6 +73,8 @@ OWN_VALUES = {
     "apus.log.storage": ("local", "tiered"),
     "apus.throughput.schedules": ("name=night on=daily at=02:30 minutes=60 produce=1000000", "name=night at=24:00"),
     "apus.zones.drained": ("a,b", "a,a"),
+    "errors.deadletterqueue.auto.create.topics.enable": ("true", "1"),
+    "errors.deadletterqueue.topic.name.prefix": ("dead.", None),
 }
 
 
