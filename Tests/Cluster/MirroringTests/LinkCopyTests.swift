@@ -77,6 +77,7 @@ private final class Driver: CopyView {
             return "confirm"
         case .send(.fetch(let request, _), _, _): return "fetch \(request.topics[0].partitions[0].fetchOffset)"
         case .send(.retentions, _, _): return "retentions"
+        case .followStart(let start, _): return "start at \(start)"
         case .findLeaders: return "find leaders"
         case .readTail: return "read tail"
         case .copySchemas: return "import"
@@ -108,6 +109,16 @@ struct LinkCopyTests {
         let driver = Driver()
         #expect(driver.findLeader() == ["wake in 0", "fetch 0"])
         #expect(try driver.receive(records(0, "ab", count: count)) == ["append 0..<2", "fetch 2"])
+    }
+
+    @Test("our log learns the source's start before it gets a batch that begins below it")
+    func startWithinBatch() throws {
+        let driver = Driver()
+        driver.findLeader()
+        var answer = sourceAnswer(try batch(0, "abc"), end: 3)
+        answer.logStartOffset = 2
+        let effects: [String] = Array(driver.receive(fetched(answer)).prefix(2))
+        #expect(effects == ["start at 2", "append 0..<3"])
     }
 
     @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")

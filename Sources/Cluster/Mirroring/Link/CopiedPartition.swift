@@ -190,6 +190,10 @@ struct CopiedPartition {
         precondition(self.copy.phase == .copying, "records are appended before the logs were compared")
         precondition(!self.isAppending, "another append is in flight")
         self.isAppending = true
+        // The first batch may have records that the source has deleted. The log must know that before it commits them.
+        if let start = self.copy.deletableEnd, start > self.copy.endOffset {
+            effects.append(.followStart(start, of: self.id))
+        }
         effects.append(.append(batches, to: self.id, after: self.copy.endOffset))
     }
 

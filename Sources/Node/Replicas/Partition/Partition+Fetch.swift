@@ -132,6 +132,8 @@ extension Partition {
         self.change { state, effects in
             let decision = state.replica.followerFetched(
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch), now: now, effects: &effects)
+            // A follower serves consumers too, so it must learn the new start with the new high watermark.
+            state.approachSourceStart(effects: &effects)
             var reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
             reply.mayLinger = state.lingerStart.map { $0 <= fetch.fetchOffset } == true && !reply.records.needsDisk
             state.announced.isPostponed = false

@@ -42,21 +42,30 @@ extension Partition {
         }
     }
 
-    /// Advances the log start offset to the source's, as far as the records are committed, with the durability of
-    /// `deleteRecords`.
+    /// Advances the log start offset to the source's, with the durability of `deleteRecords`. If that offset is not
+    /// committed yet, the start moves together with the high watermark, so that no consumer sees the records below it.
     package func followSourceStart(_ offset: Offset, in epoch: LeaderEpoch) {
-        self.change { state, effects in
+        self.change { state, _ in
             guard state.leadsMirror(in: epoch) else { return }
-            do throws(LogError) {
-                try state.advanceLogStart(to: min(offset, state.replica.highWatermark), effects: &effects)
-            } catch {
-                _ = state.fail(error, effects: &effects)
-            }
+            state.sourceStart = (offset: offset, epoch: epoch)
         }
     }
 }
 
 extension Partition.State {
+    /// Advances the log start offset to `sourceStart`, as far as the records are committed.
+    mutating func approachSourceStart(effects: inout ReplicaEffects) {
+        guard let start = self.sourceStart else { return }
+        self.sourceStart = nil
+        guard self.leadsMirror(in: start.epoch) else { return }
+        do throws(LogError) {
+            try self.advanceLogStart(to: min(start.offset, self.replica.highWatermark), effects: &effects)
+            if start.offset > self.replica.highWatermark { self.sourceStart = start }
+        } catch {
+            _ = self.fail(error, effects: &effects)
+        }
+    }
+
     fileprivate func mirrorAdmission(_ writer: LogWriter?) -> ErrorCode {
         let isFull = self.policy.log.storage != .local && self.log.trackedProducerCount >= ObjectLimits.producerCountMax
         return isFull ? .throttlingQuotaExceeded : self.admission(requiredAcks: -1, isMarker: false, writer: writer)

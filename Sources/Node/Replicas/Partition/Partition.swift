@@ -79,6 +79,8 @@ package final class Partition: Sendable {
         var agreement: StoreAgreement
         /// Nil unless this broker has led the replica as a cloud partition.
         var writeAhead: WriteAheadTerm?
+        /// The log start offset of a mirror's source, until the leader of that epoch has advanced its own to it.
+        var sourceStart: (offset: Offset, epoch: LeaderEpoch)?
         /// Whether the files of the log are being deleted.
         var isRetired = false
         /// The first I/O error of the log.
@@ -144,7 +146,11 @@ package final class Partition: Sendable {
         defer {
             if !effects.isEmpty { self.execute(&effects) }
         }
-        return try self.withState { (state) throws(Failure) in try body(&state, &effects) }
+        return try self.withState { (state) throws(Failure) -> Result in
+            let result = try body(&state, &effects)
+            state.approachSourceStart(effects: &effects)
+            return result
+        }
     }
 
     /// Like `change`, but waits until no truncation is in progress. Must not be called on a data loop.
@@ -152,7 +158,11 @@ package final class Partition: Sendable {
         _ body: (inout sending State, inout ReplicaEffects) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         try self.withTruncationLock { (effects) throws(Failure) -> Result in
-            try self.withState { (state) throws(Failure) in try body(&state, &effects) }
+            try self.withState { (state) throws(Failure) -> Result in
+                let result = try body(&state, &effects)
+                state.approachSourceStart(effects: &effects)
+                return result
+            }
         }
     }
 

@@ -66,6 +66,22 @@ struct TurningPartitionTests {
         #expect(!log.isStopped)
     }
 
+    @Test("A mirror's log start reaches that of its source in the step that commits the records")
+    func sourceStart() throws {
+        let partition = try Partition.leader(on: SimulatedFileSystem(), time: 0, replicas: [1, 2])
+        self.set(.clients, of: partition)
+        for sequence in [0, 1] as [SequenceNumber?] { try self.append(sequence, to: partition) }
+        self.set(.mirror, of: partition)
+        partition.followSourceStart(1, in: 1)
+        #expect(partition.turningLog?.startOffset == 0)
+        let fetch = FollowerFetch(
+            replicaID: 2, brokerEpoch: 10, fetchOffset: 2, logStartOffset: 0, currentLeaderEpoch: 1,
+            lastFetchedEpoch: 1)
+        let reply = partition.fetch(fetch, budget: FetchBudget(bytesMax: 0, minOneBatch: false), now: self.now)
+        #expect(reply.highWatermark == 2)
+        #expect(reply.logStartOffset == 1)
+    }
+
     @Test("Without file descriptors a cut leaves the log whole and without a role, and succeeds later")
     func retry() throws {
         let disk = SimulatedFileSystem()
