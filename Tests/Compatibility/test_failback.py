@@ -147,6 +147,27 @@ def test_a_drill_there_and_back_keeps_every_record(east, west, there, back):
     assert aside_topics(west) == []
 
 
+def with_own_listener(port):
+    """The broker reads its own logs through another listener than the other site does."""
+    own = f"PLAINTEXT://127.0.0.1:{port},INTERNAL://127.0.0.1:{port + LOGINS}"
+    return [f"listeners={own},CONTROLLER://127.0.0.1:{port + 100}", "inter.broker.listener.name=INTERNAL",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT"]
+
+
+@configured(with_own_listener)
+def test_the_sites_compare_their_logs_without_sending_them(east, west, there, back):
+    topic, counter = begin(there), 'apus_network_sent_bytes_total{listener="PLAINTEXT"}'
+    east.write(topic, [os.urandom(500_000)])
+    there.await_ends(topic)
+    there.run("failover")
+    east.write(topic, [b"stranded"])
+    before = west.node.metric(counter)
+
+    assert divergences(back.turn("failback", "--dry-run")) == {0: (11, 12, 11)}
+
+    assert 0 < west.node.metric(counter) - before < 500_000
+
+
 def test_a_failback_without_a_failover_is_refused(east, there, back):
     topic = begin(there)
 
@@ -435,30 +456,40 @@ def test_the_turns_need_the_rights_that_the_manual_names(east, west, there, back
 
 
 @pytest.mark.http
-@configured(lambda port: [*ENABLED, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}"])
-def test_records_keep_the_schemas_that_each_site_has_registered(east, west, there, back):
-    topic, registries = there.topic(), {broker: Registry(broker).await_leader() for broker in (east, west)}
+@configured(lambda port: [*ENABLED, "log.local.retention.bytes=1", "quota.window.num=2",
+                          f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}"])
+@pytest.mark.parametrize("is_tiered", [False, True], ids=["local", "tiered-with-quotas"])
+def test_records_keep_the_schemas_that_each_site_has_registered(east, west, there, back, is_tiered):
+    configs = {"remote_storage_enable": "true", "segment_bytes": 1 << 20} if is_tiered else {}
+    topic, registries = there.topic(**configs), {broker: Registry(broker).await_leader() for broker in (east, west)}
+    if is_tiered:
+        for broker in (east, west):
+            broker.shell.run("quotas set --client apus-mirror consumer_byte_rate=250000 producer_byte_rate=250000")
 
     def write(broker, field):
-        """Writes the number 42 with a new schema."""
+        """Writes the number 42 with a new schema. In a tiered topic it takes a segment, and exceeds the quota."""
         schema_id = registries[broker].register(f"{topic}-value", avro("Event", **{field: ("int", 0)}))
-        broker.write(topic, [struct.pack(">biB", 0, schema_id, 84)])
+        headers = [("padding", os.urandom(600_000 if is_tiered else 0))]
+        broker.write(topic, [{"value": struct.pack(">biB", 0, schema_id, 84), "headers": headers}])
 
     def decoded(broker, name, count):
         return list(map(json.loads, broker.shell.run(f"consume --topic {name} --from-beginning --decode -n {count}").stdout.splitlines()))
 
     write(east, "shared")
-    there.create("--schemas")
+    there.create("--schemas", "--storage", "tiered" if is_tiered else "local")
     there.await_ends(topic)
     there.run("failover")
     write(east, "stranded")
     write(west, "new")
+    if is_tiered:
+        for broker in (east, west):
+            broker.node.await_cold(topic, 1)
 
-    back.turn("failback")
+    assert actions(back.turn("failback")) == {topic: "recopy" if is_tiered else "cut"}
     back.turn("reverse")
 
     write(east, "home")
-    there.await_ends(topic)
+    there.assert_equal(topic)
     assert decoded(east, topic, 3) == decoded(west, topic, 3) == [{"shared": 42}, {"new": 42}, {"home": 42}]
     assert decoded(east, aside_topics(east)[0], 1) == [{"stranded": 42}]
 
@@ -585,6 +616,20 @@ def test_the_undo_of_a_running_swap_is_audited(east, west, there, back):
         producer.abort_transaction()
 
 
+@configured(with_logins)
+def test_a_command_that_joins_a_running_swap_is_audited_once(east, west, there, back):
+    producer, log = east.transaction(begin(there), [b"open"]), west.node.folder / "server.log"
+    with ThreadPoolExecutor() as pool:
+        first = pool.submit(there.turn, "reverse", "--wait", 8, code=None)
+        wait_until(lambda: there.json("status")["reversal"] == "switching", 20, "the swap has begun")
+        # It polls every 2 s until the swap gives up.
+        there.refusal("reverse", "--wait", 9)
+        first.result()
+    producer.abort_transaction()
+    # A command that is between two polls at the end begins another turn.
+    assert log.read_text().count("api=reverseMirror") in (2, 3)
+
+
 def test_a_failover_ends_an_interrupted_swap_and_a_failback_follows(east, west, there, back):
     topic = begin(there)
     producer = east.transaction(topic, [b"open"])
@@ -685,6 +730,26 @@ def test_a_mirror_leaves_out_what_is_before_its_start(east, west, there, back, s
     there.turn("reverse", "--discard-earlier")
     assert west.committed(group, topic).offset == first
     wait_until(lambda: east.offsets(topic, EARLIEST) == [first], 10, "east follows the start", pause=0.1)
+
+
+def test_a_dry_run_refuses_a_year_and_warns_of_what_a_mirror_would_leave_out(east, west, there):
+    topic, group, letters = there.topic(cleanup_policy="compact"), f"{there.name}-workers", "dlq.jobs"
+    east.write(topic, numbered("old", 1))
+    east.shell.run("features upgrade --feature share.version=2")
+    east.shell.run(f"topics create --topic {letters} --config errors.deadletterqueue.group.enable=true")
+    east.shell.run(f"configs set --group {group} errors.deadletterqueue.topic.name={letters} share.auto.offset.reset=earliest")
+
+    def warnings(*options):
+        return json.dumps(there.create("--dry-run", *options)["omissions"])
+
+    assert "12 digits or more" in there.run("create", *there.selection, "--dry-run", "--start", "2026", code=None).stderr
+    assert "lacks the keys" in warnings("--start", "end")
+    assert "lacks the keys" not in warnings("--start", "1577836800000")
+    assert "their topic is not mirrored" in warnings("--queues")
+    with_letters = warnings("--queues", "--topics", letters)
+    assert "share.version=2" in with_letters
+    assert "group.enable" not in with_letters
+    assert west.shell.configs(f"--group {group}").get("share.auto.offset.reset") != "earliest"
 
 
 def test_a_reserved_name_is_copied_on_request_and_turns_with_the_others(east, west, there, back):

@@ -84,6 +84,23 @@ extension MirrorRoutes {
         }
     }
 
+    var hashes: Route {
+        self.route(.get, "/hashes", id: "getMirrorHashes", "Tell the other site the hashes of some batches.") {
+            r, find in
+            r.discussion = "It is for brokers, and also needs Read on the topic."
+            let topic = r.query("topic", Input<String>.topic)
+            let partition = r.query("partition", Input<Int32>.int32(0...Int32.max))
+            let offset = r.query("offset", Input<Int64>.int64(0...Int64.max))
+            let bytesMax = r.query("max_bytes", Input<Int>.int(1...BatchHashes.fetchBytesMax))
+            return r.returns(MirrorShapes.payload) { call in
+                _ = try find(call)
+                try call.require(.read, on: .topic, call[topic])
+                let name = TopicPartition(topic: call[topic], partition: PartitionIndex(call[partition]))
+                return try await call.admin.batchHashes(of: name, from: Offset(call[offset]), bytesMax: call[bytesMax])
+            }
+        }
+    }
+
     var peer: Route {
         Route(
             .post, "/apus/v1/mirrors/{mirror}/peer", id: "answerMirrorPeer", tag: Self.tag,

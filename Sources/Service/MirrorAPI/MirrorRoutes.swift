@@ -64,7 +64,7 @@ package final class MirrorRoutes: Sendable {
         [
             self.list, self.create, self.show, self.alter, self.delete, self.pause, self.resume, self.synchronize,
             self.promote, self.failOver, self.upstream, self.readOnlyTopics, self.failBack, self.reverse, self.lineage,
-            self.peer,
+            self.hashes, self.peer,
         ]
     }
 

@@ -9,27 +9,35 @@ struct DivergenceTests {
     private let link = MirrorLink(name: "old", id: 7, file: "old")
 
     /// Each letter is a batch, from a producer if it is a capital. A dot is compacted away, and a dash is deleted.
-    private func search(_ ours: String, _ source: String, hint: Offset) throws -> (offset: Offset, fetchCount: Int) {
+    private func search(_ ours: String, _ source: String, hint: Offset, hasHashes: Bool = true) throws -> (
+        offset: Offset, fetchCount: Int, sent: [Offset]
+    ) {
         func bounds(_ log: String) -> Range<Offset> {
             let deleted = log.prefix { $0 == "-" }
             return Offset(Int64(deleted.count))..<Offset(Int64(log.count))
         }
         var search = Divergence(ours: bounds(ours), source: bounds(source), hint: hint, link: self.link)
+        func read(_ side: Divergence.Side, from offset: Offset) throws -> ByteSlice {
+            let log = Array(side == .ours ? ours : source)
+            guard let index = log[Int(offset.rawValue)...].firstIndex(where: { $0 != "." }) else { return .empty }
+            var producer: ProducerID = log[index].isUppercase ? 3 : ProducerID.none
+            if side == .source { producer = self.link.producerID(of: producer) }
+            return ByteSlice(try batch(Offset(Int64(index)), String(log[index]), producer: producer))
+        }
+        var sent: [Offset] = []
         for count in 0..<1000 {
             switch search.next() {
-            case .found(let offset): return (offset, count)
+            case .found(let offset): return (offset, count, sent)
+            case .fetchHashes(let offset, _):
+                let hashes = try BatchHashes(
+                    of: read(.source, from: offset), from: offset, scratch: CompressionScratch())
+                search.receive(hasHashes ? hashes : BatchHashes())
             case .fetch(let side, let offset, _):
-                let log = Array(side == .ours ? ours : source)
-                var bytes: [UInt8] = []
-                if let index = log[Int(offset.rawValue)...].firstIndex(where: { $0 != "." }) {
-                    var producer: ProducerID = log[index].isUppercase ? 3 : ProducerID.none
-                    if side == .source { producer = self.link.producerID(of: producer) }
-                    bytes = try batch(Offset(Int64(index)), String(log[index]), producer: producer)
-                }
-                try search.receive(ByteSlice(bytes), from: side, scratch: CompressionScratch())
+                if side == .source { sent.append(offset) }
+                try search.receive(read(side, from: offset), from: side, scratch: CompressionScratch())
             }
         }
-        return (Offset.unknown, 1000)
+        return (Offset.unknown, 1000, sent)
     }
 
     @Test(
@@ -57,6 +65,14 @@ struct DivergenceTests {
         let same = String(repeating: "s", count: 50)
         #expect(try self.search("ax" + same, "ay" + same, hint: -1).offset == 1)
         #expect(try self.search("ABCDx", "--CDy", hint: -1).offset == 4)
+    }
+
+    @Test("the source sends equal batches only if it tells no hashes", arguments: [true, false])
+    func sentBatches(hasHashes: Bool) throws {
+        let found = try self.search("aBcx", "aBcy", hint: 3, hasHashes: hasHashes)
+        let expected: [Offset] = hasHashes ? [3] : [0, 1, 2, 3]
+        #expect(found.offset == 3)
+        #expect(found.sent == expected)
     }
 
     @Test("a longer shared log needs no more fetches")

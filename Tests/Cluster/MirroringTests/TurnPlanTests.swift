@@ -19,6 +19,18 @@ struct TurnPlanTests {
         return mirror
     }
 
+    @Test("the notes beyond the first 1000 are counted, and a reversal keeps the count of its source")
+    func manyOmissions() {
+        let notes: [Omission] = (1000..<2005).map { (index: Int) in Omission(.topic, "-\(index)", "it is cut") }
+        let first: [Omission] = Array(notes.prefix(1000))
+        #expect(TurnProgress.list(Set(first), isForPeer: true) == first)
+        let reason = "the source lists 1000 notes and has 5 more, which may name deleted records"
+        let rest = Omission(.topic, "(others)", reason)
+        let listed: [Omission] = [rest] + first
+        #expect(TurnProgress.list(Set(notes), isForPeer: true) == listed)
+        #expect(TurnProgress.list(Set(listed), isForPeer: false).contains(rest))
+    }
+
     /// Cluster b has promoted its copy of cluster a at offset 5.
     private var lineage: Lineage {
         var link = MirrorLink(name: "old", id: 7, file: "a")

@@ -139,6 +139,30 @@ extension Lineage.Topic: ReportPart {
     }
 }
 
+extension BatchHashes: ConfigPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.batches = try [Batch](from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.batches as [Batch]).encode(into: &writer)
+    }
+}
+
+extension BatchHashes.Batch: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.baseOffset = Swift.max(0, try Offset(from: &reader))
+        self.endOffset = Swift.max(0, try Offset(from: &reader))
+        self.producer = try ProducerID(from: &reader)
+        self.hash = try Int64(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.baseOffset as Offset).encode(into: &writer)
+        (self.endOffset as Offset).encode(into: &writer)
+        (self.producer as ProducerID).encode(into: &writer)
+        (self.hash as Int64).encode(into: &writer)
+    }
+}
+
 extension PeerRequest: ConfigPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.action = try Action(from: &reader)

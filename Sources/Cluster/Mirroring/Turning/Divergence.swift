@@ -8,6 +8,8 @@ package import KafkaRecords
 /// The *hint* is the end of the copy at its promotion. Either side may have lost and rewritten records below it, so the search
 /// steps back until it finds an *anchor*: an equal batch that must be a copy, because it lies below the hint or has a producer.
 /// From there it compares forwards. Below the hint, records that one side has deleted or compacted count as equal.
+///
+/// The source sends only hashes of its batches, until one differs from that of our batch with the same offsets.
 package struct Divergence: Sendable {
     package enum Side: Sendable {
         case ours, source
@@ -16,6 +18,8 @@ package struct Divergence: Sendable {
     package enum Step: Equatable, Sendable {
         /// Fetch uncommitted records, and call `receive`.
         case fetch(Side, from: Offset, bytesMax: Int)
+        /// Ask the source for the `BatchHashes` of such a fetch, and call `receive`.
+        case fetchHashes(from: Offset, bytesMax: Int)
         /// Zero if nothing is known to be equal.
         case found(Offset)
     }
@@ -29,6 +33,7 @@ package struct Divergence: Sendable {
     private var distance = Divergence.firstDistance
     private var equalEnd: Offset = 0
     private var isAnchored = false
+    private var usesHashes = true
 
     /// After a loss, a producer's retry can put an equal batch behind different ones. So the last batch alone proves too little.
     private static let firstDistance: Int64 = 16
@@ -63,6 +68,9 @@ package struct Divergence: Sendable {
         }
     }
 
+    /// If the hashes are missing or invalid, the search goes on with records.
+    package mutating func receive(_ hashes: BatchHashes) { self.usesHashes = self.source.add(hashes) }
+
     private var commonStart: Offset { max(self.ours.bounds.lowerBound, self.source.bounds.lowerBound) }
     private var commonEnd: Offset { min(self.ours.bounds.upperBound, self.source.bounds.upperBound) }
 
@@ -82,18 +90,41 @@ package struct Divergence: Sendable {
             let position = min(self.ours.position, self.source.position)
             if position >= self.hint, self.hint <= self.commonEnd { self.equalEnd = max(self.equalEnd, self.hint) }
             guard position < self.commonEnd else { return nil }
-            if let step = self.ours.fetch(.ours) ?? self.source.fetch(.source) { return step }
+            if let step = self.nextFetch { return step }
             let own = self.ours.batches.first
             let other = self.source.batches.first
             if let own, own.offsets.upperBound <= min(self.source.position, self.hint) {
                 self.ours.batches.removeFirst()
             } else if let other, other.offsets.upperBound <= min(self.ours.position, self.hint) {
                 self.source.batches.removeFirst()
+            } else if let own, let other, other.records.isEmpty, own.offsets == other.offsets {
+                self.resolve(other, by: own)
             } else {
                 guard let own, let other, self.accept(own, other) else { return nil }
                 self.ours.batches.removeFirst()
                 self.source.batches.removeFirst()
             }
+        }
+    }
+
+    /// A fetch returns at least one batch, and most searches need few. So fetches grow with what was read.
+    private var nextFetch: Step? {
+        let bytesMax = min(max(self.ours.byteCount, self.source.byteCount) / 2 + 1, BatchHashes.fetchBytesMax)
+        if self.ours.needsFetch { return .fetch(.ours, from: self.ours.readEnd, bytesMax: bytesMax) }
+        guard self.source.needsFetch else { return nil }
+        if self.usesHashes { return .fetchHashes(from: self.source.readEnd, bytesMax: bytesMax) }
+        return .fetch(.source, from: self.source.readEnd, bytesMax: bytesMax)
+    }
+
+    /// Gets the records of the source's first batch. Another hash proves no difference, because compaction changes it too.
+    private mutating func resolve(_ other: BatchPrint, by own: BatchPrint) {
+        precondition(!own.records.isEmpty, "our batch has no records")
+        if own.hash == other.hash {
+            let first = self.source.batches.startIndex
+            self.source.batches[first].records = own.records
+        } else {
+            self.usesHashes = false
+            self.source = LogWindow(bounds: self.source.bounds, readEnd: max(other.offsets.lowerBound, self.origin))
         }
     }
 
@@ -116,7 +147,9 @@ package struct Divergence: Sendable {
 private struct BatchPrint: Sendable {
     let offsets: Range<Offset>
     let producer: ProducerID
-    let records: [Offset: Int]
+    let hash: Int64
+    /// Empty while only the hash is known.
+    var records: [Offset: Int] = [:]
 }
 
 /// The batches of one log that are fetched and not compared yet. Empty batches count as gaps.
@@ -126,15 +159,23 @@ private struct LogWindow: Sendable {
     var batches: ArraySlice<BatchPrint> = []
     var byteCount = 0
 
-    private static let fetchBytesMax = 1 << 20
-
     /// No record before it is left to compare.
     var position: Offset { self.batches.first?.offsets.lowerBound ?? self.readEnd }
 
-    /// A fetch returns at least one batch, and most searches need few. So fetches grow with what was read.
-    func fetch(_ side: Divergence.Side) -> Divergence.Step? {
-        guard self.batches.isEmpty, self.readEnd < self.bounds.upperBound else { return nil }
-        return .fetch(side, from: self.readEnd, bytesMax: min(self.byteCount / 2 + 1, Self.fetchBytesMax))
+    var needsFetch: Bool { self.batches.isEmpty && self.readEnd < self.bounds.upperBound }
+
+    /// Takes the hashes as far as they continue the window. Returns whether there were any.
+    mutating func add(_ hashes: BatchHashes) -> Bool {
+        precondition(self.batches.isEmpty, "hashes arrived without a fetch")
+        for batch in hashes.batches {
+            guard batch.baseOffset < batch.endOffset, self.batches.isEmpty || batch.baseOffset >= self.readEnd,
+                batch.endOffset > self.readEnd, batch.endOffset <= self.bounds.upperBound
+            else { break }
+            let offsets = batch.baseOffset..<batch.endOffset
+            self.batches.append(BatchPrint(offsets: offsets, producer: batch.producer, hash: batch.hash))
+            self.readEnd = batch.endOffset
+        }
+        return !self.batches.isEmpty
     }
 
     mutating func add(_ bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) {
@@ -147,7 +188,8 @@ private struct LogWindow: Sendable {
             while let record = try records.next() { hashes[record.offset] = RecordPrint(record, producer: .none).hash }
             guard !hashes.isEmpty else { continue }
             let offsets = batch.header.baseOffset..<batch.header.nextOffset
-            prints.append(BatchPrint(offsets: offsets, producer: batch.header.producerID, records: hashes))
+            prints.append(
+                BatchPrint(offsets: offsets, producer: batch.header.producerID, hash: batch.copyHash, records: hashes))
         }
         self.batches = prints[...]
         self.byteCount += bytes.count

@@ -13,9 +13,25 @@ package struct TurnProgress: Equatable, Sendable {
         case checking, stopping, saving, cutting, copying, turning, planned, done, undone, refused
     }
 
+    /// Keeps the differences and omissions of a response small.
+    package static let listedMax = 1000
+    /// A turn remembers no further omissions once it has this many.
+    package static let countedMax = 100_000
+
     package init() {}
 
     package var isOver: Bool { [Step.planned, .done, .undone, .refused].contains(self.step) }
+
+    /// The first omissions, after one that counts the rest. Its name sorts before any topic's, so a reversal keeps it.
+    package static func list(_ omissions: Set<Omission>, isForPeer: Bool) -> [Omission] {
+        let listed: [Omission] = Array(omissions.sorted().prefix(Self.listedMax))
+        let rest: Int = omissions.count - listed.count
+        guard rest > 0 else { return listed }
+        let side: String = isForPeer ? "the source" : "this cluster"
+        let count: String = omissions.count < Self.countedMax ? "\(rest)" : "at least \(rest)"
+        let reason = "\(side) lists \(listed.count) notes and has \(count) more, which may name deleted records"
+        return [Omission(.topic, "(others)", reason)] + listed
+    }
 }
 
 /// What a turn does with a topic of the cluster that becomes the mirror.

@@ -1,6 +1,6 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
-import KafkaAdmin
+package import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
@@ -24,6 +24,11 @@ struct TailReader: Sendable {
             while true {
                 switch search.next() {
                 case .found(let offset): return .success(offset)
+                case .fetchHashes(let offset, let bytesMax):
+                    let name = TopicPartition(topic: self.topic.name, partition: log.partition)
+                    let hashes = await self.clients.hashes(
+                        of: name, from: offset, bytesMax: bytesMax, link: self.link.name)
+                    search.receive(hashes)
                 case .fetch(let side, let offset, let bytesMax):
                     let data = try await self.fetch(
                         log, of: side, from: offset, bytesMax: bytesMax, leader: &leaders[side])
@@ -108,5 +113,21 @@ struct TailReader: Sendable {
         }
         let reason = "offset \(offset) cannot be read \(side == .ours ? "here" : "on the other side"): \(code)"
         throw TurnHalt([Difference(name.topic, name.partition, reason)], isRefusal: code.isDenial)
+    }
+}
+
+extension Admin {
+    /// The `BatchHashes` of one fetch, as the payload for the other site. They are empty if the fetch has no records.
+    package func batchHashes(of name: TopicPartition, from offset: Offset, bytesMax: Int) async throws -> String {
+        guard let leader = try await self.leaders(of: [name])[name], leader >= 0 else {
+            return BatchHashes().hexadecimal
+        }
+        var request = FetchRequest(name, from: offset, bytesMax: bytesMax)
+        request.maxWaitMs = 500
+        request.minBytes = 1
+        let response = try await self.cluster.request(
+            request, newest: FetchRequest.newestByName, to: .broker(leader), timeout: self.timeout)
+        let bytes: ByteSlice = response.responses.first?.partitions.first?.bytes ?? ByteSlice.empty
+        return try BatchHashes(of: bytes, from: offset, scratch: CompressionScratch()).hexadecimal
     }
 }

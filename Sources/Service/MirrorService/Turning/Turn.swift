@@ -23,11 +23,12 @@ final class Turn: Sendable {
         var omissions: Set<Omission> = []
         var askedAt: Instant
         var patience: Interval
+        /// The distinct requests that have begun or joined the turn.
+        var requests: [TurnRequest] = []
     }
 
-    /// Keeps the differences and omissions of a response small.
-    private static let listedMax = 1000
-    private static let countedMax = 100_000
+    /// Further requests are audited at each poll.
+    private static let requestsMax = 16
 
     init(_ request: TurnRequest, peer: PeerRequest?, mirrors: Mirrors) {
         self.request = request
@@ -44,11 +45,16 @@ final class Turn: Sendable {
             && self.request.isDryRun == other.request.isDryRun && self.peer == other.peer
     }
 
-    func poll(patience: Interval) async -> TurnProgress {
+    func isPolled(by request: TurnRequest) -> Bool { self.state.withLock { $0.requests.contains(request) } }
+
+    func poll(_ request: TurnRequest) async -> TurnProgress {
         let now = self.mirrors.now
         self.state.withLock { state in
             state.askedAt = now
-            state.patience = patience
+            state.patience = request.patience
+            if state.requests.count < Self.requestsMax, !state.requests.contains(request) {
+                state.requests.append(request)
+            }
         }
         await self.mirrors.wait { self.isOver || self.mirrors.now - now >= Promotion.requestWait }
         return self.state.withLock { $0.progress }
@@ -70,7 +76,7 @@ final class Turn: Sendable {
                 self.update { $0.differences = [] }
             } catch {
                 let halt = TurnHalt(error: error)
-                let listed = Array(halt.differences.prefix(Self.listedMax))
+                let listed = Array(halt.differences.prefix(TurnProgress.listedMax))
                 self.update { $0.differences = listed }
                 let limit = self.state.withLock { $0.patience }
                 if let pause = patience.pause(after: halt, limit: limit, now: self.mirrors.now),
@@ -106,26 +112,15 @@ final class Turn: Sendable {
     func note(topics: [TurnedTopic] = [], omissions: [Omission] = []) {
         let names = Set(topics.map(\.name))
         let all: Set<Omission> = self.state.withLock { state in
-            if state.omissions.count < Self.countedMax { state.omissions.formUnion(omissions) }
+            if state.omissions.count < TurnProgress.countedMax { state.omissions.formUnion(omissions) }
             return state.omissions
         }
-        let listed: [Omission]? = omissions.isEmpty ? nil : self.list(all)
+        let listed: [Omission]? = omissions.isEmpty ? nil : TurnProgress.list(all, isForPeer: self.peer != nil)
         self.update { progress in
             let others = progress.topics.filter { !names.contains($0.name) }
             progress.topics = (others + topics).sorted { $0.name < $1.name }
             if let listed { progress.omissions = listed }
         }
-    }
-
-    /// The first omissions, after one that counts the rest. Its name sorts before any topic's, so a reversal keeps it.
-    private func list(_ omissions: Set<Omission>) -> [Omission] {
-        let listed: [Omission] = Array(omissions.sorted().prefix(Self.listedMax))
-        let rest: Int = omissions.count - listed.count
-        guard rest > 0 else { return listed }
-        let side: String = self.peer == nil ? "this cluster" : "the source"
-        let count: String = omissions.count < Self.countedMax ? "\(rest)" : "at least \(rest)"
-        let reason = "\(side) lists \(listed.count) notes and has \(count) more, which may name deleted records"
-        return [Omission(.topic, "(others)", reason)] + listed
     }
 
     /// Does nothing once the turn is over.
@@ -174,6 +169,18 @@ extension LinkClients {
         let payload = try await self.call("GET", "\(name)/lineage", nil, needs: "Describe")
         guard let lineage = Lineage(hexadecimal: payload), lineage.link.name == name else { throw Self.unreadable }
         return lineage
+    }
+
+    /// Empty if the other side does not tell them.
+    func hashes(of partition: TopicPartition, from offset: Offset, bytesMax: Int, link: String) async -> BatchHashes {
+        let query = "topic=\(partition.topic)&partition=\(partition.partition)&offset=\(offset)&max_bytes=\(bytesMax)"
+        do {
+            let payload = try await self.call("GET", "\(link)/hashes?\(query)", nil, needs: "Describe")
+            return BatchHashes(hexadecimal: payload) ?? BatchHashes()
+        } catch {
+            // The search then fetches the records, and reports what prevents that.
+            return BatchHashes()
+        }
     }
 
     /// Returns once the other side has done it, and throws what it waits for.

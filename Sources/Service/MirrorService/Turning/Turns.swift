@@ -44,9 +44,9 @@ package final class Turns: Sendable {
         self.random = Mutex(SeededRandom(seed: seed))
     }
 
-    /// Whether this broker already runs a turn for the same request.
+    /// Whether this broker runs a turn that the same request has begun or joined.
     package func isRunning(_ request: TurnRequest) -> Bool {
-        self.turns.withLock { turns in turns.contains { $0.request == request && $0.peer == nil && $0.isWanted } }
+        self.turns.withLock { turns in turns.contains { $0.isPolled(by: request) && $0.peer == nil && $0.isWanted } }
     }
 
     /// Begins a turn, or continues it. Returns within 2 s. The turn takes no further step after 10 s without a request.
@@ -96,7 +96,7 @@ package final class Turns: Sendable {
     {
         let new = Turn(request, peer: peer, mirrors: self.mirrors)
         let found = self.turns.withLock { turns -> Turn? in
-            turns.removeAll { $0.isOver && (!$0.isWanted || $0.hasGoal(of: new) && $0.request != request) }
+            turns.removeAll { $0.isOver && (!$0.isWanted || $0.hasGoal(of: new) && !$0.isPolled(by: request)) }
             if let running = turns.first(where: { $0.hasGoal(of: new) }) { return running }
             guard turns.count < Self.countMax else { return nil }
             turns.append(new)
@@ -117,7 +117,7 @@ package final class Turns: Sendable {
                 }
             }
         }
-        let progress = await turn.poll(patience: request.patience)
+        let progress = await turn.poll(request)
         if progress.isOver { self.turns.withLock { turns in turns.removeAll { $0 === turn } } }
         return progress
     }
