@@ -9,6 +9,7 @@ from browser import Console, chromium, expect
 from cluster import Cluster, free_port, wait_until
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, ShareConsumer
+from mirrors import Mirror, mirroring_broker
 from proxy import browser_configs, url_of
 from records import produce, read_to_end
 from share_groups import QUICK, new_group
@@ -156,6 +157,42 @@ def test_redrives_at_the_same_time_send_each_letter_once(cluster):
     assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
 
 
+def test_a_throttled_redrive_stops_at_its_timeout_and_can_be_continued(cluster):
+    queue = Queue(cluster, 300)
+    queue.shell.run("quotas set --client slow producer_byte_rate=1")
+    assert "has not finished within --timeout" in queue.redrive("--all --client-id slow --timeout 3", code=1).stderr
+    queue.redrive("--all")
+    assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
+
+
+def test_a_standby_sends_letters_back_only_after_a_failover(apus, tmp_path):
+    def lines(_):
+        return [*QUICK, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+                "errors.deadletterqueue.topic.name.prefix=m"]
+
+    with mirroring_broker(apus, tmp_path / "east", lines) as east, mirroring_broker(apus, tmp_path / "west", lines) as west:
+        mirror = Mirror(east, west)
+        jobs, letters, group = mirror.topic(), mirror.topic("letters"), f"{mirror.name}-workers"
+        for site in (east, west):
+            site.shell.run("features upgrade --feature share.version=2")
+        east.write(jobs, [b"job"])
+        east.shell.run(f"configs set --group {group} share.auto.offset.reset=earliest errors.deadletterqueue.topic.name={letters}")
+        east.shell.run(f"consume --topic {jobs} --share-group {group} --max-messages 1")
+        fields = {"group": group, "topic": jobs, "partition": "0", "offset": "0"}
+        east.write(letters, [{"headers": {f"__dlq.errors.{name}": value for name, value in fields.items()}}])
+        mirror.create("--queues")
+        redrive = f"groups redrive -g {group} --all"
+
+        wait_until(lambda: "redrive at the site that clients write to" in west.shell.run(redrive, code=None).stderr,
+                   30, "the standby has the queue and refuses", pause=0.5)
+
+        assert west.values(jobs) == [b"job"]
+        assert [one["interrupted"] for one in west.shell.json(f"groups dead-letters -g {group}")["data"]] == [False]
+        mirror.run("failover")
+        assert west.shell.run(redrive).stdout == "Sent back 1 letter.\n"
+        assert west.values(jobs) == [b"job", b"job"]
+
+
 @pytest.mark.http
 def test_the_console_lists_letters_and_sends_them_back(cluster):
     queue = Queue(cluster, 2)
@@ -187,7 +224,7 @@ def test_many_failed_letters_can_still_be_sent_back(cluster):
             [{"key": b"k0", "value": value, "headers": headers} for other in unconfirmed for value in (other, b"v0")])
     for _ in range(2):
         assert "too many letters before it have failed" in queue.redrive("--all", code=1).stderr
-    queue.redrive("--all --trust-letters")
+    queue.redrive("--all --trust-letters --allow-duplicates")
     assert queue.letters() == []
     assert sorted(value for _, value, _ in queue.sent_back() if value != b"v0") == sorted(unconfirmed)
 

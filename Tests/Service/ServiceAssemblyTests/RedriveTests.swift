@@ -190,8 +190,23 @@ struct RedriveTests {
                 POST group/reset?id=q.apus-redrive {"to":"latest","execute":true} -> 200
                 GET group/dead-letters?id=q -> 409 message~was reset
                 DELETE topics/dlq.t -> 204
-                until GET group/dead-letters?id=q -> 409 message~does not exist
-                POST group/redrive?id=q {"all":true} -> 409 message~does not exist
+                until GET group/dead-letters?id=q -> 200 topic=dlq.t; data=[]; cursor=null
+                POST group/redrive?id=q {"all":true} -> 200 done=0; failed=0
+                """#)
+        }
+    }
+
+    @Test("a further letter of a job is sent by a later request only if that allows duplicates")
+    func twoLetters() throws {
+        try self.run { api in
+            for offset in [0, 0, 1, 0] { try self.write(api, offset: offset) }
+            try api.play(
+                #"""
+                POST group/redrive?id=q {"letters":["0:1"]} -> 200 done=1
+                POST group/redrive?id=q {"all":true} -> 200 done=1; failures.id=[0:0,0:3]; failures.reason~0:1 names the same job
+                GET records?topic=t -> 200 records.value.data=[a,b,c,a,b]
+                POST group/redrive?id=q {"all":true,"allow_duplicates":true} -> 200 done=2
+                GET records?topic=t -> 200 records.value.data=[a,b,c,a,b,a]
                 """#)
         }
     }
@@ -223,7 +238,8 @@ struct RedriveTests {
     func interruption() throws {
         try self.run { api in
             let makeKafka = api.makeKafka
-            try api.play(#"POST group/redrive?id=q {"all":true} -> 200 done=0"#)
+            try self.write(api, offset: 1)
+            try api.play(#"POST group/redrive?id=q {"all":true} -> 200 done=1"#)
             try self.write(api, offset: 0)
             let length = try api.withKafka { kafka -> Interval in
                 let own = makeKafka()
@@ -234,7 +250,7 @@ struct RedriveTests {
             }
             var stoppedCount = 0
             for round in Int64(0)..<60 {
-                try self.write(api, offset: 0)
+                try self.write(api, offset: Int(round) + 4)
                 let delay = Interval(nanoseconds: length.nanoseconds * round / 60)
                 let hasFinished = try api.withKafka { kafka -> Bool in
                     let own = makeKafka()
@@ -251,7 +267,7 @@ struct RedriveTests {
                     #"""
                     POST group/redrive?id=q {"all":true} -> 200 failed=0
                     GET group/dead-letters?id=q -> 200 data=[]
-                    GET records?topic=t&isolation=read_uncommitted&limit=1 -> 200 partitions.end=[\#(round + 5)]
+                    GET records?topic=t&isolation=read_uncommitted&limit=1 -> 200 partitions.end=[\#(round + 6)]
                     """#)
             }
             #expect(stoppedCount > 20)

@@ -1,6 +1,7 @@
 import ApusCore
 import ClusterMetadata
 import CommandLineArguments
+import EventLoop
 import KafkaAdmin
 import KafkaClient
 import ManagementAPI
@@ -26,9 +27,11 @@ enum DeadLetterCommands {
             OptionDeclaration("--letter", value: "PARTITION:OFFSET", repeated: true, "A letter of the list."),
             OptionDeclaration.flag("--all", "All letters of the list."),
             OptionDeclaration.flag("--trust-letters", "Also send jobs that their topic does not confirm."),
-            OptionDeclaration.flag("--allow-duplicates", "Go on if an interrupted redrive may have sent letters."),
+            OptionDeclaration.flag("--allow-duplicates", "Also send jobs that an earlier redrive may have sent."),
             OptionDeclaration.flag("--discard", "Remove the letters from the list without sending them."),
-        ] + AdminOutput.options,
+            ClientSession.jsonOption,
+            OptionDeclaration("--timeout", value: "SECONDS", "Stop after this time; default: 30 for each request."),
+        ] + ClientSession.options,
         exclusive: [["--letter", "--all"], ["--trust-letters", "--discard"]])
 
     static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -36,7 +39,7 @@ enum DeadLetterCommands {
         let limit: Int = try parsed.integer("--limit", least: 1, most: 100_000) ?? 1000
         let page = try ClientSession.administer(parsed) { admin -> DeadLetterPage in
             let queue = DeadLetterQueue(group: group, admin: admin)
-            return try await self.explained { () async throws -> DeadLetterPage in
+            do {
                 var page = try await queue.list(from: nil, limit: limit)
                 while let cursor = page.next, page.letters.count < limit {
                     let further = try await queue.list(from: cursor, limit: limit - page.letters.count)
@@ -44,6 +47,8 @@ enum DeadLetterCommands {
                     page.next = further.next
                 }
                 return page
+            } catch let error as APIError {
+                throw CommandFailure(error.message)
             }
         }
         APIView(page, as: DeadLetterPage.output).print(or: self.text(of: page), parsed, terminal)
@@ -54,17 +59,7 @@ enum DeadLetterCommands {
     static func redrive(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let group = parsed.required("--group")
         let order = try self.order(parsed)
-        let result = try ClientSession.administer(parsed) { admin -> RedriveResult in
-            try await self.explained { () async throws -> RedriveResult in
-                var step = order
-                var total = RedriveResult()
-                repeat {
-                    total.add(try await DeadLetterQueue(group: group, admin: admin).redrive(step))
-                    step.cursor = total.next
-                } while step.cursor != nil
-                return total
-            }
-        }
+        let result = try self.run(order, of: group, parsed)
         var text = "\(order.discards ? "Discarded" : "Sent back") \(AdminOutput.counted(result.doneCount, "letter"))."
         if result.skippedCount > 0 { text += " Not in the list: \(result.skippedCount)." }
         if result.failedCount > 0 { text += " Failed: \(result.failedCount)." }
@@ -117,6 +112,40 @@ enum DeadLetterCommands {
         return problems
     }
 
+    /// Abandons the redrive at `--timeout`, wherever it waits. That is as safe as a kill.
+    private static func run(_ order: RedriveOrder, of group: String, _ parsed: ParsedCommand) throws -> RedriveResult {
+        let timeout: Interval? = try parsed.interval("--timeout")
+        let session = try ClientSession(parsed)
+        defer { session.close() }
+        let admin = Admin(session.makeCluster(), timeout: timeout ?? .seconds(30))
+        defer { admin.cluster.close() }
+        let ended = OneShot<Result<RedriveResult, any Error>>()
+        Task.detached {
+            do {
+                var step = order
+                var total = RedriveResult()
+                repeat {
+                    total.add(try await DeadLetterQueue(group: group, admin: admin).redrive(step))
+                    step.cursor = total.next
+                } while step.cursor != nil
+                ended.give(.success(total))
+            } catch let error as APIError {
+                ended.give(.failure(CommandFailure(error.message)))
+            } catch {
+                ended.give(.failure(error))
+            }
+        }
+        guard let timeout else { return try ended.wait().get() }
+        // A request that has timed out knows the cause, and has a second to report it.
+        let seconds: Double = Double(Int32(clamping: timeout.milliseconds)) / 1000 + 1
+        guard let result = ended.wait(seconds: seconds) else {
+            throw CommandFailure(
+                "the redrive has not finished within --timeout, for example because of a quota; "
+                    + "some letters may be done, and the same command continues with the others")
+        }
+        return try result.get()
+    }
+
     private static func order(_ parsed: ParsedCommand) throws -> RedriveOrder {
         var order = RedriveOrder()
         order.trustsLetters = parsed.has("--trust-letters")
@@ -134,14 +163,6 @@ enum DeadLetterCommands {
             return id
         }
         return order
-    }
-
-    private static func explained<Value>(_ work: () async throws -> Value) async throws -> Value {
-        do {
-            return try await work()
-        } catch let error as APIError {
-            throw CommandFailure(error.message)
-        }
     }
 
     private static func text(of page: DeadLetterPage) -> String {

@@ -75,14 +75,10 @@ package struct DeadLetterQueue: Sendable {
         return name.isEmpty ? nil : name
     }
 
-    /// All partitions in ascending order.
+    /// All partitions in ascending order; none while the topic does not exist. The first letter may create it.
     func logs(of topic: String) async throws -> [Log] {
         let admin = self.client.admin
-        guard let count = try await admin.topics([topic]).first?.partitions.count else {
-            throw APIError.conflict(
-                "the dead-letter topic '\(topic.excerpt)' does not exist; create it with "
-                    + "\(DeadLetterConfigKey.isEnabled)=true, unless the cluster creates it for the first letter")
-        }
+        guard let count = try await admin.topics([topic]).first?.partitions.count else { return [] }
         // The progress is read before the ends, so it lies beyond an end only if the log has lost records.
         let stored = try await self.client.storedProgress()
         var earliest: [TopicPartition: StartPosition] = [:]

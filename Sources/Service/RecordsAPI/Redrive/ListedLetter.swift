@@ -19,8 +19,6 @@ package struct ListedLetter: Sendable {
 
     /// Longer header values are cut. A topic name has at most 249 bytes.
     private static let textBytesMax = 256
-    /// How far the clock of a job's producer may be ahead of the broker that wrote the letter.
-    private static let clockSkewMs: Int64 = 1000
 
     /// Nil unless the record is a letter of `group`. The last header of each name counts.
     init?(_ record: Record, in partition: PartitionIndex, group: String) {
@@ -71,8 +69,7 @@ package struct ListedLetter: Sendable {
         guard let original else {
             return .refuse("\(place) is deleted, unreadable or not committed, and the letter has no copy of the job")
         }
-        let lead: Int64 = original.time - self.time
-        if isTrusted || lead <= Self.clockSkewMs { return .send(original) }
+        if isTrusted || !original.isNewer(than: self.time) { return .send(original) }
         return .refuse("\(place) is newer than the letter and may be another job; trust the letter, or discard it")
     }
 }
@@ -116,6 +113,8 @@ struct QueueJob: Hashable, Sendable {
     /// An empty header takes two bytes in a batch, and about `headerOverhead` in memory.
     private static let headersMax = 10_000
     private static let headerOverhead = 200
+    /// How far the clock of a job's producer may be ahead of the broker that wrote the letter.
+    private static let clockSkewMs: Int64 = 1000
 
     /// Nil if the record has too many headers.
     ///
@@ -131,6 +130,12 @@ struct QueueJob: Hashable, Sendable {
         self.value = record.value.map(owned)
         self.headers = kept.map { RecordHeader(key: owned($0.key), value: $0.value.map(owned)) }
         self.codec = codec
+    }
+
+    /// Whether the job was produced after a letter with this time.
+    func isNewer(than letterTime: Timestamp) -> Bool {
+        let lead: Int64 = self.time - letterTime
+        return lead > Self.clockSkewMs
     }
 
     /// The approximate bytes of memory.

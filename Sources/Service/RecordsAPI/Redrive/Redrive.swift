@@ -13,7 +13,8 @@ package struct RedriveOrder: Sendable {
     package var cursor: LetterCursor?
     /// Also sends jobs that the source topic does not confirm.
     package var trustsLetters = false
-    /// Treats an interrupted batch as not sent if it can be neither found nor repeated.
+    /// Treats an interrupted batch as not sent if it can be neither found nor repeated, and sends a job although another of
+    /// its letters has left the list.
     package var allowsDuplicates = false
     /// Removes the letters from the list without sending their jobs.
     package var discards = false
@@ -105,6 +106,8 @@ private struct Redrive {
     var resumed: Set<LetterID> = []
     /// The jobs that this pass has stored. Their further letters need no record.
     var sent: Set<JobOrigin> = []
+    /// Those of the current partition.
+    var settledLetters = SettledLetters()
 
     private static let sentMax = 100_000
     /// A batch ends with the job that brings it to this size.
@@ -116,6 +119,7 @@ private struct Redrive {
         let deadline: Instant = self.queue.now + DeadLetterQueue.callTimeMax
         self.sent = self.order.cursor?.sent ?? []
         for var log in logs {
+            self.settledLetters = SettledLetters()
             let range = log.range(from: self.order.cursor)
             var wanted = log.progress.settled.gaps(in: range)
             while let start = wanted.ranges.first?.lowerBound {
@@ -143,6 +147,7 @@ private struct Redrive {
     mutating func settle(chosen: Set<LetterID>, in logs: [Log]) async throws {
         var missing = chosen.subtracting(self.resumed)
         for var log in logs {
+            self.settledLetters = SettledLetters()
             let before = log
             var left: [LetterID] = Array(chosen).filter {
                 $0.partition == before.partition.partition && before.bounds.contains($0.offset)
@@ -227,15 +232,7 @@ private struct Redrive {
             } else if self.sources.contains(source) {
                 while !left.isEmpty {
                     let entries = try await self.takeBatch(from: &left)
-                    var unsent: [Entry] = []
-                    for entry in entries {
-                        if let origin = entry.origin, self.sent.contains(origin) {
-                            self.noteDone([entry.letter], in: &log)
-                        } else {
-                            unsent.append(entry)
-                        }
-                    }
-                    try await self.send(unsent, in: &log)
+                    try await self.send(entries, in: &log)
                 }
             } else {
                 self.result.fail(
@@ -293,7 +290,35 @@ private struct Redrive {
         return policy.split(separator: ",").contains { String($0).trimmed == "compact" }
     }
 
-    private mutating func send(_ entries: [Entry], in log: inout Log) async throws {
+    /// Settles the letters whose job this pass has sent, fails those whose job may have been sent, and returns the rest.
+    private mutating func unsent(among entries: [Entry], in log: inout Log) async throws -> [Entry] {
+        var rest: [Entry] = []
+        for entry in entries {
+            if let origin = entry.origin, self.sent.contains(origin) {
+                self.noteDone([entry.letter], in: &log)
+            } else if let other = try await self.otherLetter(of: entry, in: log) {
+                self.result.fail(
+                    [entry.letter],
+                    "letter \(other) names the same job, and was sent back or discarded; "
+                        + "discard this letter, or allow duplicates to send it")
+            } else {
+                rest.append(entry)
+            }
+        }
+        return rest
+    }
+
+    private mutating func otherLetter(of entry: Entry, in log: Log) async throws -> LetterID? {
+        guard !self.order.allowsDuplicates else { return nil }
+        let queue = self.queue
+        guard let other = try await self.settledLetters.find(like: entry.letter, in: log, of: queue) else { return nil }
+        // A record that was produced between the two letters is in a topic that was created again.
+        let isBetween: Bool = entry.job.isNewer(than: other.time) && !entry.job.isNewer(than: entry.letter.time)
+        return entry.origin != nil && isBetween ? nil : other.id
+    }
+
+    private mutating func send(_ candidates: [Entry], in log: inout Log) async throws {
+        let entries: [Entry] = try await self.unsent(among: candidates, in: &log)
         let letters: [ListedLetter] = entries.map { $0.letter }
         guard let source = letters.first?.source else { return }
         precondition(log.progress.attempt == nil, "a new attempt would hide an open one")
@@ -309,6 +334,7 @@ private struct Redrive {
         do {
             try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             self.noteDone(letters, in: &log)
+            for letter in letters { self.settledLetters.insert(letter) }
             let origins: [JobOrigin] = entries.compactMap { $0.origin }
             if self.sent.count < Self.sentMax { self.sent.formUnion(origins) }
         } catch {

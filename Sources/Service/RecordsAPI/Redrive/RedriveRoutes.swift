@@ -42,7 +42,7 @@ struct RedriveRoutes: Sendable {
             let trusts = r.field(
                 "trust_letters", .bool, default: false, "Also send jobs that their topic does not confirm.")
             let allowsDuplicates = r.field(
-                "allow_duplicates", .bool, default: false, "Go on if an interrupted redrive may have sent letters.")
+                "allow_duplicates", .bool, default: false, "Also send jobs that an earlier redrive may have sent.")
             let discards = r.field("discard", .bool, default: false, "Only remove the letters from the list.")
             r.authorize { call in try call.require(.describe, on: .group, call[id]) }
             return r.returns(RedriveResult.output) { call in

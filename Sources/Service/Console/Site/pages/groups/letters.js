@@ -23,7 +23,7 @@ function redrive(id, letters) {
     text: "Each job is appended to its topic again, so all groups that read the topic get it.",
     fields: [
       { name: "trust", label: "Trust letters that their topic does not confirm", type: "checkbox" },
-      { name: "again", label: "Allow duplicates after an interrupted redrive", type: "checkbox" },
+      { name: "again", label: "Allow duplicates", type: "checkbox" },
       { name: "discard", label: "Discard instead of sending", type: "checkbox" },
     ],
     submit: "Confirm",
