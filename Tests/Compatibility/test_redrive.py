@@ -180,12 +180,18 @@ def test_a_standby_sends_letters_back_only_after_a_failover(apus, tmp_path):
         east.shell.run(f"consume --topic {jobs} --share-group {group} --max-messages 1")
         fields = {"group": group, "topic": jobs, "partition": "0", "offset": "0"}
         east.write(letters, [{"headers": {f"__dlq.errors.{name}": value for name, value in fields.items()}}])
+        # A redrive would record that it has passed this letter of another group.
+        east.write(letters, [{"headers": {"__dlq.errors.group": "neighbour"}}])
         mirror.create("--queues")
+        for topic in (jobs, letters):
+            mirror.await_ends(topic)
         redrive = f"groups redrive -g {group} --all"
 
         wait_until(lambda: "redrive at the site that clients write to" in west.shell.run(redrive, code=None).stderr,
                    30, "the standby has the queue and refuses", pause=0.5)
 
+        assert f"a mirror keeps {letters}" in west.shell.run(f"{redrive} --discard", code=1).stderr
+        assert west.committed(f"{group}.apus-redrive", letters).offset < 0
         assert west.values(jobs) == [b"job"]
         assert [one["interrupted"] for one in west.shell.json(f"groups dead-letters -g {group}")["data"]] == [False]
         mirror.run("failover")

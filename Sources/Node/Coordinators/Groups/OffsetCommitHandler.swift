@@ -70,6 +70,10 @@ struct TxnOffsetCommitHandler: Sendable {
                 part.topics = topics
                 return part
             }
+            guard !commits.contains(where: { self.isRedriveOnStandby($0) }) else {
+                completion(commits.map { _ in CoordinatorReply<GroupAnswer>.refused(.policyViolation) })
+                return
+            }
             self.calls.commit(commits, of: waiting, through: self.gate) { replies in
                 completion(
                     replies.map { reply in
@@ -88,6 +92,14 @@ struct TxnOffsetCommitHandler: Sendable {
             response.topics = results
             waiting.respond(response)
         }
+    }
+
+    /// Such a commit can pass the source's offset. The mirror would then skip the source's progress, and letters would be
+    /// sent again after a failover. The mirror's own commits are not transactional.
+    private func isRedriveOnStandby(_ commit: TxnOffsetCommitRequest) -> Bool {
+        guard RedriveGroup.matches(commit.groupId) else { return false }
+        let image: MetadataImage = self.calls.services.metadata.current.image
+        return commit.topics.contains { image.writers(ofTopic: $0.name) != TopicWriters.clients }
     }
 }
 

@@ -339,10 +339,7 @@ private struct Redrive {
             if self.sent.count < Self.sentMax { self.sent.formUnion(origins) }
         } catch {
             guard let code = Self.refusal(error), !AttemptResult.answered(code).mayBeStored else { throw error }
-            if code == .policyViolation {
-                let reason = "a mirror keeps \(source) read-only here; redrive at the site that clients write to"
-                return self.result.fail(letters, reason)
-            }
+            if code == .policyViolation { return self.result.fail(letters, RedriveClient.readOnlyReason(source)) }
             if code == .messageTooLarge, entries.count == 1, entries[0].job.codec == CompressionCodec.none {
                 // A letter's copy has lost the compression with which the job fitted its topic.
                 var compressed: Entry = entries[0]

@@ -113,6 +113,7 @@ struct RedriveClient: Sendable {
             return Identity(id: response.producerId, epoch: response.producerEpoch)
         } catch let error as ClientError {
             if error.code == .refused(.offsetMetadataTooLarge) { throw Self.tooManyGaps }
+            if error.code == .refused(.policyViolation) { throw APIError.conflict(Self.readOnlyReason(partition)) }
             guard fences.contains(where: { error.code == .refused($0) }) else { throw error }
             throw APIError.conflict("another redrive of the group has taken over, or this one has stalled; try again")
         }
@@ -120,6 +121,10 @@ struct RedriveClient: Sendable {
 
     static let tooManyGaps = APIError.conflict(
         "too many letters remain between those that were sent back; send all back or discard all")
+
+    static func readOnlyReason(_ partition: TopicPartition) -> String {
+        "a mirror keeps \(partition) read-only here; redrive at the site that clients write to"
+    }
 
     // MARK: Records
 
