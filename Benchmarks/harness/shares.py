@@ -249,7 +249,8 @@ def backlog(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
 
 def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """Groups without poison jobs take turns with groups that reject 1 % into a dead-letter topic."""
-    total = plan.queued // 4
+    # Fewer jobs are done before all workers have their partitions.
+    total = max(plan.queued // 4, 1_000_000)
     rates: list[list[float]] = [[], []]
     with started(make) as cluster:
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
@@ -259,9 +260,15 @@ def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
         fill(cluster, total, 100)
         # A dead-letter topic lets more jobs be in flight, so the groups without poison jobs have one too.
         configs = EARLIEST | {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "errors.deadletterqueue.copy.record.enable": "true"}
-        for turn, poison in itertools.product(range(plan.reads), (0, 1)):
+        for turn, place in itertools.product(range(plan.reads), (0, 1)):
+            poison = (turn + place) % 2
             with working(cluster, f"poison-{poison}-{turn}", configs=configs, settings=EXPLICIT, poison=poison) as workers:
-                rates[poison].append(middle_rate(functools.partial(await_count, workers), total))
+                first = await_count(workers, total * 0.1)
+                before, own, begin = cluster.cpu_seconds(), time.process_time(), time.monotonic()
+                count = await_count(workers, total * 0.7) - first
+                rates[poison].append(count / (time.monotonic() - begin))
+                say(f"{kind}: {poison} % poison: {rates[poison][-1]:.0f} jobs/s; us of CPU a job: brokers "
+                    f"{(cluster.cpu_seconds() - before) / count * 1e6:.2f}, workers {(time.process_time() - own) / count * 1e6:.2f}")
         dead = end_offset(wire.leaders(cluster, DEAD_LETTERS)[0][1], DEAD_LETTERS)
     # Each group has passed 70 % of the jobs, of which some were still in flight.
     if dead < plan.reads * total * 0.006:

@@ -57,6 +57,20 @@ package struct RecordIterator {
         return self.record(layout)
     }
 
+    /// Passes the records below `offset` without making slices of them. It stops at an invalid one, which `next` reports.
+    mutating func skip(to offset: Offset) {
+        while self.recordsRead < self.header.recordCount {
+            let layout = self.bytes.withUnsafeBytes { bytes in
+                RecordLayout(bytes: bytes, position: self.position)
+            }
+            guard let layout else { return }
+            let found: Int64 = self.header.baseOffset.rawValue &+ Int64(layout.offsetDelta)
+            guard found < offset.rawValue else { return }
+            self.position = layout.end
+            self.recordsRead += 1
+        }
+    }
+
     private func record(_ layout: RecordLayout) -> Record {
         let timestamp =
             switch self.header.timestampType {

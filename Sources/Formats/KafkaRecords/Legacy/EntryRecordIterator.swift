@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import KafkaPrimitives
 
 /// Iterates over the records of a log entry of any format. Used for logs that may contain old formats.
@@ -38,6 +38,18 @@ package struct EntryRecordIterator {
             throw RecordError(.corruptBatch, "\(bytes.count) bytes do not contain a complete entry")
         }
         try self.init(entry, scratch: scratch, limit: limit)
+    }
+
+    /// The next record at or after `offset`, or nil if there is none. It is faster than reading the earlier ones.
+    package mutating func next(from offset: Offset) throws(RecordError) -> Record? {
+        if case .batch(var records) = self.source {
+            records.skip(to: offset)
+            self.source = .batch(records)
+        }
+        while let record = try self.next() {
+            if record.offset >= offset { return record }
+        }
+        return nil
     }
 
     /// The next record, or nil at the end. Do not use the iterator after an error.

@@ -37,17 +37,29 @@ struct DeadLetterBatch {
         }
     }
 
+    /// What the headers of two letters can differ in, apart from the offset.
+    private struct Kind: Equatable {
+        let deliveryCount: Int16
+        let cause: DeadLetter.Cause
+        let content: DeadLetterCopy?
+    }
+
     /// Of the records whose letters are in the batch, and of those among them that lack their copy.
     private(set) var offsets: [Offset] = []
     private(set) var omitted: [Offset] = []
     private var rest: ArraySlice<DeadLetter>
     private var entries: [Entry] = []
     private var byteCount = 0
+    /// The headers of the last letter, most of which the next one shares.
+    private var lastHeaders: [RecordHeader] = []
+    private var lastKind: Kind?
     private let group: String
     private let source: TopicPartition
     private let recordBytesMax: Int
     private let scratch = CompressionScratch()
 
+    /// The place of the offset among a letter's headers.
+    private static let offsetIndex = 2
     /// The two lengths in a header take at most this much.
     private static let headerBytes = 10
     /// Only a single letter makes a larger batch.
@@ -69,7 +81,8 @@ struct DeadLetterBatch {
     /// - Parameter reason: nil if the group does not copy records.
     mutating func addBare(through last: Offset, _ reason: DeadLetterCopy?) {
         while let letter = self.rest.first, letter.offset <= last {
-            self.add(Entry(headers: self.headers(of: letter, reason)), lacksCopy: reason != nil)
+            let headers = self.headers(of: letter, reason)
+            self.add(Entry(headers: headers), lacksCopy: reason != nil)
         }
     }
 
@@ -96,7 +109,8 @@ struct DeadLetterBatch {
             guard part.owner.readRegion(into: room, at: part.offset) == part.count else {
                 throw DeadLetterError(unreadable: "a read from the leader's disk has failed")
             }
-            let isSound = self.addCopies(in: ByteSlice(storage: storage, start: 0, count: part.count))
+            let stored = ByteSlice(storage: storage, start: 0, count: part.count)
+            let isSound = self.addCopies(in: stored, through: batch.lastOffset)
             self.addBare(through: batch.lastOffset, isSound ? .deleted : .unreadable)
         }
     }
@@ -116,13 +130,13 @@ struct DeadLetterBatch {
     }
 
     /// Returns false if the stored batch is damaged.
-    private mutating func addCopies(in stored: ByteSlice) -> Bool {
+    private mutating func addCopies(in stored: ByteSlice, through last: Offset) -> Bool {
         do throws(RecordError) {
             var scanner = LogEntryScanner(stored)
             guard let entry = try scanner.next() else { return false }
             if case .batch(let batch) = entry, !batch.hasValidChecksum { return false }
             var records = try EntryRecordIterator(entry, scratch: self.scratch)
-            while !self.rest.isEmpty, let record = try records.next() {
+            while let wanted = self.rest.first?.offset, wanted <= last, let record = try records.next(from: wanted) {
                 self.addBare(through: record.offset - 1, .deleted)
                 guard let letter = self.rest.first, letter.offset == record.offset else { continue }
                 if let whole = self.entry(of: letter, with: record) {
@@ -138,7 +152,7 @@ struct DeadLetterBatch {
     }
 
     /// Nil if it is too large.
-    private func entry(of letter: DeadLetter, with record: Record) -> Entry? {
+    private mutating func entry(of letter: DeadLetter, with record: Record) -> Entry? {
         guard record.headers.count <= self.recordBytesMax / Self.headerBytes else { return nil }
         // A producer must not be able to forge the origin of a letter.
         let own: [RecordHeader] = record.headers.filter { !$0.name.utf8.starts(with: DeadLetterHeader.prefix.utf8) }
@@ -160,7 +174,18 @@ struct DeadLetterBatch {
         if lacksCopy { self.omitted.append(offset) }
     }
 
-    private func headers(of letter: DeadLetter, _ content: DeadLetterCopy?) -> [RecordHeader] {
+    private mutating func headers(of letter: DeadLetter, _ content: DeadLetterCopy?) -> [RecordHeader] {
+        let kind = Kind(deliveryCount: letter.deliveryCount, cause: letter.cause, content: content)
+        if kind == self.lastKind {
+            self.lastHeaders[Self.offsetIndex].value = ByteSlice(Array(String(letter.offset.rawValue).utf8))
+        } else {
+            self.lastHeaders = self.newHeaders(of: letter, content)
+            self.lastKind = kind
+        }
+        return self.lastHeaders
+    }
+
+    private func newHeaders(of letter: DeadLetter, _ content: DeadLetterCopy?) -> [RecordHeader] {
         var texts: [(name: String, value: String)] = [
             (DeadLetterHeader.topic, self.source.topic),
             (DeadLetterHeader.partition, String(self.source.partition.rawValue)),

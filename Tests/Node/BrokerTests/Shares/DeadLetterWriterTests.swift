@@ -106,6 +106,24 @@ extension TestNode {
         #expect(try test.writtenLetters() == expected)
     }
 
+    @Test("Letters copy the right records from the middle and the edges of their batches")
+    func scattered() throws {
+        let test = try TestNode.sharing(seed: 5)
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 1))
+        try test.put([("k", "1"), ("k", "2"), ("k", "3"), ("k", "4")], to: "jobs")
+        try test.put([("k", "5"), ("k", "6")], to: "jobs")
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        #expect(try test.alter(resourceType: 32, "queue", DeadLetterConfigKey.copiesRecord, to: "true") == .noError)
+        #expect(try member.fetch().hasPrefix("0-6x1"))
+        #expect(try member.acknowledge(.init(2, 2, .reject)) == .noError)
+        #expect(try member.acknowledge(.init(4, 5, .reject)) == .noError)
+        #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
+        #expect(test.letterProblem() == "")
+        let expected: [String] = [2, 4, 5].map { "k|\($0)|jobs|0|\($0)|queue|1|Offset rejected by client.|whole" }
+        #expect(try test.writtenLetters() == expected)
+    }
+
     @Test("Letters wait for the worker's quota, and go on within two minutes after it is raised")
     func quota() throws {
         let test = try TestNode.sharing(seed: 4)
