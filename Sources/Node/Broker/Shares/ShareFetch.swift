@@ -99,9 +99,10 @@ struct ShareFetch {
             else {
                 return .failure(epoch == nil ? .notLeader : .notAcquired)
             }
-            queue.note(self.request.caller, as: self.holder, mayWrite: self.mayWriteLetters)
             let now = self.request.loop.now
-            return queue.change { machine, effects in
+            var effects = ShareEffects()
+            defer { queue.execute(effects) }
+            return queue.serve(self.request.caller, as: self.holder, mayWrite: self.mayWriteLetters) { machine in
                 machine.policy = self.settings.policy
                 _ = machine.continues(in: queue.replica === replica ? epoch : nil, effects: &effects)
                 return Result { () throws(ShareRefusal) in
@@ -125,8 +126,7 @@ struct ShareFetch {
                     .checkLeadership()
             case .success(let queue):
                 self.parts[index].queue = queue
-                queue.note(self.request.caller, as: self.holder, mayWrite: self.mayWriteLetters)
-                queue.withMachine { machine in
+                queue.serve(self.request.caller, as: self.holder, mayWrite: self.mayWriteLetters) { machine in
                     machine.policy = self.settings.policy
                     machine.join(self.waiter, of: self.holder, isDemanding: limits.minBytes > 1)
                 }

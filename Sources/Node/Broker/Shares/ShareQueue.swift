@@ -15,16 +15,34 @@ import Telemetry
 
 /// A share partition that this broker leads: its `SharePartition` behind a lock, and the driver of its effects. Thread-safe.
 final class ShareQueue: Sendable {
+    private struct State: Sendable {
+        var machine: SharePartition
+        var workers = ShareWorkers()
+
+        mutating func note(_ caller: Caller, as holder: ShareHolder, mayWrite: Bool) {
+            if self.workers.callers.count.isMultiple(of: ShareQueue.pruningStep), self.workers.callers[holder] == nil {
+                let needed: Set<ShareHolder> = self.machine.letterHolders
+                self.workers.callers = self.workers.callers.filter { needed.contains($0.key) }
+                self.machine.letterWriters.formIntersection(needed)
+            }
+            self.workers.callers[holder] = caller
+            if mayWrite || self.workers.latest == nil { self.workers.latest = caller }
+            if mayWrite {
+                self.machine.letterWriters.insert(holder)
+            } else if !self.machine.letterWriters.isEmpty {
+                self.machine.letterWriters.remove(holder)
+            }
+        }
+    }
+
     let key: SharePartitionKey
     let replica: Partition
-    private let machine: Mutex<SharePartition>
+    private let state: Mutex<State>
     private let leader: ShareLeader
     /// The owner of the first session, whose share of the memory a search in the object store takes.
     private let account: Account
     /// The stored bytes for each offset in the last read, and of its largest batch.
     private let density = Mutex<(offsetBytes: Int, batchBytes: Int)?>(nil)
-    /// Its lock is acquired before that of the machine.
-    private let workers = Mutex(ShareWorkers())
 
     /// How long one call looks for the coordinator. The leadership is checked between calls.
     private static let patience = Interval.milliseconds(500)
@@ -37,20 +55,34 @@ final class ShareQueue: Sendable {
         self.replica = replica
         self.leader = leader
         self.account = account
-        self.machine = Mutex(SharePartition(leaderEpoch: epoch, policy: leader.settings(of: key.group).policy))
+        let machine = SharePartition(leaderEpoch: epoch, policy: leader.settings(of: key.group).policy)
+        self.state = Mutex(State(machine: machine))
     }
 
     private var source: FetchSource { self.leader.source }
 
     /// Calls `body` with the lock held. The caller must `execute` the effects.
     func withMachine<Result: Sendable>(_ body: (inout SharePartition) -> Result) -> Result {
-        self.machine.withLock { body(&$0) }
+        self.state.withLock { body(&$0.machine) }
+    }
+
+    /// Like `withMachine`, and notes the client of a session that may read the partition. A group without a dead-letter
+    /// topic needs that too, because it can get one while the session holds records.
+    ///
+    /// - Parameter mayWrite: whether the group has that topic, and the client may write to it.
+    func serve<Result: Sendable>(
+        _ caller: Caller, as holder: ShareHolder, mayWrite: Bool, _ body: (inout SharePartition) -> Result
+    ) -> Result {
+        self.state.withLock { state -> Result in
+            state.note(caller, as: holder, mayWrite: mayWrite)
+            return body(&state.machine)
+        }
     }
 
     /// Calls `body` with the lock held, and then executes the effects.
     func change<Result: Sendable>(_ body: (inout SharePartition, inout ShareEffects) -> Result) -> Result {
         var effects = ShareEffects()
-        let result = self.machine.withLock { body(&$0, &effects) }
+        let result = self.state.withLock { body(&$0.machine, &effects) }
         self.execute(effects)
         return result
     }
@@ -117,35 +149,12 @@ final class ShareQueue: Sendable {
 
     // MARK: - Dead letters
 
-    /// Takes the client of a session that may read the partition. A group without a dead-letter topic needs this too,
-    /// because it can get one while the session holds records.
-    ///
-    /// - Parameter mayWrite: whether the group has that topic, and the client may write to it.
-    func note(_ caller: Caller, as holder: ShareHolder, mayWrite: Bool) {
-        self.workers.withLock { workers in
-            if workers.callers.count.isMultiple(of: Self.pruningStep), workers.callers[holder] == nil {
-                let needed: Set<ShareHolder> = self.withMachine { $0.letterHolders }
-                workers.callers = workers.callers.filter { needed.contains($0.key) }
-                self.withMachine { $0.letterWriters.formIntersection(needed) }
-            }
-            workers.callers[holder] = caller
-            if mayWrite || workers.latest == nil { workers.latest = caller }
-            self.withMachine { machine -> Void in
-                if mayWrite {
-                    _ = machine.letterWriters.insert(holder)
-                } else {
-                    _ = machine.letterWriters.remove(holder)
-                }
-            }
-        }
-    }
-
     private func write(_ letters: [DeadLetter]) {
         let finish: DeadLetterWriter.Completion = { answer in
             self.resume { machine, _, now, effects in machine.lettersAnswered(answer, now: now, effects: &effects) }
         }
         let isAccepted = self.source.disks.queue(of: self.replica).submit {
-            let workers = self.workers.withLock { $0 }
+            let workers = self.state.withLock { $0.workers }
             self.leader.letters.write(
                 letters, of: self.key.group.text, from: self.replica, by: workers, completion: finish)
         }

@@ -124,6 +124,20 @@ extension TestNode {
         #expect(try test.writtenLetters() == expected)
     }
 
+    @Test("A job that was acquired before its group had a dead-letter topic gets a letter")
+    func configuredLate() throws {
+        let test = try TestNode.sharing(seed: 6)
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 1))
+        #expect(try member.fetch() == "0-0x1 [0]")
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        #expect(test.letterProblem() == "")
+        #expect(try member.acknowledge(.init(0, 0, .reject)) == .noError)
+        #expect(test.letterProblem() == "")
+        #expect(try test.writtenLetters() == ["||jobs|0|0|queue|1|Offset rejected by client."])
+    }
+
     @Test("Letters wait for the worker's quota, and go on within two minutes after it is raised")
     func quota() throws {
         let test = try TestNode.sharing(seed: 4)
