@@ -16,6 +16,8 @@ package struct DeadLetter: Hashable, Sendable {
         case unwanted([Offset])
         /// Nothing was tried, as while records are on their way from the object store.
         case postponed
+        /// Nothing was tried, because the worker is over a quota. Has the cause and its remedy.
+        case throttled(String)
         /// Has the cause and its remedy. Letters may still have been written.
         case failed(String)
     }
@@ -83,6 +85,9 @@ struct LetterSchedule: Sendable {
             self.pausedUntil = offsets.count == self.offeredCount ? now + Self.linger : nil
             if offsets.first == self.first?.offset { self.forgetFirst() }
         case .postponed: self.pausedUntil = now + Self.postponement
+        case .throttled(let problem):
+            self.problem = problem
+            self.pausedUntil = now + Self.postponement
         case .failed(let problem):
             if problem != self.problem { effects.notice = .lettersWait(problem) }
             self.problem = problem

@@ -234,7 +234,7 @@ package struct SharePartition: Sendable {
         case .unwanted(let offsets):
             self.window.archive(offsets)
             effects.tally.givenUp += offsets
-        case .postponed, .failed: break
+        case .postponed, .throttled, .failed: break
         }
         self.proceed(now, &effects)
     }

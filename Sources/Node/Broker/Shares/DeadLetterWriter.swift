@@ -106,7 +106,7 @@ final class DeadLetterWriter: Sendable {
         do throws(DeadLetterError) {
             guard let writer = try workers.writer(of: letters, to: name) else { return completion(.postponed) }
             let key = writer.caller.key
-            guard let links = self.enter(key) else { return completion(.postponed) }
+            guard let links = self.enter(key) else { return completion(self.postponement(of: writer.caller)) }
             var isSent = false
             defer { if !isSent { self.leave(key, throttleMs: 0) } }
             let destination = try self.destination(name, for: replica.topicPartition, as: writer.caller, image)
@@ -271,6 +271,15 @@ final class DeadLetterWriter: Sendable {
             state.lanes[worker]?.pendingCount += 1
             return lane.links
         }
+    }
+
+    /// The answer for a worker that `enter` has refused.
+    private func postponement(of worker: Caller) -> DeadLetter.Answer {
+        let key = worker.key
+        let end: Instant? = self.state.withLock { $0.lanes[key]?.throttledUntil }
+        guard let end, end > self.source.replication.clock.monotonic else { return .postponed }
+        let name = worker.principal.description.excerpt
+        return .throttled("the worker \(name) is over a quota for producing; wait, or raise the quota")
     }
 
     private func leave(_ worker: CallerKey, throttleMs: Int32) {

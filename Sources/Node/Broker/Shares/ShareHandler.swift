@@ -59,6 +59,7 @@ struct ShareHandler: Sendable {
             throw ShareRefusal(
                 .unsupportedVersion,
                 "share groups are off in this cluster; turn them on with `apus features upgrade --feature share.version=1`"
+                    + ", or with share.version=2 if a group has a dead-letter topic"
             )
         }
         guard request.envelope == nil else {

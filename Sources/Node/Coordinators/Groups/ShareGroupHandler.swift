@@ -104,7 +104,9 @@ extension GroupCalls {
     /// The error for a request about a share group, if the feature is off or the caller may not use the group.
     func shareRefusal(of group: String, _ request: Request) -> (code: ErrorCode, message: String?)? {
         guard self.services.metadata.current.image.hasShareGroups else {
-            let remedy = "Turn them on with `apus features upgrade --feature share.version=1`."
+            let remedy =
+                "Turn them on with `apus features upgrade --feature share.version=1`, "
+                + "or with share.version=2 if a group has a dead-letter topic."
             return (.unsupportedVersion, "Share groups are off in this cluster. \(remedy)")
         }
         return request.denial(.group, group).map { ($0, nil) }

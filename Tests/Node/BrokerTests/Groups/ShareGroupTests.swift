@@ -141,6 +141,8 @@ import Testing
             try node.ask(DescribeShareGroupOffsetsRequest.of("queue")).groups[0].errorCode,
         ]
         #expect(errors == Array(repeating: .unsupportedVersion, count: 5))
+        let advice: String = try node.queueHeartbeat("a", epoch: 0).errorMessage ?? ""
+        #expect(advice.hasSuffix("share.version=2 if a group has a dead-letter topic."))
     }
 
     @Test("A caller with rights on the group learns and changes nothing of topics that it may not use")

@@ -77,6 +77,9 @@ extension TestNode {
         #expect(try test.directLetters(to: "__consumer_offsets") == .invalidConfig)
         #expect(try test.directLetters(to: "dlq.jobs") == .noError)
         #expect(try test.setShareLevel(1) == .invalidUpdateVersion)
+        #expect(try test.setShareLevel(0) == .noError)
+        #expect(try test.setShareLevel(1) == .invalidUpdateVersion)
+        #expect(try test.setShareLevel(2) == .noError)
     }
 
     @Test("Letters wait for their topic through kill -9, and have a copy of each record that fits")
@@ -151,9 +154,11 @@ extension TestNode {
         #expect(try member.acknowledge(.init(2, 2, .reject)) == .noError)
         _ = test.machine.run(for: .seconds(60)) { false }
         #expect(try test.writtenLetters().count == 2)
+        #expect(test.letterProblem().hasPrefix("the worker User:ANONYMOUS is over a quota"))
         try test.limitProducers(to: 1_000_000)
         _ = test.machine.run(for: .seconds(65)) { false }
         #expect(try test.writtenLetters().count == 3)
+        #expect(test.letterProblem() == "")
     }
 
     @Test("Both the worker and the caller that names the topic need Write on it", arguments: [false, true])
