@@ -291,6 +291,20 @@ def test_the_next_leader_writes_the_letters_of_a_killed_one(own_cluster):
     assert queue.letters() == {0: (None, b"reject", queue.headers(0, 1, REJECTED, "whole"))}
 
 
+@pytest.mark.parametrize("own_cluster", [INSPECTED], indirect=True, ids=["inspected"])
+def test_letters_that_wait_for_a_worker_of_the_next_leader_are_reported(own_cluster):
+    upgrade(own_cluster)
+    queue = Queue(own_cluster, ["reject"])
+    queue.create_dead_topic({ENABLE: "false"})
+    with queue.holding(1) as session:
+        assert session.ask("ShareAcknowledge", [(0, 0, [REJECT])])[0] == ()
+    queue.await_cause("takes no dead letters")
+    own_cluster.kill(leader(own_cluster, queue.topic).leader_id)
+    queue.await_cause("needs a worker")
+    jobs = queue.shell.json(f"groups describe -g {queue.group}")["partitions"][0]["jobs"]
+    assert jobs["awaitingLetter"] == 1 and "needs a worker" in jobs["letterProblem"]
+
+
 @quick_cluster
 def test_dead_letters_need_their_feature_level_and_can_create_their_topic(own_cluster):
     commands, downgrade = shell(own_cluster), "features downgrade -f share.version=1"

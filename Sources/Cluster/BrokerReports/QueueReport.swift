@@ -93,6 +93,8 @@ package struct QueueJobs: Hashable, Sendable {
     package var letterWait: Int64?
     package var letterProblem: String?
     package var letterTopic: String?
+    /// The waiting letters as the share coordinator has stored them.
+    package var storedLetterCount: Int64 = 0
 
     package init(partition: TopicIDPartition) { self.partition = partition }
 
@@ -104,8 +106,20 @@ package struct QueueJobs: Hashable, Sendable {
         return Dictionary(parts.map { ($0.partition, $0) }) { one, other in
             var sum = (one.letterWait ?? -1) > (other.letterWait ?? -1) ? one : other
             for count in counts { sum[keyPath: count] = one[keyPath: count].addingClamped(other[keyPath: count]) }
+            sum.letterTopic = one.letterTopic ?? other.letterTopic
+            sum.storedLetterCount = max(one.storedLetterCount, other.storedLetterCount)
             return sum
         }
+    }
+
+    /// The totals of a partition whose leader has not loaded the group's state, and so knows of no letter. How long the
+    /// letters have waited is unknown.
+    package var withoutWorker: QueueJobs {
+        guard self.awaitingLetterCount == 0, self.storedLetterCount > 0 else { return self }
+        var jobs = self
+        jobs.awaitingLetterCount = self.storedLetterCount
+        jobs.letterProblem = "the partition's new leader needs a worker in whose name it can write; start one"
+        return jobs
     }
 }
 
@@ -176,7 +190,8 @@ struct QueueTable {
         else { return nil }
         var delivery = partitions[partition] ?? QueueDelivery(partition: partition)
         delivery.givenUp = self.givenUp[group]?[partition]
-        delivery.jobs = self.jobs[group]?[partition]
+        let jobs: QueueJobs? = self.jobs[group]?[partition]
+        delivery.jobs = partitions[partition] == nil ? jobs?.withoutWorker : jobs
         return delivery
     }
 }

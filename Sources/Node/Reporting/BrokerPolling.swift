@@ -80,15 +80,25 @@ struct BrokerPolling: Sendable {
         let byLeader = Dictionary(grouping: partitions) { image.partition($0)?.leader ?? .none }
         let parts = await byLeader.filter { brokers.contains($0.key) }.concurrentMap { leader, partitions in
             let result: Result<[QueueDelivery], NodeCallError> = await self.ask(.deliveries, group.payload, of: leader)
-            guard case .success(let reported) = result else { return [QueueDelivery]() }
-            return partitions.map { QueueDelivery(partition: $0) } + reported
+            guard case .success(let reported) = result else {
+                return (asked: [TopicIDPartition](), reported: [QueueDelivery]())
+            }
+            return (asked: partitions, reported: reported)
         }
-        var deliveries = Dictionary(parts.joined().map { ($0.partition, $0) }) { $1 }
+        var deliveries: [TopicIDPartition: QueueDelivery] = [:]
+        var loaded: Set<TopicIDPartition> = []
+        for part in parts {
+            for partition in part.asked { deliveries[partition] = QueueDelivery(partition: partition) }
+            for delivery in part.reported {
+                deliveries[delivery.partition] = delivery
+                loaded.insert(delivery.partition)
+            }
+        }
         for (partition, total) in GivenUp.totals(Array(await givenUp.values.joined())) {
             deliveries[partition]?.givenUp = total
         }
         for (partition, total) in QueueJobs.totals(Array(await jobs.values.joined())) {
-            deliveries[partition]?.jobs = total
+            deliveries[partition]?.jobs = loaded.contains(partition) ? total : total.withoutWorker
         }
         return deliveries
     }

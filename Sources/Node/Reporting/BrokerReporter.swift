@@ -73,7 +73,7 @@ package final class BrokerReporter: NodeComponent {
         }
         calls.serve(.deliveries) { payload, reply in reply(Self.answer(payload, with: queues.deliveries)) }
         calls.serve(.givenUp) { payload, reply in reply(Self.answer(payload, with: queues.givenUp)) }
-        calls.serve(.jobs) { payload, reply in reply(Self.answer(payload, with: queues.jobs)) }
+        calls.serve(.jobs) { payload, reply in self.jobs(payload, queues, reply) }
         calls.serve(.obstacle) { payload, reply in self.obstacle(payload, reply) }
     }
 
@@ -186,6 +186,15 @@ package final class BrokerReporter: NodeComponent {
                 lastRebalance: rebalances.last.map(Rebalance.init), commits: commits)
             reported.leftTopics = group.leftTopics
             return reported
+        }
+    }
+
+    private func jobs(_ payload: ByteSlice, _ queues: QueueReporter, _ reply: @escaping NodeCalls.Reply) {
+        do {
+            let group = try String(payload: payload)
+            queues.readCoordinators { machines in self.compute(reply) { queues.jobs(of: group, machines).payload } }
+        } catch {
+            reply(.failure(.refused(.invalidRequest)))
         }
     }
 

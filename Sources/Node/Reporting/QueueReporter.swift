@@ -44,19 +44,20 @@ struct QueueReporter: Sendable {
             deliveries: ReportedQueue.list(deliveries, countMax: Self.entryCountMax, in: image))
         let givenUp = self.leader.givenUp.all.map { (group: $0.key.group, entry: self.reported($0)) }
         report.givenUp = ReportedQueue.list(givenUp, countMax: Self.entryCountMax, in: image)
-        let jobs = self.joined(self.leader.jobTotals.entries, figures)
+        let jobs = self.joined(self.leader.jobTotals.entries, figures, coordinators)
         report.jobs = ReportedQueue.list(jobs, countMax: Self.entryCountMax, in: image)
         return report
     }
 
-    func jobs(of group: String) -> [QueueJobs] {
+    func jobs(of group: String, _ coordinators: [(PartitionIndex, ShareCoordinator)]) -> [QueueJobs] {
         let id = ExactText(group)
         let totals = self.leader.jobTotals.entries.filter { $0.key.group == id }
-        return self.joined(totals, self.leader.figures(of: id)).map { $0.entry }
+        return self.joined(totals, self.leader.figures(of: id), coordinators).filter { $0.group == id }.map { $0.entry }
     }
 
     private func joined(
-        _ totals: [SharePartitionKey: JobTotals.Entry], _ current: [(key: SharePartitionKey, figures: ShareFigures)]
+        _ totals: [SharePartitionKey: JobTotals.Entry], _ current: [(key: SharePartitionKey, figures: ShareFigures)],
+        _ coordinators: [(PartitionIndex, ShareCoordinator)]
     ) -> [(group: ExactText, entry: QueueJobs)] {
         var all: [SharePartitionKey: QueueJobs] = [:]
         for (key, total) in totals {
@@ -77,6 +78,14 @@ struct QueueReporter: Sendable {
                 jobs.letterTopic = self.metadata.current.image.deadLetterTopic(ofGroup: key.group.text)
             }
             all[key] = jobs
+        }
+        for (_, coordinator) in coordinators {
+            for (key, count) in coordinator.letterCounts {
+                var jobs = all[key] ?? QueueJobs(partition: key.partition)
+                jobs.storedLetterCount = count
+                jobs.letterTopic = self.metadata.current.image.deadLetterTopic(ofGroup: key.group.text)
+                all[key] = jobs
+            }
         }
         return all.sorted { $0.key < $1.key }.map { (group: $0.key.group, entry: $0.value) }
     }

@@ -50,16 +50,19 @@ struct QueueCheckTests {
 
     @Test("a dead letter that has waited for a minute is a finding with its cause")
     func deadLetters() {
-        func causes(after wait: Int64) -> [String] {
+        func causes(after wait: Int64?, hasMember: Bool = false) -> [String] {
             var position = GroupsView.Position(
                 partition: TopicPartition(topic: "jobs", partition: 0), committed: 7, unread: nil)
             position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
             position.delivery?.letters = (3, wait, "dlq.jobs", "it is full")
             var group = GroupsView.Group(id: "q", positions: [position])
             group.isQueue = true
+            group.members = hasMember ? 1 : 0
             let view = GroupsView([group], isComplete: true)
             return DeadLetterCheck.results(of: view, pace: Pace(interval: .seconds(60))).observations.map(\.cause)
         }
+        #expect(causes(after: nil).count == 1)
+        #expect(causes(after: nil, hasMember: true).isEmpty)
         #expect(causes(after: 59_000).isEmpty)
         #expect(causes(after: 60_000) == ["The letters for 'dlq.jobs' wait: it is full."])
     }

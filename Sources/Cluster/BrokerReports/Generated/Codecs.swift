@@ -376,6 +376,7 @@ extension QueueJobs: ReportPart {
         self.letterWait = try Int64?(from: &reader)
         self.letterProblem = try String?(from: &reader)
         self.letterTopic = try String?(from: &reader)
+        self.storedLetterCount = try reader.tagged("QueueJobs.0", or: 0 as Int64)
     }
     package func encode(into writer: inout PartWriter) {
         (self.partition as TopicIDPartition).encode(into: &writer)
@@ -388,6 +389,7 @@ extension QueueJobs: ReportPart {
         (self.letterWait as Int64?).encode(into: &writer)
         (self.letterProblem as String?).encode(into: &writer)
         (self.letterTopic as String?).encode(into: &writer)
+        writer.put(self.storedLetterCount as Int64, tagged: "QueueJobs.0")
     }
 }
 

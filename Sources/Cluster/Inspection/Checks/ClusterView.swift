@@ -106,8 +106,9 @@ package struct GroupsView: Sendable {
         package var stalledFor: Int64?
         /// The records that have reached the limit of deliveries, the last of them, and the milliseconds since then.
         package var givenUp: (count: Int64, lastOffset: Offset, age: Int64)?
-        /// The records that wait for their dead letters, and the milliseconds for which the first has waited.
-        package var letters: (count: Int64, wait: Int64, topic: String, problem: String?)?
+        /// The records that wait for their dead letters, and the milliseconds for which the first has waited: nil if
+        /// no worker has connected to the leader.
+        package var letters: (count: Int64, wait: Int64?, topic: String, problem: String?)?
 
         package init(inFlightCount: Int64, finishedCount: Int64, stalledFor: Int64?) {
             self.inFlightCount = inFlightCount

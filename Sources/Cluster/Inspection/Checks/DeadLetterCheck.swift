@@ -19,15 +19,22 @@ package enum DeadLetterCheck {
 
     private static func observation(of group: GroupsView.Group, after time: Interval) -> Observation? {
         let all = group.positions.compactMap { $0.delivery?.letters }
-        guard let longest = all.max(by: { $0.wait < $1.wait }), longest.wait >= time.milliseconds else { return nil }
+        guard let longest = all.max(by: { ($0.wait ?? -1) < ($1.wait ?? -1) }) else { return nil }
+        // Letters without a time wait for a worker, and the members of a group soon find a new leader.
+        let isDue: Bool = longest.wait.map { $0 >= time.milliseconds } ?? (group.members == 0)
+        guard isDue else { return nil }
         let count = all.reduce(Int64(0)) { $0.addingClamped($1.count) }
-        let problem = longest.problem ?? "the leader waits for the workers' quota, or for the records to copy"
+        let problem = longest.problem ?? "the leader waits for earlier writes, or for the records to copy"
+        var remedy = "Remove the cause, and the letters are written."
+        if longest.wait != nil {
+            remedy +=
+                " To finish the records without letters, delete the group's config errors.deadletterqueue.topic.name."
+        }
         var seen = Observation(
             check: self.name, subject: "group \(group.id)", severity: .warning,
             value: "it cannot write \(Wording.count(count, "dead letter"))",
             cause: "The letters for \(Wording.topic(longest.topic)) wait: \(problem).",
-            remedy: "Remove the cause, and the letters are written. To finish the records without letters, delete the "
-                + "group's config errors.deadletterqueue.topic.name.")
+            remedy: remedy)
         seen.group = group.id
         seen.topics = [longest.topic]
         return seen

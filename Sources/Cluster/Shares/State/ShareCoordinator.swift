@@ -43,6 +43,18 @@ package struct ShareCoordinator: CoordinatorMachine {
         self.entries.map { (key: $0.key, state: $0.value.current.state) }.sorted { $0.key < $1.key }
     }
 
+    /// The number of records that are stored as archiving, for the share partitions that have any.
+    package var letterCounts: [SharePartitionKey: Int64] {
+        self.entries.compactMapValues { entry -> Int64? in
+            var count: Int64 = 0
+            for range in entry.current.state.ranges where range.state == .archiving {
+                let span: Int64 = range.lastOffset - range.firstOffset
+                count = count.addingClamped(span).addingClamped(1)
+            }
+            return count > 0 ? count : nil
+        }
+    }
+
     /// Takes new metadata. Called before `activated`.
     package mutating func metadataChanged(_ image: MetadataImage, hasDeletedTopics: Bool) {
         self.image = image

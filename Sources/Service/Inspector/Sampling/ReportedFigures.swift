@@ -48,8 +48,10 @@ extension GroupsView.Position {
                 inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
         }
         self.delivery?.givenUp = position.delivery?.givenUp.map { ($0.count, $0.last.offset, $0.age) }
-        if let jobs = position.delivery?.jobs, let wait = jobs.letterWait, let topic = jobs.letterTopic {
-            self.delivery?.letters = (jobs.awaitingLetterCount, wait, topic, jobs.letterProblem)
+        if let jobs = position.delivery?.jobs, let topic = jobs.letterTopic,
+            jobs.letterWait != nil || jobs.letterProblem != nil
+        {
+            self.delivery?.letters = (jobs.awaitingLetterCount, jobs.letterWait, topic, jobs.letterProblem)
         }
     }
 }
