@@ -30,6 +30,20 @@ struct ForeignBatchTests {
         #expect(batches.allSatisfy { $0.hasValidChecksum && $0.header.compression == codec })
     }
 
+    @Test("are read from an offset on", arguments: CompressionCodec.allCases)
+    func skipping(codec: CompressionCodec) throws {
+        for batch in RecordBatchSequence(try Golden.bytes("java-\(codec.name).log")) {
+            var records = try EntryRecordIterator(.batch(batch), scratch: CompressionScratch())
+            let count = Int64(batch.header.recordCount)
+            for delta in stride(from: Int64(0), to: count + 3, by: 3) {
+                let offset: Offset = batch.header.baseOffset + delta
+                let expected: Offset? = delta < count ? offset : nil
+                let found: Offset? = try records.next(from: offset)?.offset
+                #expect(found == expected)
+            }
+        }
+    }
+
     @Test("are accepted unchanged", arguments: Self.libraries, CompressionCodec.allCases)
     func accepted(library: String, codec: CompressionCodec) throws {
         let scratch = CompressionScratch()

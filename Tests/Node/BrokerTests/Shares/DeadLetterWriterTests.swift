@@ -109,16 +109,14 @@ extension TestNode {
         #expect(try test.writtenLetters() == expected)
     }
 
-    @Test("Letters copy the right records from the middle and the edges of their batches")
+    @Test("Letters that share a write each have their own record and offset")
     func scattered() throws {
         let test = try TestNode.sharing(seed: 5)
-        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 1))
-        try test.put([("k", "1"), ("k", "2"), ("k", "3"), ("k", "4")], to: "jobs")
-        try test.put([("k", "5"), ("k", "6")], to: "jobs")
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 7))
         #expect(try test.setShareLevel(2) == .noError)
         #expect(try test.directLetters(to: "dlq.jobs") == .noError)
         #expect(try test.alter(resourceType: 32, "queue", DeadLetterConfigKey.copiesRecord, to: "true") == .noError)
-        #expect(try member.fetch().hasPrefix("0-6x1"))
+        #expect(try member.fetch() == "0-6x1 [0, 1, 2, 3, 4, 5, 6]")
         #expect(try member.acknowledge(.init(2, 2, .reject)) == .noError)
         #expect(try member.acknowledge(.init(4, 5, .reject)) == .noError)
         #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
