@@ -249,7 +249,7 @@ def backlog(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
 
 def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     """Groups without poison jobs take turns with groups that reject 1 % into a dead-letter topic."""
-    # Fewer jobs are done before all workers have their partitions.
+    # With fewer jobs, a group would finish before all its workers have their partitions.
     total = max(plan.queued // 4, 1_000_000)
     rates: list[list[float]] = [[], []]
     with started(make) as cluster:
@@ -260,6 +260,9 @@ def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
         fill(cluster, total, 100)
         # A dead-letter topic lets more jobs be in flight, so the groups without poison jobs have one too.
         configs = EARLIEST | {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "errors.deadletterqueue.copy.record.enable": "true"}
+        # The first group creates the internal topics and finds cold caches, which would favor the second one.
+        with working(cluster, "warm-up", configs=configs, settings=EXPLICIT) as workers:
+            await_count(workers, total * 0.7)
         for turn, place in itertools.product(range(plan.reads), (0, 1)):
             poison = (turn + place) % 2
             with working(cluster, f"poison-{poison}-{turn}", configs=configs, settings=EXPLICIT, poison=poison) as workers:
