@@ -109,7 +109,7 @@ extension PartitionHarness {
         let test = self.rejecting()
         test.detachAll()
         test.stored = ShareState(stateEpoch: 2, startOffset: 0)
-        test.answerLetters(isThrottled ? .postponed : .failed("missing"))
+        test.answerLetters(isThrottled ? .throttled("quota") : .failed("missing"))
         test.advance(by: .milliseconds(500))
         test.settle()
         #expect(test.takeEffects().hasEnded)
