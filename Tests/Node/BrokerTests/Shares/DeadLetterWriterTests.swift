@@ -77,6 +77,9 @@ extension TestNode {
         #expect(try test.directLetters(to: "__consumer_offsets") == .invalidConfig)
         #expect(try test.directLetters(to: "dlq.jobs") == .noError)
         #expect(try test.setShareLevel(1) == .invalidUpdateVersion)
+        #expect(try test.setShareLevel(0) == .noError)
+        #expect(try test.setShareLevel(1) == .invalidUpdateVersion)
+        #expect(try test.setShareLevel(2) == .noError)
     }
 
     @Test("Letters wait for their topic through kill -9, and have a copy of each record that fits")
@@ -106,6 +109,36 @@ extension TestNode {
         #expect(try test.writtenLetters() == expected)
     }
 
+    @Test("Letters that share a write each have their own record and offset")
+    func scattered() throws {
+        let test = try TestNode.sharing(seed: 5)
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 7))
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        #expect(try test.alter(resourceType: 32, "queue", DeadLetterConfigKey.copiesRecord, to: "true") == .noError)
+        #expect(try member.fetch() == "0-6x1 [0, 1, 2, 3, 4, 5, 6]")
+        #expect(try member.acknowledge(.init(2, 2, .reject)) == .noError)
+        #expect(try member.acknowledge(.init(4, 5, .reject)) == .noError)
+        #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
+        #expect(test.letterProblem() == "")
+        let expected: [String] = [2, 4, 5].map { "k|\($0)|jobs|0|\($0)|queue|1|Offset rejected by client.|whole" }
+        #expect(try test.writtenLetters() == expected)
+    }
+
+    @Test("A job that was acquired before its group had a dead-letter topic gets a letter")
+    func configuredLate() throws {
+        let test = try TestNode.sharing(seed: 6)
+        let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 1))
+        #expect(try member.fetch() == "0-0x1 [0]")
+        #expect(try test.setShareLevel(2) == .noError)
+        #expect(try test.createTopic("dlq.jobs", [DeadLetterConfigKey.isEnabled: "true"]) == .noError)
+        #expect(try test.directLetters(to: "dlq.jobs") == .noError)
+        #expect(test.letterProblem() == "")
+        #expect(try member.acknowledge(.init(0, 0, .reject)) == .noError)
+        #expect(test.letterProblem() == "")
+        #expect(try test.writtenLetters() == ["||jobs|0|0|queue|1|Offset rejected by client."])
+    }
+
     @Test("Letters wait for the worker's quota, and go on within two minutes after it is raised")
     func quota() throws {
         let test = try TestNode.sharing(seed: 4)
@@ -119,9 +152,11 @@ extension TestNode {
         #expect(try member.acknowledge(.init(2, 2, .reject)) == .noError)
         _ = test.machine.run(for: .seconds(60)) { false }
         #expect(try test.writtenLetters().count == 2)
+        #expect(test.letterProblem().hasPrefix("the worker User:ANONYMOUS is over a quota"))
         try test.limitProducers(to: 1_000_000)
         _ = test.machine.run(for: .seconds(65)) { false }
         #expect(try test.writtenLetters().count == 3)
+        #expect(test.letterProblem() == "")
     }
 
     @Test("Both the worker and the caller that names the topic need Write on it", arguments: [false, true])
