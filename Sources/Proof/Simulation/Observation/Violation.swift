@@ -88,7 +88,7 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case trueLetters = "true-letters"
     /// A leader does not deliver a released job before the end of its pause.
     case keptPause = "kept-pause"
-    /// Redrives send a job back unchanged, and at most once for each letter.
+    /// Redrives send a job back unchanged, and at most once for each letter unless the operator allows duplicates.
     case oneRedrive = "one-redrive"
     /// An id of the schema registry never means two schemas.
     case oneSchema = "one-schema"

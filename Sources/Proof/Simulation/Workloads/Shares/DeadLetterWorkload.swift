@@ -39,7 +39,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
     /// Each kill needs another machine.
     private var killCountLeft = 6
     private var lastRedrive = "none has ended"
-    /// Whether a redrive has reported that it cannot tell whether jobs were sent.
+    /// Whether a redrive has reported that it cannot tell whether jobs were sent, and none has ended well since.
     private var isRedriveInDoubt = false
     private var isSetUp = false
     private var isWinding = false
@@ -108,7 +108,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
             !needed.contains(where: self.context.isOutOfService)
         else { return nil }
         if let job = self.ledger.firstUnfinished { return "\(job) is not finished" }
-        guard self.ledger.needsRedrive, !self.isRedriveInDoubt, !self.ledger.hasLostProgress,
+        guard self.ledger.needsRedrive, !self.ledger.hasLostProgress,
             !self.context.isOutOfService(InternalTopic.transactions)
         else { return nil }
         return "a dead job is not sent back; the last redrive: \(self.lastRedrive)"
@@ -116,8 +116,8 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
 
     private func tick() {
         if self.workers.hasBegun, !self.isWinding, Int.random(in: 0..<15, using: &self.random) == 0 { self.produce() }
-        // Two redrives could keep fencing each other.
-        let countMax = self.isWinding ? 1 : 2
+        // Two redrives could keep fencing each other. One that allows duplicates must not meet the attempt of a later one.
+        let countMax = self.isWinding || self.isRedriveInDoubt ? 1 : 2
         self.busy.removeAll { !$0.host.isAlive }
         if self.busy.count < countMax, Int.random(in: 0..<40, using: &self.random) == 0, self.ledger.needsRedrive {
             self.beginRedrive()
@@ -173,10 +173,12 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
             let client = self.context.makeClient("redrive")
             self.idle.append((client, Admin(client.makeCluster(), timeout: .seconds(10))))
         }
-        Task { await self.redrive() }
+        let allowsDuplicates: Bool = self.isRedriveInDoubt && self.ledger.update()
+        if allowsDuplicates { self.ledger.allowDuplicates() }
+        Task { await self.redrive(allowsDuplicates: allowsDuplicates) }
     }
 
-    private func redrive() async {
+    private func redrive(allowsDuplicates: Bool) async {
         guard let process = self.idle.popLast() else { return }
         self.busy.append(process.client)
         defer { self.busy.removeAll { $0 === process.client } }
@@ -188,6 +190,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
         }
         let queue = DeadLetterQueue(group: JobLedger.group, admin: process.admin)
         var order = RedriveOrder()
+        order.allowsDuplicates = allowsDuplicates
         // After a jump of a clock, a job can seem newer than its letter.
         order.trustsLetters = !self.isScripted && self.isWinding
         do {
@@ -196,6 +199,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
                 self.lastRedrive = "\(result.doneCount) done, \(result.failedCount) failed"
                 order.cursor = result.next
             } while order.cursor != nil
+            self.isRedriveInDoubt = false
         } catch {
             self.lastRedrive = "\(error)"
             let isInDoubt = Array(self.lastRedrive.utf8).firstRange(of: Array("cannot tell whether".utf8)) != nil

@@ -22,7 +22,10 @@ final class JobLedger: Check {
     private struct Attempts {
         var count = 0
         var letterCount = 0
+        /// The further records that the operator has allowed.
+        var duplicatesMax = 0
         var dead: Set<Job> = []
+        var newest: Job?
     }
 
     static let group = "queue"
@@ -58,8 +61,10 @@ final class JobLedger: Check {
     /// The number of jobs with a letter.
     var deadCount: Int { self.attempts.values.reduce(0) { $0 + $1.dead.count } }
 
-    /// Whether a dead job has not been sent back.
-    var needsRedrive: Bool { self.attempts.values.contains { $0.count <= $0.dead.count } }
+    /// Whether a dead job has not been sent back. An earlier duplicate does not make up for it.
+    var needsRedrive: Bool {
+        self.attempts.values.contains { (found: Attempts) -> Bool in found.dead.contains { $0 == found.newest } }
+    }
 
     var firstUnfinished: String? { self.open.first?.description }
 
@@ -71,6 +76,11 @@ final class JobLedger: Check {
     /// Whether an unclean election may have lost the progress of a redrive.
     var hasLostProgress: Bool {
         [InternalTopic.offsets, InternalTopic.transactions].contains { self.memory.hasLostRecords(of: $0) }
+    }
+
+    /// Each letter that has been read may be sent back once more.
+    func allowDuplicates() {
+        for (value, found) in self.attempts { self.attempts[value]?.duplicatesMax += found.letterCount }
     }
 
     func noteSent(_ kind: ShareAcknowledgement.Kind, for offset: Offset, of partition: PartitionIndex) {
@@ -93,7 +103,8 @@ final class JobLedger: Check {
         guard !self.hasLostRecords, self.read(Self.jobTopic, self.takeJob), self.read(Self.letterTopic, self.takeLetter)
         else { return false }
         for job in self.arrived where !self.hasLostProgress {
-            guard let value = self.values[job], let found = self.attempts[value], found.count > found.letterCount + 1
+            guard let value = self.values[job], let found = self.attempts[value],
+                found.count > found.letterCount + found.duplicatesMax + 1
             else { continue }
             self.report(.oneRedrive, "\(job) was sent back \(found.count - 1) times for \(found.letterCount) letters")
         }
@@ -114,6 +125,7 @@ final class JobLedger: Check {
         }
         self.values[job] = value
         self.attempts[value, default: Attempts()].count += 1
+        self.attempts[value]?.newest = job
         self.open.append(job)
         self.arrived.append(job)
     }
