@@ -88,6 +88,7 @@ EXAMPLES = {operation: examples for operations, *examples in [
     ("changeFeatures", {"levels": {"group.version": 1}, "dry_run": True}),
     ("addVoter removeVoter", {"id": 2}),
     ("failBackMirror reverseMirror", {"dry_run": True}),
+    ("getMirrorHashes", {"max_bytes": 1 << 20}),
     ("answerMirrorPeer", {"payload": "00"}),
     ("deleteUser", {"name": "dora"}),
     ("setAddressList", {"account": "erin", "allow": ADDRESSES, "deny": ADDRESSES}),

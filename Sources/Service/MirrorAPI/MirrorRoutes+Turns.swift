@@ -89,14 +89,19 @@ extension MirrorRoutes {
             r, find in
             r.discussion = "It is for brokers, and also needs Read on the topic."
             let topic = r.query("topic", Input<String>.topic)
-            let partition = r.query("partition", Input<Int32>.int32(0...Int32.max))
-            let offset = r.query("offset", Input<Int64>.int64(0...Int64.max))
+            let partition = r.query("partition", Input<PartitionIndex>.partition)
+            let offset = r.query("offset", Input<Offset>.offset)
             let bytesMax = r.query("max_bytes", Input<Int>.int(1...BatchHashes.fetchBytesMax))
             return r.returns(MirrorShapes.payload) { call in
                 _ = try find(call)
                 try call.require(.read, on: .topic, call[topic])
-                let name = TopicPartition(topic: call[topic], partition: PartitionIndex(call[partition]))
-                return try await call.admin.batchHashes(of: name, from: Offset(call[offset]), bytesMax: call[bytesMax])
+                let name = TopicPartition(topic: call[topic], partition: call[partition])
+                let start: Offset = call[offset]
+                // A batch can exceed the limit, so a request that waits for its turn must not hold one.
+                return try await call.inTurn { () async throws -> String in
+                    let bytes = try await call.admin.fetchOnce(name, from: start, bytesMax: call[bytesMax])
+                    return try await call.compute { try BatchHashes.text(of: bytes, from: start) }
+                }
             }
         }
     }

@@ -39,7 +39,7 @@ struct RouteWalkTests {
     private static let parameters: KeyValuePairs = [
         "mirror": "old", "ids id": "1", "schema": "1", "guid": "095d71cf-1255-6b9d-5e33-0ad575b3df5d",
         "subject": "acme.t-value",
-        "version": "1",
+        "version": "1", "hashes offset": "0", "hashes max_bytes": "1",
         "group_name": "acme.r", "instances instance": "i",
         "silences id": "<silence>", "voters id": "1", "alerts name": "acme", "configs name": "compression.type",
         "name": "acme.x", "topic": "acme.t", "topic_name": "acme.v3",

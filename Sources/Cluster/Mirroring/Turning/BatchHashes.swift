@@ -27,6 +27,11 @@ package struct BatchHashes: Equatable, Sendable {
                     producer: batch.header.producerID, hash: batch.copyHash))
         }
     }
+
+    /// The hashes of a fetch, as the other site receives them.
+    package static func text(of bytes: ByteSlice, from offset: Offset) throws(RecordError) -> String {
+        try BatchHashes(of: bytes, from: offset, scratch: CompressionScratch()).hexadecimal
+    }
 }
 
 extension RecordBatchView {

@@ -2,7 +2,7 @@ package import ApusCore
 import ClusterMetadata
 package import KafkaAdmin
 import KafkaClient
-import KafkaPrimitives
+package import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import Mirroring
@@ -117,17 +117,14 @@ struct TailReader: Sendable {
 }
 
 extension Admin {
-    /// The `BatchHashes` of one fetch, as the payload for the other site. They are empty if the fetch has no records.
-    package func batchHashes(of name: TopicPartition, from offset: Offset, bytesMax: Int) async throws -> String {
-        guard let leader = try await self.leaders(of: [name])[name], leader >= 0 else {
-            return BatchHashes().hexadecimal
-        }
+    /// The batches of one fetch; empty if the partition has no leader, or its leader reports an error.
+    package func fetchOnce(_ name: TopicPartition, from offset: Offset, bytesMax: Int) async throws -> ByteSlice {
+        guard let leader = try await self.leaders(of: [name])[name], leader >= 0 else { return ByteSlice.empty }
         var request = FetchRequest(name, from: offset, bytesMax: bytesMax)
         request.maxWaitMs = 500
         request.minBytes = 1
         let response = try await self.cluster.request(
             request, newest: FetchRequest.newestByName, to: .broker(leader), timeout: self.timeout)
-        let bytes: ByteSlice = response.responses.first?.partitions.first?.bytes ?? ByteSlice.empty
-        return try BatchHashes(of: bytes, from: offset, scratch: CompressionScratch()).hexadecimal
+        return response.responses.first?.partitions.first?.bytes ?? ByteSlice.empty
     }
 }
