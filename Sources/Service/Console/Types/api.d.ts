@@ -38,6 +38,7 @@ declare namespace API {
     "mirrored-topics": MirroredTopics;
     "mirrors": MirrorList;
     "mirrors/{mirror}": Mirror;
+    "mirrors/{mirror}/hashes": MirrorPayload;
     "mirrors/{mirror}/lineage": MirrorPayload;
     "openapi.json": unknown;
     "overview": Overview;
