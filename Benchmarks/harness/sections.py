@@ -226,13 +226,15 @@ SECTIONS = [
     ]),
     Section("Tiered and cloud topics",
             {"store-local-cpu", "store-rates", "cloud-puts", "cloud-idempotent", "cloud-move", "cloud-pause", "remote-read"},
-            "The object store is {store}, and answers 30 ms late. Cloud topics have a linger of 250 ms.", [
+            "The object store is {store}, and answers 30 ms late. Cloud topics have a linger of 250 ms. "
+            "Brokers test the consistency of the store every second, ten times as often as by default.", [
         Figure("store-local-cpu", "local topics on nodes with an object store: CPU, compared with nodes without",
                "x", 2, 1.02),
         Figure("tiered-time", "tiered topic: time to produce {p.stored} GB, compared with a local one",
                "x", 2, round(1 / 0.9, 2)),
         Figure("cloud-time", "cloud topic: time to produce {p.stored} GB, compared with a local one",
                "x", 2, round(1 / 0.8, 2)),
+        Figure("local-requests", "local topic: requests to the store, with its consistency tests", "/GB", 0, None),
         Figure("tiered-requests", "tiered topic: requests to the store, with its consistency tests", "/GB", 0, None),
         Figure("cloud-requests", "cloud topic: requests to the store, with its consistency tests", "/GB", 0, None),
         Figure("tiered-latency", "tiered topic: produce p99 at 5 MB/s", "ms", 0, None),
