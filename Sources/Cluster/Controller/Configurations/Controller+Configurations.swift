@@ -65,6 +65,7 @@ extension Controller {
         if resource.kind == .group { try Self.checkDeadLetterTopic(among: whole.assigned, in: draft.image) }
         if resource.kind == .topic { try self.checkExists(resource, in: draft.image) }
         if resource.kind == .topic, let topic = draft.image.topic(named: resource.name) {
+            try Self.checkProtection(among: whole.assigned, in: draft.image)
             try Self.checkStorage(of: topic, changingFrom: current, to: configuration, in: draft.image)
         }
         guard draft.records.count + records.count <= RecordDraft.userRecordsMax else {

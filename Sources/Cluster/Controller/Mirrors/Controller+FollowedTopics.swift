@@ -45,6 +45,7 @@ extension Controller {
         guard let mirror = draft.image.mirrorTopic(named: topic.name)?.moved(by: move, at: context.time),
             mirror.link == link.name
         else { throw ControllerError(.policyViolation, "the topic is not stopped") }
+        try Self.checkUnprotected(topic, in: draft.image)
         var configs = draft.image.configuration(of: .topic(topic.name))
         configs[MirrorTopic.key] = nil
         // The default storage may have changed since the topic was created.

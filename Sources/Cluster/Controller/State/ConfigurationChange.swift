@@ -47,9 +47,10 @@ package struct ConfigurationChange: Equatable, Sendable {
             throw ControllerError(.invalidRequest, "Null value not supported for : \(config.name)")
         }
         // The kind of a topic and its state as a mirror are not the client's to change, so it need not repeat them.
+        // A client that does not know the protection must not lift it by leaving it out.
         let kept = Set(
             target.configs.map(\.name)
-                + (self.resource.kind == .topic ? [CloudConfigKey.storage, MirrorTopic.key] : []))
+                + (self.resource.kind == .topic ? [CloudConfigKey.storage, MirrorTopic.key, DeletionProtection.key] : []))
         let deleted = self.previous.keys.sorted().filter { !kept.contains($0) }
         self.entries = target.configs.map { Entry(key: $0.name, value: $0.value) } + deleted.map { Entry(key: $0) }
     }

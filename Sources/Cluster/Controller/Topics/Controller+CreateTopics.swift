@@ -100,7 +100,9 @@ extension Controller {
         let zones = overrides.first { $0.key == ZoneConfigKey.leaders }?.value
         let preference = LeaderPreference(
             zones: MetadataImage.zoneList(zones), drainedZones: draft.image.drainedZones)
-        let storage = TopicKind(Dictionary(uniqueKeysWithValues: overrides))
+        let configs: [String: String] = Dictionary(uniqueKeysWithValues: overrides)
+        try Self.checkProtection(among: configs, in: draft.image)
+        let storage = TopicKind(configs)
         // The owners of cloud partitions are counted by topic id.
         let cloudID = storage == .cloud ? self.newTopicID(in: draft.image) : nil
         let states = try self.newPartitions(

@@ -9,6 +9,7 @@ extension Controller {
     /// DeleteTopics, key 20, versions 0-6: deletes topics by name, or from version 6 on also by id.
     ///
     /// Without `delete.topic.enable` the error is TOPIC_DELETION_DISABLED, or INVALID_REQUEST before version 3.
+    /// A topic with `apus.deletion.protection` gets POLICY_VIOLATION.
     package mutating func deleteTopics(
         _ request: DeleteTopicsRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, DeleteTopicsResponse> {
@@ -47,6 +48,7 @@ extension Controller {
                 guard !namedTwice.contains(topic.id) else {
                     throw ControllerError(.invalidRequest, "The request has both the name and the id of this topic.")
                 }
+                try Self.checkUnprotected(topic, in: draft.image)
                 try self.charge(topic.partitions.count, to: &charge)
                 var record = RemoveTopicRecord()
                 record.topicId = topic.id
@@ -59,6 +61,18 @@ extension Controller {
         }
         response.throttleTimeMs = Int32(clamping: charge.wait.milliseconds)
         return self.finish(draft, response, now: context.now)
+    }
+
+    /// Must precede each record that removes a topic.
+    static func checkUnprotected(_ topic: TopicImage, in image: MetadataImage) throws(ControllerError) {
+        guard DeletionProtection.isOn(in: image.configuration(of: .topic(topic.name))) else { return }
+        throw ControllerError(.policyViolation, DeletionProtection.explanation)
+    }
+
+    /// Refuses new configs of a topic that promise a protection which another controller would not keep.
+    static func checkProtection(among configs: [String: String], in image: MetadataImage) throws(ControllerError) {
+        guard DeletionProtection.isOn(in: configs), let refusal = DeletionProtection.refusal(in: image) else { return }
+        throw ControllerError(.invalidConfig, refusal)
     }
 
     private static func refused(

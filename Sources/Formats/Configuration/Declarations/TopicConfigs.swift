@@ -4,6 +4,9 @@
 enum TopicConfigs {
     static let all: [ConfigKey] = [
         ConfigKey(
+            "apus.deletion.protection", .boolean, "false", .medium,
+            "Whether every request to delete the topic is refused. Retention and DeleteRecords still remove records."),
+        ConfigKey(
             "apus.leader.zones", .list, "", valid: .list(), .medium,
             "The preferred zones (broker.rack) of leaders, best first; empty for no preference."),
         ConfigKey(

@@ -89,9 +89,12 @@ extension ControllerRegistration {
                 name: listener.name, host: advertised.named(listener.name)?.host ?? listener.host,
                 port: listener.port, securityProtocol: listener.securityProtocol.rawValue)
         }
+        var features = SupportedFeatures.ranges
+        features[MirrorFeature.name] = MirrorFeature.range
+        features[DeletionProtection.key] = DeletionProtection.range
         self.init(
             id: configuration.nodeID, incarnationID: incarnationID, endpoints: endpoints.sorted { $0.name < $1.name },
-            features: SupportedFeatures.ranges.merging([MirrorFeature.name: MirrorFeature.range]) { _, own in own })
+            features: features)
     }
 
     fileprivate var request: ControllerRegistrationRequest {

@@ -36,6 +36,10 @@ extension Failback {
         current.logs = await self.mirrors.logs(ofTopics: plan.pairs.map(\.topic.id))
         let topics = try await self.compare(current, clients)
         self.turn.note(topics: topics.map(\.verdict))
+        for topic in topics where topic.verdict.action == .recopy {
+            guard DeletionProtection.isOn(in: image.configuration(of: .topic(topic.name))) else { continue }
+            throw TurnHalt.refusal("it must be copied anew, but \(DeletionProtection.explanation)", topic: topic.name)
+        }
         var groups = GroupTurn(link: plan.link, clients: clients, isPlanned: false)
         groups.shortened = Set(topics.filter { $0.verdict.action != .resume }.map(\.name))
         try await groups.requireNoReaders()

@@ -172,6 +172,16 @@ struct MirrorTurnTests {
         #expect(site.test.image == image)
     }
 
+    @Test("A recopy waits until the protection of its topic is lifted")
+    func protectedRecopy() throws {
+        var site = try TurningSite()
+        try site.move(.seal)
+        try site.test.setTopic("t", DeletionProtection.key, "true")
+        try site.move(.recopy(partitionCount: 3), refusal: .policyViolation)
+        try site.test.setTopic("t", DeletionProtection.key, "false")
+        try site.move(.recopy(partitionCount: 3))
+    }
+
     @Test("The takeover and the undoing of a reversal exclude each other")
     func takeoverOrUndo() throws {
         var site = try TurningSite()
