@@ -108,6 +108,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case turnedRecords = "turned-records"
     /// No turn leaves a group beyond the end of a log, or beyond a record that it has not consumed.
     case turnedGroups = "turned-groups"
+    /// No topic is deleted while it is protected against deletion.
+    case protectedTopics = "protected-topics"
+    /// `apply` deletes a topic only with `--prune`, and only if the same set has created it.
+    case ownPruning = "own-pruning"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"
     /// The balancer keeps the replication factor, and new partitions avoid decommissioned brokers.

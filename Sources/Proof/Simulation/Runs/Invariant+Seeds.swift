@@ -27,6 +27,7 @@ extension Invariant {
         case .sameCopy, .trueMirrorFailure: has("mirror", "failback")
         case .wholePromotion: has("mirror")
         case .oneWritableSite, .wholeReversal, .turnedRecords, .turnedGroups: has("failback")
+        case .protectedTopics, .ownPruning: has("apply")
         case .enforcedACLs: has("access")
         case .safeMoves: has("balancing")
         case .namedObstacles: has("moves")

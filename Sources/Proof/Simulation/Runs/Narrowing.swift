@@ -37,6 +37,7 @@ package struct Narrowing: Hashable, Sendable {
             (scenario.accessPause, scenario.balancerPause) = (nil, nil)
             scenario.directoryMovePause = nil
             scenario.obstaclePause = nil
+            scenario.appliesFiles = false
         }
         if self.withoutRestarts { scenario.writerRestartPause = nil }
         if self.withoutDead { scenario.dead = [] }

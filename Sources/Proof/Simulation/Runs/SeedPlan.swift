@@ -55,6 +55,8 @@ package struct SeedPlan: Sendable {
     /// Whether the share group has its own jobs and dead letters, instead of reading the topics of others.
     package var hasDeadLetters = false
     package var hasSchemas = false
+    /// Whether operators make the cluster match files.
+    package var appliesFiles = false
     /// Whether a second cluster mirrors this one.
     package var isMirrored = false
     /// Whether this cluster and a second one take turns as the source of a mirror.
@@ -150,6 +152,7 @@ package struct SeedPlan: Sendable {
         self.drawDeadLetters(RandomTree(seed: seed).branch("dead letters"))
         self.drawFailback(RandomTree(seed: seed).branch("failback"))
         self.drawTogether(RandomTree(seed: seed).branch("together"))
+        self.drawApply(RandomTree(seed: seed).branch("apply"))
     }
 
     /// Whether the faulty phase goes on.

@@ -93,6 +93,7 @@ package final class SimulationRun {
                 ShareWorkload(self.context, topics: scenario.sharedTopics, memberCount: scenario.shareMembers))
         }
         if scenario.hasSchemas { self.workloads.append(SchemaWorkload(self.context)) }
+        if scenario.appliesFiles { self.workloads.append(ApplyWorkload(self.context)) }
         self.addStorage()
         if scenario.hasTenants {
             self.workloads += [TenantAlertWorkload(self.context, groupCount: 1), TenantTrafficWorkload(self.context)]
@@ -155,7 +156,8 @@ package final class SimulationRun {
 
     /// Runs the simulation to its end.
     package func run() -> Outcome {
-        self.run(hasTasks: !self.context.standbys.isEmpty || self.scenario.hasDeadLetters, playing: nil)
+        let hasTasks = !self.context.standbys.isEmpty || self.scenario.hasDeadLetters || self.scenario.appliesFiles
+        return self.run(hasTasks: hasTasks, playing: nil)
     }
 
     private func run(hasTasks: Bool, playing script: ((Scenario) -> Void)?) -> Outcome {
