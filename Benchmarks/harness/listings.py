@@ -5,12 +5,13 @@ import http.client
 import json
 import statistics
 import struct
+import subprocess
 import time
 from collections.abc import Callable
 from contextlib import closing
 
 from .changes import USERS, prepared, settled_cpu
-from .cluster import Cluster
+from .cluster import PLAIN, Cluster
 from .plan import Plan
 
 #: The topics and the groups of the small cluster, and the length of a page.
@@ -26,6 +27,25 @@ def median_seconds(request: Callable[[], bytes], count: int) -> float:
         request()
         times.append(time.perf_counter() - begin)
     return statistics.median(times)
+
+
+def plan_seconds(cluster: Cluster, count: int) -> float:
+    """The time of `apus apply --check` for a file that changes a config of the first `count` topics."""
+    file = cluster.directory / "topics.yaml"
+    file.write_text("".join(f"---\nkind: Topic\nname: topic.{each:06}\nconfig: {{retention.ms: -1}}\n" for each in range(count)))
+    login = cluster.directory / "apply.properties"
+    login.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+                     f'sasl.jaas.config={PLAIN} username="{USERS[0]}" password="password";\n')
+
+    def check() -> bytes:
+        words = [cluster.program[0], "apply", str(file), "--check", "--command-config", str(login),
+                 "-b", f"127.0.0.1:{cluster.ports[0]}"]
+        result = subprocess.run(words, capture_output=True, timeout=300, check=False)
+        if result.stdout.count(b"update Topic ") != count:
+            raise RuntimeError(f"the plan does not have {count} changes: {result.stderr[:200]!r}")
+        return result.stdout
+
+    return median_seconds(check, 5)
 
 
 def listings(make: Callable[[], Cluster], kind: str, plan: Plan, say: Callable[[str], None]) -> dict[str, float]:
@@ -61,13 +81,16 @@ def listings(make: Callable[[], Cluster], kind: str, plan: Plan, say: Callable[[
 
         few = grow(range(FEW), range(FEW))
         many = grow(range(FEW, plan.listed_topics), range(FEW, plan.listed_groups))
+        plans = [plan_seconds(cluster, count) for count in (plan.listed_topics // 10, plan.listed_topics)]
         topics = f"/v3/clusters/{json.loads(get('/v3/clusters'))['data'][0]['cluster_id']}/topics"
         whole = median_seconds(lambda: get(topics), 21)
         # Version 8 with a null list: all topics, without creation and without authorized operations.
         metadata = median_seconds(lambda: load.client.ask(METADATA, 8, struct.pack(">i???", -1, False, False, False)), 21)
     say(f"{kind}: a page of topics {few[0] * 1000:.2f} and {many[0] * 1000:.2f} ms, of groups {few[1] * 1000:.2f} and "
         f"{many[1] * 1000:.2f} ms; all topics {whole * 1000:.1f} ms, Metadata {metadata * 1000:.1f} ms")
-    return {"topic-page": many[0] / few[0], "group-page": many[1] / few[1], "topic-list": whole / metadata}
+    say(f"{kind}: the plans of apus apply take {plans[0]:.2f} and {plans[1]:.2f} s")
+    return {"topic-page": many[0] / few[0], "group-page": many[1] / few[1], "topic-list": whole / metadata,
+            "apply-plan": plans[1] / plans[0]}
 
 
 MEASUREMENTS = {"listings": listings}

@@ -359,6 +359,7 @@ COMMANDS = {
     "alerts": {"add": "createAlertRule", "list": "listAlertRules", "remove": "deleteAlertRule", "silence": "createSilence",
                "test": "testReceiver"},
     "alerts receivers": {"add": "setReceiver", "list": "listReceivers", "remove": "deleteReceiver"},
+    "apply": "createTopic", "export": "listTopics",
     "balancer": {"plan": "getBalancerPlan", "set": "changeBalancer", "status": "getBalancer"},
     "brokers": {"decommission": "decommissionBrokers", "list": "listBrokers", "recommission": "recommissionBroker",
                 "unregister": "unregisterBroker"},

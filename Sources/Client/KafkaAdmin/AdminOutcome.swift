@@ -1,6 +1,6 @@
 package import ApusCore
 package import KafkaClient
-import KafkaProtocol
+package import KafkaProtocol
 import Networking
 
 /// The result for one of the items of a request, which succeed or fail independently.
@@ -76,7 +76,7 @@ extension Admin {
 
     /// Sends a request that the controller handles, and repeats it while the controller changes. Returns the last
     /// response at the deadline.
-    func askController<Message: KafkaRequest>(
+    package func askController<Message: KafkaRequest>(
         _ request: Message, through target: RequestTarget = .anyBroker, codes: (Message.Response) -> [ErrorCode]
     ) async throws(ClientError) -> Message.Response {
         let deadline = self.cluster.now + self.timeout

@@ -10,6 +10,8 @@ package struct Resource: Hashable, Sendable {
     package var configs: [String: String] = [:]
     package var acl: AccessControlEntry?
     package var password: Password?
+    /// If false, it is neither created, changed nor pruned.
+    package var isManaged = true
     /// The id of an existing topic. Other kinds have none.
     package var id = ""
     /// `file:line`; empty for a resource of the cluster.

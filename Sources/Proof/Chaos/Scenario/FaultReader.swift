@@ -1,4 +1,5 @@
 import ApusCore
+import YAML
 
 /// Parses an entry of `faults`.
 struct FaultReader {

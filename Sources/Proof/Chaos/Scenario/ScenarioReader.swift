@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import FoundationEssentials
 import Glibc
+import YAML
 
 /// Parses scenario files.
 package enum ScenarioReader {
@@ -28,8 +29,18 @@ package enum ScenarioReader {
     /// - Parameter file: the file name for error messages. Without directory and extension, it is the name of the
     ///   scenario.
     package static func read(_ text: String, file: String) throws(ScenarioError) -> Scenario {
+        let documents: [YAMLNode]
+        do {
+            documents = try YAMLReader.documents(text)
+        } catch {
+            throw ScenarioError(
+                error.isDuplicateKey ? .duplicateKey : .syntax, file: file, line: error.line, error.message)
+        }
+        guard let document = documents.first else {
+            throw ScenarioError(.syntax, file: file, line: 1, "the file is empty")
+        }
         let root = try ScenarioSection(
-            try YAMLReader.read(text, file: file), name: "the scenario", file: file,
+            document, name: "the scenario", file: file,
             keys: ["summary", "cluster", "topics", "workload", "faults", "expect"])
         _ = try root.required("summary")
         let summary = try root.string("summary") ?? ""

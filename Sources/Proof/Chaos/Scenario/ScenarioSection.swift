@@ -1,4 +1,5 @@
 import ApusCore
+import YAML
 
 /// A section of a scenario file, parsed key by key. Errors contain file, line, key, value and what is expected.
 struct ScenarioSection {

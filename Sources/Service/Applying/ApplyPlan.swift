@@ -1,0 +1,227 @@
+import ApusCore
+
+/// What a run may do.
+package struct ApplyOptions: Sendable {
+    package var set: String
+    /// Deletes what the set has created and no longer declares.
+    package var prunes = false
+    /// Prunes even if the files have nothing of the set.
+    package var prunesAll = false
+    /// Takes what an interrupted run may have created as created by the set.
+    package var adopts = false
+    package var resetsPasswords = false
+
+    package init(set: String) { self.set = set }
+}
+
+/// The part of a cluster that concerns a set.
+package struct ObservedCluster: Sendable {
+    /// A schema has those of the declared versions that are registered.
+    package var resources: [ResourceKey: Resource] = [:]
+    /// By topic, the values of the configs that can lose records, including inherited ones.
+    package var effectiveConfigs: [String: [String: String]] = [:]
+    /// Those of all sets.
+    package var facts: [SetFact] = []
+    /// The facts about passwords that match the files.
+    package var matchingPasswords: Set<SetFact> = []
+    /// The subjects whose latest version is not the last one of their file.
+    var overtaken: Set<ResourceKey> = []
+
+    package init() {}
+}
+
+/// A change of one resource.
+package struct ApplyStep: Hashable, Sendable {
+    package enum Action: String, Sendable {
+        case create, update, delete
+    }
+
+    package let action: Action
+    /// As declared; for a deletion, as it exists.
+    let resource: Resource
+    let old: Resource?
+    package internal(set) var details: [String] = []
+    /// Why the step needs a confirmation.
+    package internal(set) var losses: [String] = []
+    /// Nil removes a config.
+    var configs: [String: String?] = [:]
+    var changedFields: Set<String> = []
+
+    package var key: ResourceKey { self.resource.key }
+}
+
+/// The changes that make a cluster match the resources of a set.
+package struct ApplyPlan: Sendable {
+    package private(set) var steps: [ApplyStep] = []
+    /// The differences that no step can remove. A plan with problems is not executed.
+    package private(set) var problems: [String] = []
+    package private(set) var notes: [String] = []
+    /// The changes of facts that precede the steps.
+    package private(set) var recorded: [SetFact] = []
+    package private(set) var withdrawn: [SetFact] = []
+    let state: ObservedCluster
+    let facts: [ResourceKey: [SetFact]]
+    private let options: ApplyOptions
+
+    /// A file that omits one of these accepts any value.
+    private static let optionalFields = [
+        "partitions", "replicas", "iterations", "compatibility", "storage", "replication_factor", "start",
+    ]
+
+    /// - Parameter resources: with distinct keys.
+    package init(_ resources: [Resource], state: ObservedCluster, options: ApplyOptions) {
+        self.state = state
+        self.options = options
+        self.facts = Dictionary(grouping: state.facts, by: \.key)
+        let declared = Set(resources.map(\.key))
+        precondition(declared.count == resources.count, "a resource is declared twice")
+        let known = Set(state.facts.filter { $0.set == options.set }.map(\.key))
+        for resource in resources { self.declare(resource) }
+        for key in known.subtracting(declared).sorted() { self.release(key) }
+        let deletions = self.steps.filter { $0.action == .delete }
+        precondition(deletions.allSatisfy { !declared.contains($0.key) }, "a declared resource must stay")
+        if !deletions.isEmpty, known.isDisjoint(with: declared), !options.prunesAll {
+            self.problems.append(
+                "the files have no resource of set '\(options.set)'; check the folder and --set, or use --prune-all")
+        }
+    }
+
+    private mutating func declare(_ resource: Resource) {
+        let declaration = SetFact(self.options.set, .declares, resource.key)
+        if !self.facts[resource.key, default: []].contains(declaration) { self.recorded.append(declaration) }
+        guard resource.isManaged else { return }
+        let old = self.state.resources[resource.key]
+        var step = ApplyStep(action: old == nil ? .create : .update, resource: resource, old: old)
+        self.compareFields(&step)
+        self.compareConfigs(&step)
+        if resource.key.kind == .user { self.comparePassword(&step) }
+        if let old {
+            _ = self.settleOwnership(of: old)
+            if self.state.overtaken.contains(old.key) {
+                self.notes.append("\(resource.label) has a later version than the last one of the file")
+            }
+            guard !step.details.isEmpty else { return }
+            if let other = self.otherSet(declaring: old.key) {
+                self.problems.append(
+                    "\(resource.label) is also in set '\(other)'; remove it from one set before changing it")
+            }
+        }
+        self.steps.append(step)
+    }
+
+    /// Handles a resource that is no longer in the files.
+    private mutating func release(_ key: ResourceKey) {
+        let own = self.facts[key, default: []].filter { $0.set == self.options.set }
+        guard let old = self.state.resources[key] else {
+            // A broker may not show a topic yet, and no other topic can have its id.
+            self.withdrawn += own.filter { $0.verb != .created || key.kind != .topic }
+            return
+        }
+        self.withdrawn += own.filter { $0.verb == .declares }
+        guard self.settleOwnership(of: old) else {
+            if own.contains(where: { $0.verb == .declares }) {
+                self.notes.append("\(key) is not in the files, and stays: this set is not known to have created it")
+            }
+            return
+        }
+        if let other = self.otherSet(declaring: key) {
+            self.notes.append("\(key) is not in the files, and stays: set '\(other)' declares it")
+        } else if TopicRules.isProtected(old) {
+            self.notes.append("\(key) is not in the files, and stays: it is protected against deletion")
+        } else if self.options.prunes || self.options.prunesAll {
+            let loss = key.kind == .topic ? "all of its records are deleted" : "it is deleted"
+            self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: [loss]))
+        } else {
+            self.notes.append("\(key) is not in the files; --prune deletes it")
+        }
+    }
+
+    /// Resolves an open attempt, and returns whether the set has created the resource.
+    private mutating func settleOwnership(of old: Resource) -> Bool {
+        let facts = self.facts[old.key, default: []]
+        var creators = facts.filter { $0.verb == .created && $0.detail == old.id }.map(\.set)
+        let attempt = SetFact(self.options.set, .attempted, old.key)
+        if facts.contains(attempt) {
+            if creators.isEmpty, self.options.adopts {
+                self.recorded.append(SetFact(self.options.set, .created, old.key, old.id))
+                creators = [self.options.set]
+            } else if creators.isEmpty {
+                self.notes.append(
+                    "\(old.key) may have been created by an interrupted run; if so, --adopt lets this set prune it")
+            } else {
+                self.withdrawn.append(attempt)
+            }
+        }
+        return creators.contains(self.options.set)
+    }
+
+    private func otherSet(declaring key: ResourceKey) -> String? {
+        self.facts[key]?.first { $0.verb == .declares && $0.set != self.options.set }?.set
+    }
+
+    private mutating func compareFields(_ step: inout ApplyStep) {
+        let names =
+            step.key.kind == .quota ? ResourceField.quotaRates : ResourceField.all(of: step.key.kind).map(\.name)
+        for name in names {
+            let old = step.old?.fields[name]
+            let new = step.resource.fields[name]
+            guard old != new, new != nil || !Self.optionalFields.contains(name) else { continue }
+            // A cloud topic has no replication factor, and that of a moving topic is not known.
+            if name == "replicas", step.old != nil, old == nil { continue }
+            let change = Self.change(name, old?.text, new?.text)
+            if step.old != nil, let obstacle = Self.obstacle(name, old, new) {
+                self.problems.append("\(step.resource.label): \(change): \(obstacle)")
+                continue
+            }
+            let added = step.resource.versions.count - (step.old?.versions.count ?? 0)
+            step.details.append(name == "versions" ? "versions: \(added) new" : change)
+            step.changedFields.insert(name)
+        }
+    }
+
+    private static func obstacle(_ field: String, _ old: JSONValue?, _ new: JSONValue?) -> String? {
+        switch field {
+        case "partitions":
+            (new?.integer ?? 0) < (old?.integer ?? 0) ? "partitions cannot be removed; correct the file" : nil
+        case "replicas": "change the replication factor with 'apus reassign', or correct the file"
+        case "storage", "replication_factor", "start": "this is fixed when a mirror is created; correct the file"
+        default: nil
+        }
+    }
+
+    private func compareConfigs(_ step: inout ApplyStep) {
+        let old = step.old?.configs ?? [:]
+        for name in Set(old.keys).union(step.resource.configs.keys).sorted() {
+            let new = step.resource.configs[name]
+            guard new != old[name], new != nil || !TopicRules.isKept(name) else { continue }
+            step.configs.updateValue(new, forKey: name)
+            step.details.append(Self.change(name, old[name], new))
+        }
+        guard step.old != nil, !step.configs.isEmpty else { return }
+        step.losses = TopicRules.losses(by: step.configs, from: self.state.effectiveConfigs[step.key.name] ?? [:])
+    }
+
+    private mutating func comparePassword(_ step: inout ApplyStep) {
+        guard step.resource.password != nil else {
+            if !step.details.isEmpty {
+                self.problems.append(
+                    "\(step.resource.label) needs a password; set the variable or create the file that it refers to")
+            }
+            return
+        }
+        // Two runs at the same time leave two hashes, and the cluster has either password.
+        let hashes = self.facts[step.key, default: []].filter { $0.verb == .password }
+        let isCurrent = !hashes.isEmpty && self.state.matchingPasswords.isSuperset(of: hashes)
+        if !isCurrent || !step.details.isEmpty || self.options.resetsPasswords {
+            step.details.append("password: (hidden)")
+        }
+        let kept = step.resource.strings("mechanisms")
+        step.losses = (step.old?.strings("mechanisms") ?? []).filter { !kept.contains($0) }.map {
+            "its \($0) credential is deleted"
+        }
+    }
+
+    private static func change(_ name: String, _ old: String?, _ new: String?) -> String {
+        "\(name): \(old.map { "\($0) -> " } ?? "")\(new ?? "(not set)")"
+    }
+}

@@ -1,0 +1,180 @@
+import ApusCore
+import KafkaAdmin
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import SASL
+
+/// Reads the resources of a cluster in the form that they have in files.
+struct ClusterReader {
+    let admin: Admin
+    var state = ObservedCluster()
+
+    static let rulesPath = "/apus/v1/alerts/rules"
+    static let mirrorsPath = "/apus/v1/mirrors"
+    private static let mirrorMembers = [
+        "topics": "topic_patterns", "exclude": "exclude_patterns", "groups": "group_patterns",
+    ]
+
+    /// Adds at least those of the resources that exist.
+    ///
+    /// - Parameter wanted: of one kind; nil for all, except for schemas.
+    mutating func read(_ kind: ResourceKind, _ wanted: [Resource]?) async throws {
+        switch kind {
+        case .topic: try await self.readTopics(wanted)
+        case .user:
+            for user in try await self.admin.scramUsers() {
+                var fields = ["mechanisms": JSONValue(words: user.credentials.map { $0.function.mechanism.rawValue })]
+                let counts = Set(user.credentials.map(\.iterations))
+                if counts.count == 1, let count = counts.first { fields["iterations"] = .integer(Int64(count)) }
+                self.add(Resource(.user, user.name, fields))
+            }
+        case .quota:
+            for quota in try await self.admin.clientQuotas() where !quota.values.isEmpty {
+                var fields = quota.values.mapValues { JSONValue(rate: $0) }
+                var defaults: [String] = []
+                for (field, type) in ResourceField.quotaEntities {
+                    guard let name = quota.entity[type] else { continue }
+                    if let name { fields[field] = .string(name) } else { defaults.append(field) }
+                }
+                if !defaults.isEmpty { fields["defaults"] = JSONValue(words: defaults) }
+                self.add(Resource(quota: fields))
+            }
+        case .schema: for schema in wanted ?? [] { try await self.readSchema(schema) }
+        case .alertRule, .mirror:
+            let list = try await self.admin.route("GET", kind == .mirror ? Self.mirrorsPath : Self.rulesPath)
+            for row in list["data"]?.array ?? [] {
+                var resource = Resource(kind, row["name"]?.string ?? "")
+                for name in ResourceField.all(of: kind).map(\.name) {
+                    if let value = row[Self.mirrorMembers[name] ?? name], value != .null {
+                        resource.fields[name] = value
+                    }
+                }
+                self.add(resource)
+            }
+        case .acl: for entry in try await self.admin.accessControlEntries() { self.add(Resource(entry)) }
+        }
+    }
+
+    private mutating func add(_ resource: Resource) { self.state.resources[resource.key] = resource }
+
+    private mutating func readTopics(_ wanted: [Resource]?) async throws {
+        let declared = Dictionary((wanted ?? []).map { ($0.key.name, $0) }, uniquingKeysWith: { $1 })
+        let topics = try await self.admin.topics(wanted?.map(\.key.name)).filter {
+            !$0.isInternal && !TopicRules.isReserved($0.name)
+        }
+        var moving: Set<String>?
+        // A description has all configs, so only those of one request are kept at a time.
+        for batch in topics.batches(upTo: 500) {
+            let outcomes = try await self.admin.settings(of: batch.map { SettingOwner.topic($0.name) })
+            for (topic, outcome) in zip(batch, outcomes) where outcome.error?.code != .refused(.unknownTopicOrPartition)
+            {
+                var resource = Resource(.topic, topic.name, ["partitions": .integer(Int64(topic.partitions.count))])
+                resource.id = topic.id.description
+                var effective: [String: String] = [:]
+                for setting in try outcome.result.get() {
+                    guard let value = setting.value else { continue }
+                    if setting.isOwn { resource.configs[setting.name] = TopicRules.normalized(setting.name, value) }
+                    if TopicRules.guarded.contains(setting.name) {
+                        effective[setting.name] = resource.configs[setting.name] ?? value
+                    }
+                }
+                if resource.configs["apus.storage"] != "cloud",
+                    let count = topic.partitions.map({ $0.replicas.count }).min()
+                {
+                    resource.fields["replicas"] = .integer(Int64(count))
+                    if let factor = declared[topic.name]?.fields["replicas"]?.integer, factor != Int64(count) {
+                        if moving == nil {
+                            moving = Set(try await self.admin.runningMoves().map { $0.partition.topic })
+                        }
+                        if moving?.contains(topic.name) == true { resource.fields["replicas"] = nil }
+                    }
+                }
+                self.state.effectiveConfigs[topic.name] = effective
+                self.add(resource)
+            }
+        }
+    }
+
+    /// The registry decides whether two texts are the same schema.
+    private mutating func readSchema(_ wanted: Resource) async throws {
+        let path = "/subjects/\(wanted.key.segment)"
+        guard let numbers = try await self.admin.find("GET", path + "/versions")?.array else { return }
+        var registered: [JSONValue] = []
+        var last: JSONValue?
+        for version in wanted.versions {
+            do {
+                last = try await self.admin.find("POST", path, version.schemaRequest)?["version"]
+            } catch let refusal as RouteRefusal where refusal.status == 422 {
+                // It is invalid, or refers to a version that this run has yet to register.
+                last = nil
+            }
+            if last != nil { registered.append(version) }
+        }
+        if last != nil, last != numbers.last { self.state.overtaken.insert(wanted.key) }
+        var resource = Resource(.schema, wanted.key.name, ["versions": .array(registered)])
+        resource.fields["compatibility"] = try await self.admin.find("GET", "/config/\(wanted.key.segment)")?[
+            "compatibilityLevel"]
+        self.add(resource)
+    }
+}
+
+/// A response of the management API with an error status.
+struct RouteRefusal: Error, CustomStringConvertible {
+    let status: Int
+    let description: String
+}
+
+extension Admin {
+    /// Calls a route over the Kafka connection.
+    ///
+    /// - Throws: `RouteRefusal`, or `unsupported` if the broker has no routes.
+    @discardableResult
+    func route(_ method: String, _ path: String, _ body: JSONValue? = nil, query: String = "") async throws -> JSONValue
+    {
+        guard path.utf8.count + query.utf8.count < Int16.max else { throw ApplyError("the name is too long") }
+        var request = CommandRequest()
+        request.method = method
+        request.path = path
+        request.query = query
+        request.body = ByteSlice(Array((body?.text ?? "").utf8))
+        let response = try await self.cluster.request(request, timeout: self.timeout)
+        guard response.errorCode == .noError else {
+            throw ClientError(.unsupported, "the broker has this feature switched off")
+        }
+        guard let json = response.body.array.isEmpty ? JSONValue.null : JSONValue(response.body.array) else {
+            throw ClientError(.malformed, "the broker's response is not JSON")
+        }
+        guard (200..<300).contains(response.status) else {
+            throw RouteRefusal(
+                status: Int(response.status), description: json["message"]?.string ?? "status \(response.status)")
+        }
+        return json
+    }
+
+    /// Like `route`, but nil for status 404.
+    @discardableResult
+    func find(_ method: String, _ path: String, _ body: JSONValue? = nil, query: String = "") async throws -> JSONValue?
+    {
+        do {
+            return try await self.route(method, path, body, query: query)
+        } catch let refusal as RouteRefusal where refusal.status == 404 {
+            return nil
+        }
+    }
+}
+
+extension ResourceKey {
+    /// The name in a path or a query.
+    var segment: String { self.name.percentEncoded(keeping: "_") }
+}
+
+extension JSONValue {
+    /// A version of a schema as the registry takes it.
+    var schemaRequest: JSONValue {
+        JSONValue(fields: [
+            "schemaType": self["type"] ?? .null, "schema": self["schema"] ?? .null,
+            "references": self["references"] ?? .null,
+        ])
+    }
+}

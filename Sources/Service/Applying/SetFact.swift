@@ -1,0 +1,171 @@
+import ApusCore
+import KafkaAdmin
+import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+import KafkaRecords
+import SASL
+
+/// Something that the cluster remembers about a set and a resource.
+///
+/// The whole fact is the key of a record in a compacted topic, so runs at the same time cannot overwrite each other's
+/// facts. The key is the JSON `["1", set, kind, name, verb, detail]`, where 1 is the version. A tombstone withdraws it.
+package struct SetFact: Hashable, Sendable {
+    package enum Verb: String, Sendable {
+        /// The resource was in the files of the last run.
+        case declares
+        /// A run was about to create it.
+        case attempted
+        /// The cluster has confirmed the creation. For a topic, the detail is its id.
+        case created
+        /// The detail is a salt and a slow hash of the password that was set.
+        case password
+    }
+
+    let set: String
+    let verb: Verb
+    let key: ResourceKey
+    let detail: String
+
+    /// Fifty times SCRAM's default, because more users may read a topic than the credentials.
+    private static let hashIterations: Int32 = 210_000
+
+    package init(_ set: String, _ verb: Verb, _ key: ResourceKey, _ detail: String = "") {
+        self.set = set
+        self.verb = verb
+        self.key = key
+        self.detail = detail
+    }
+
+    /// Nil for another version, or for a record that is not a fact.
+    package init?(_ bytes: [UInt8]) {
+        guard let parts = JSONValue(bytes)?.array?.compactMap(\.string), parts.count == 6, parts[0] == "1",
+            let kind = ResourceKind(rawValue: parts[2]), let verb = Verb(rawValue: parts[4])
+        else { return nil }
+        self.init(parts[1], verb, ResourceKey(kind, parts[3]), parts[5])
+    }
+
+    /// The key of its record.
+    package var bytes: [UInt8] {
+        Array(
+            JSONValue(words: ["1", self.set, self.key.kind.rawValue, self.key.name, self.verb.rawValue, self.detail])
+                .text.utf8)
+    }
+
+    static func hash(of password: Password, salt: [UInt8] = ScramNonce.random()) -> String {
+        let hash = ScramFunction.sha512.saltedPassword(password.text, salt: salt, iterations: Self.hashIterations)
+        return String(decoding: salt, as: UTF8.self) + " " + String(decoding: Base64.encode(hash), as: UTF8.self)
+    }
+
+    func matches(_ password: Password) -> Bool {
+        self.detail == Self.hash(of: password, salt: Array(self.detail.prefix { $0 != " " }.utf8))
+    }
+}
+
+/// The topic with the facts of all sets.
+struct FactLog {
+    let admin: Admin
+
+    private static let topic = "__apus_apply"
+    /// Half of the topic's `max.message.bytes`.
+    private static let batchBytesMax = 512 << 10
+
+    func read() async throws -> [SetFact] {
+        guard try await !self.admin.topics([Self.topic]).isEmpty else { return [] }
+        let offsets: [[UInt8]: Offset] = try await self.admin.cluster.fold(
+            TopicPartition(topic: Self.topic, partition: 0), into: [:], timeout: self.admin.timeout
+        ) { offsets, record in
+            offsets[record.key?.array ?? []] = record.value == nil ? nil : record.offset
+        }
+        return try offsets.sorted { $0.value < $1.value }.map { bytes, offset in
+            guard let fact = SetFact(bytes) else {
+                throw ApplyError(
+                    "cannot read offset \(offset) of \(Self.topic); use the version of apus that wrote it, or write a tombstone for its key"
+                )
+            }
+            return fact
+        }
+    }
+
+    /// When this returns, all in-sync replicas have the changes, and they survive a power loss. A repetition is harmless.
+    func write(_ added: [SetFact], withdrawing removed: [SetFact]) async throws {
+        let keys: [[UInt8]] = (removed + added).map(\.bytes)
+        for batch in Array(keys.indices).batches(upTo: Self.batchBytesMax, weight: { keys[$0].count + 16 }) {
+            var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+            for index in batch {
+                let value: ByteSlice? = index < removed.count ? nil : ByteSlice(Array("true".utf8))
+                builder.append(timestamp: self.admin.cluster.wallTime, key: ByteSlice(keys[index]), value: value)
+            }
+            var partition = ProduceRequest.PartitionProduceData()
+            partition.index = 0
+            partition.records = try builder.finish(scratch: CompressionScratch()).map { .bytes($0) } ?? .null
+            var topic = ProduceRequest.TopicProduceData()
+            topic.name = Self.topic
+            topic.partitionData = [partition]
+            var request = ProduceRequest()
+            request.acks = -1
+            request.timeoutMs = Int32(clamping: self.admin.timeout.milliseconds)
+            request.topicData = [topic]
+            try await self.send(request)
+        }
+    }
+
+    private func send(_ request: ProduceRequest) async throws {
+        let cluster = self.admin.cluster
+        let deadline = cluster.now + self.admin.timeout
+        while true {
+            var code = ErrorCode.leaderNotAvailable
+            let leader = try await self.admin.topics([Self.topic]).first?.partitions.first?.leader
+            if leader == nil { try await self.create() }
+            do throws(ClientError) {
+                if let leader, leader >= 0 {
+                    // Later versions have no topic names. The short timeout leaves time to find a new leader.
+                    let response = try await cluster.request(
+                        request, newest: 12, to: .broker(leader), timeout: .seconds(5))
+                    code = response.responses.first?.partitionResponses.first?.errorCode ?? .unknownServerError
+                }
+            } catch {
+                guard error.code == .timedOut else { throw error }
+            }
+            if code == .noError { return }
+            guard code.isRetriable, cluster.now < deadline else {
+                throw ClientError.refused(code, nil, "writing to \(Self.topic)")
+            }
+            try await cluster.pause(for: .milliseconds(50))
+        }
+    }
+
+    private func create() async throws {
+        let count = min(3, try await self.admin.describeCluster(includesFenced: true).brokers.count)
+        var draft = TopicDraft(Self.topic, partitionCount: 1, replicationFactor: Int16(count))
+        let configs: KeyValuePairs<String, String> = [
+            "cleanup.policy": "compact", "min.insync.replicas": count == 3 ? "2" : "1", "flush.messages": "1",
+            "unclean.leader.election.enable": "false", "segment.bytes": "16777216", "max.message.bytes": "1048588",
+            "message.timestamp.type": "LogAppendTime",
+        ]
+        draft.settings = configs.map { TopicDraft.Setting(name: $0.key, value: $0.value) }
+        do throws(ClientError) {
+            try await self.admin.createTopic(draft)
+        } catch {
+            guard error.code == .refused(.topicAlreadyExists) else { throw error }
+        }
+    }
+}
+
+extension Array {
+    /// Consecutive parts that weigh at most `limit`, unless one element weighs more.
+    func batches(upTo limit: Int, weight: (Element) -> Int = { _ in 1 }) -> [[Element]] {
+        var batches: [[Element]] = []
+        var room = 0
+        for element in self {
+            let size = weight(element)
+            if batches.isEmpty || size > room {
+                batches.append([])
+                room = limit
+            }
+            batches[batches.count - 1].append(element)
+            room -= size
+        }
+        return batches
+    }
+}

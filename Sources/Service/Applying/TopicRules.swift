@@ -1,0 +1,75 @@
+import ApusCore
+import ClusterMetadata
+import Configuration
+
+/// What the configs of topics mean for a plan.
+enum TopicRules {
+    /// Reassignments set and remove these.
+    static let throttles = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"]
+
+    /// The configs whose effective values `losses` needs.
+    static let guarded: Set<String> = Set(Self.minimums.map { $0.name } + Self.switches.map { $0.name })
+        .union(["cleanup.policy", "flush.messages", "flush.ms"])
+
+    /// A lower value can lose records. A negative one is unlimited.
+    private static let minimums: [(name: String, effect: String)] = [
+        ("retention.ms", "older records are deleted"), ("retention.bytes", "the oldest records are deleted"),
+        ("min.compaction.lag.ms", "records are compacted earlier"),
+        ("delete.retention.ms", "tombstones are deleted earlier"),
+        ("min.insync.replicas", "fewer failures can lose acknowledged records"),
+    ]
+
+    /// Leaving the safe value can lose records.
+    private static let switches: [(name: String, safe: String, effect: String)] = [
+        ("unclean.leader.election.enable", "false", "an election can lose acknowledged records"),
+        ("remote.storage.enable", "true", "the records in the object store are deleted"),
+        ("remote.log.copy.disable", "false", "new records get no copy in the object store"),
+    ]
+
+    static func isReserved(_ topic: String) -> Bool { InternalTopic.isInternal(topic) || topic.hasPrefix("__apus_") }
+
+    static func isProtected(_ topic: Resource) -> Bool { topic.configs[DeletionProtection.key] == "true" }
+
+    /// Whether a config stays although the file omits it.
+    static func isKept(_ name: String) -> Bool {
+        name == DeletionProtection.key || name == "apus.storage" || Self.throttles.contains(name)
+            || ConfigTable.topic[name] == nil
+    }
+
+    /// One spelling for all texts that a broker reads as the same value.
+    static func normalized(_ name: String, _ text: String) -> String {
+        if name == "cleanup.policy" { return Set(ConfigValue.entries(text)).sorted().joined(separator: ",") }
+        do {
+            return try ConfigTable.topic[name]?.parse(text).text ?? text
+        } catch {
+            // Another version of the broker may allow more.
+            return text
+        }
+    }
+
+    /// How changes can lose records.
+    ///
+    /// - Parameter changes: nil removes a config. Each broker may have its own default, so that counts as the worst value.
+    static func losses(by changes: [String: String?], from effective: [String: String]) -> [String] {
+        var losses: [String] = []
+        func check(_ name: String, _ effect: String, isLoss: (_ old: String, _ new: String?) -> Bool) {
+            guard let new = changes[name], effective[name].map({ isLoss($0, new) }) ?? true else { return }
+            losses.append(
+                new == nil ? "without \(name), depending on the default, \(effect)" : "with this \(name), \(effect)")
+        }
+        func limit(_ text: String) -> Int64 { Int64(text).flatMap { $0 < 0 ? nil : $0 } ?? Int64.max }
+        for (name, effect) in Self.minimums { check(name, effect) { old, new in limit(new ?? "0") < limit(old) } }
+        for (name, safe, effect) in Self.switches { check(name, effect) { old, new in old == safe && new != safe } }
+        for name in ["flush.messages", "flush.ms"] {
+            check(name, "a power loss can lose more records") { old, new in limit(new ?? "-1") > limit(old) }
+        }
+        for (policy, effect) in [
+            ("compact", "only the newest record of each key stays"), ("delete", "old records are deleted"),
+        ] {
+            check("cleanup.policy", effect) { old, new in
+                !ConfigValue.entries(old).contains(policy) && ConfigValue.entries(new ?? policy).contains(policy)
+            }
+        }
+        return losses
+    }
+}

@@ -1,0 +1,201 @@
+"""`apus apply` and `apus export`."""
+
+import json
+import subprocess
+import uuid
+
+import pytest
+from cluster import wait_until
+from mirrors import Broker, mirroring_broker
+from nodes import Nodes
+from tools import needs_kafka
+
+AUTHORIZER = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"]
+COMMON = """
+- {kind: Topic, name: NAME, partitions: 2, config: {cleanup.policy: "delete, compact", min.cleanable.dirty.ratio: .50}}
+- {kind: User, name: NAME, password: {file: password}}
+- {kind: ACL, principal: "User:NAME", resource: topic, name: NAME, operations: [read, DescribeConfigs]}
+- {kind: Quota, user: NAME, defaults: [client_id], producer_byte_rate: 2048}
+"""
+SERVICES = """
+- kind: Schema
+  name: NAME-list
+  versions: [{schema: '{"type": "array", "items": "Id"}', references: [{name: Id, subject: NAME-id, version: 1}]}]
+- {kind: Schema, name: NAME-id, compatibility: full, versions: [{schema: '{"type": "fixed", "name": "Id", "size": 4}'}]}
+- {kind: AlertRule, name: NAME, group: NAME, measure: records, threshold: 2048}
+- {kind: Mirror, name: NAME, source: old.properties, topics: [nothing], throttle: 2048}
+"""
+
+
+class Files:
+    """A folder and a set with a new name, which replaces NAME in the files."""
+
+    def __init__(self, broker, parent):
+        self.shell, self.name = broker.shell, f"a{uuid.uuid4().hex[:8]}"
+        self.folder = parent / self.name
+        self.folder.mkdir()
+        self.line = f"apply {self.folder} --set {self.name}"
+        self.write("first-secret\r\n", "password")
+
+    def write(self, text, file="all.yaml"):
+        (self.folder / file).write_text(text.replace("NAME", self.name))
+
+    def declare(self, *suffixes):
+        self.write("".join(f"---\nkind: Topic\nname: NAME-{suffix}\n" for suffix in suffixes))
+
+    def run(self, *words, code=0):
+        result = self.shell.run(self.line, *words, code=code, seconds=60)
+        assert "-secret" not in result.stdout + result.stderr
+        return result
+
+    def steps(self, *words, code=0):
+        return [f"{step['action']} {step['kind']}" for step in json.loads(self.run("--json", *words, code=code).stdout)["steps"]]
+
+    def start(self):
+        return subprocess.Popen([self.shell.program, *self.line.split(), *self.shell.options], stdout=subprocess.DEVNULL)
+
+    def topics(self):
+        return sorted(word.split("-")[1] for word in self.shell.run("topics list").stdout.split() if word.startswith(f"{self.name}-"))
+
+
+@pytest.fixture(scope="module")
+def broker(apus, tmp_path_factory):
+    lines = [*AUTHORIZER, "apus.inspection.enable=true", "apus.schema.registry.enable=true"]
+    with mirroring_broker(apus, tmp_path_factory.mktemp("apply"), lambda port: lines) as broker:
+        for line in ["alerts list", "schemas list"]:
+            wait_until(lambda line=line: broker.shell.run(line, code=None).returncode == 0, 30, f"{line} works", pause=0.2)
+        yield broker
+
+
+@pytest.fixture
+def files(broker, tmp_path):
+    return Files(broker, tmp_path)
+
+
+def test_all_kinds_are_created_changed_exported_and_pruned(apus, broker, files, tmp_path):
+    kinds = ["Topic", "User", "ACL", "ACL", "Quota", "Schema", "Schema", "AlertRule", "Mirror"]
+    with mirroring_broker(apus, tmp_path / "source") as source:
+        (broker.node.folder / "sources/old.properties").write_text(f"bootstrap.servers=127.0.0.1:{source.port}\n")
+        files.write(COMMON + SERVICES)
+        assert files.steps("--check", code=4) == files.steps("--dry-run") == files.steps() == [f"create {kind}" for kind in kinds]
+        ends = broker.offsets("__apus_apply")
+        assert (files.steps(), broker.offsets("__apus_apply")) == ([], ends)
+
+        files.write((COMMON + SERVICES).replace("2048", "4096").replace("partitions: 2", "partitions: 3").replace("full", "none"))
+        files.write("second-secret", "password")
+        assert files.steps() == [f"update {kind}" for kind in ["Topic", "User", "Quota", "Schema", "AlertRule", "Mirror"]]
+        assert files.steps("--reset-passwords") == ["update User"]
+        assert "-secret" not in str(broker.records("__apus_apply"))
+
+        broker.shell.run("export", tmp_path / "export")
+        assert len(list((tmp_path / "export").iterdir())) == 7
+        broker.shell.run("apply --check", tmp_path / "export")
+        assert "exists already" in broker.shell.error("export", tmp_path / "export")
+
+        files.write("")
+        assert files.steps("--prune-all", "--yes") == [f"delete {kind}" for kind in sorted(kinds)]
+        assert files.name not in broker.shell.run("export").stdout
+
+
+def test_only_what_the_set_has_created_is_pruned(broker, files, tmp_path):
+    broker.shell.run(f"topics create -t {files.name}-earlier")
+    files.declare("kept", "earlier", "replaced", "shared", "own")
+    files.run()
+    for command in ["delete", "create"]:
+        broker.shell.run(f"topics {command} -t {files.name}-replaced")
+    other = Files(broker, tmp_path)
+    other.write(f"{{kind: Topic, name: {files.name}-shared}}")
+    other.run()
+    for suffixes, error in [([], "no resources"), (["wrong"], "--prune-all")]:
+        files.declare(*suffixes)
+        assert error in files.run("--prune", "--yes", code=1).stderr
+    files.declare("kept")
+    assert files.steps("--yes") == []
+    assert "--yes" in files.run("--prune", code=1).stderr
+    assert files.steps("--prune", "--yes") == ["delete Topic"]
+    assert files.topics() == ["earlier", "kept", "replaced", "shared"]
+
+
+@pytest.mark.parametrize("config", ["retention.ms: 1000", "", "retention.ms: -1, cleanup.policy: compact"])
+def test_a_loss_needs_a_confirmation(files, config):
+    files.write("{kind: Topic, name: NAME, config: {retention.ms: -1}}")
+    files.run()
+    files.write(f"{{kind: Topic, name: NAME, config: {{{config}}}}}")
+    assert "LOSS" in files.run(code=1).stdout
+    assert (files.steps("--yes"), files.steps("--check")) == (["update Topic"], [])
+
+
+def test_a_refused_topic_stops_the_whole_plan(files):
+    files.write("- {kind: Topic, name: NAME-good}\n- {kind: Topic, name: NAME-bad, replicas: 9}\n")
+    assert "all.yaml:2: " in files.run(code=1).stderr
+    assert files.topics() == []
+
+
+def test_a_refused_rule_keeps_the_old_one_and_prevents_deletions(files):
+    rule = "- {kind: AlertRule, name: NAME, group: g, measure: stalled, receivers: []}\n"
+    files.write(rule + "- {kind: Topic, name: NAME-old}")
+    files.run()
+    files.write(rule.replace("[]", "[unknown]"))
+    files.run("--prune", "--yes", code=3)
+    files.write(rule)
+    assert files.steps("--check", "--prune", code=4) == ["delete Topic"]
+
+
+def test_a_killed_run_is_repeated(broker, files):
+    files.declare(*range(120))
+    with files.start() as process:
+        wait_until(files.topics, 30, "the first topics exist", pause=0.01)
+        process.kill()
+    # The broker may still be working on the last request.
+    wait_until(lambda: files.run(code=None).returncode == 0, 60, "a run succeeds")
+    assert len(files.topics()) == 120
+    files.declare()
+    files.run("--prune-all", "--adopt", "--yes")
+    assert files.topics() == []
+
+
+def test_runs_at_the_same_time_lose_no_ownership(files):
+    files.declare(*range(10))
+    for process in [files.start() for _ in range(3)]:
+        assert process.wait(120) in (0, 1, 3)
+    assert files.steps("--check") == []
+    files.declare()
+    assert files.steps("--prune-all", "--yes") == ["delete Topic"] * 10
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_config_map_with_files_from_windows_gives_the_same_plan(files, encoding):
+    files.declare("one", "two")
+    clean, file = files.run("--dry-run").stdout, files.folder / "all.yaml"
+    (files.folder / "..2027").mkdir()
+    (files.folder / "..2027/all.yaml").write_bytes((file.read_text() + "---\n").replace("\n", "\r\n").encode(encoding))
+    (files.folder / "..data").symlink_to("..2027")
+    file.unlink()
+    file.symlink_to("..data/all.yaml")
+    assert files.run("--dry-run").stdout == clean
+    (files.folder / "..data").unlink()
+    assert "cannot read" in files.run(code=1).stderr
+
+
+@needs_kafka
+def test_an_export_of_kafka_is_applied_to_apus(apus, broker, tmp_path, monkeypatch):
+    nodes = Nodes(apus, tmp_path)
+    nodes.configure(1, *AUTHORIZER)
+    nodes.format(1, "--standalone", kafka=True)
+    files = Files(Broker(apus, nodes.port + 1), tmp_path)
+    files.write(COMMON)
+    try:
+        nodes.start(1, kafka=True)
+        files.run()
+        assert files.steps("--check") == []
+        assert "Schema is left out" in files.shell.run("export", tmp_path / "export").stderr
+        files.write("")
+        assert len(files.steps("--prune-all", "--yes")) == 5
+    finally:
+        if nodes.processes:
+            nodes.end(1)
+    assert "needs a password" in broker.shell.error("apply", tmp_path / "export")
+    monkeypatch.setenv(f"PASSWORD_{files.name}", "first-secret")
+    broker.shell.run("apply", tmp_path / "export")
+    files.write(COMMON)
+    broker.shell.run("apply --check", files.folder)
