@@ -1,4 +1,5 @@
 import ApusCore
+import Configuration
 import YAML
 
 /// Translates Strimzi's KafkaTopic and KafkaUser into resources of our own format, which keep the lines of the file.
@@ -100,12 +101,17 @@ struct Strimzi {
         for entry in try spec["config"]?.pairs() ?? [] {
             if let reason = Self.removedConfigs[entry.key] {
                 self.ignore("config \(entry.key)", entry.line, reason)
-            } else {
-                configs.append(entry)
+                continue
             }
+            if let key = ConfigTable.topic[entry.key], case .meaningless(let reason) = ConfigTreatment.of(key) {
+                self.ignore("config \(entry.key)", entry.line, reason)
+            }
+            configs.append(entry)
         }
         let config = YAMLNode(.map(configs), line: spec.line)
-        self.add(.topic, at: name, ["name": name, "partitions": spec["partitions"], "replicas": spec["replicas"], "config": config])
+        self.add(
+            .topic, at: name,
+            ["name": name, "partitions": spec["partitions"], "replicas": spec["replicas"], "config": config])
     }
 
     private mutating func readUser(_ spec: YAMLNode, _ metadata: YAMLNode) throws(YAMLError) {
@@ -119,7 +125,8 @@ struct Strimzi {
             }
             if hasPassword { try self.readPassword(login, of: user) } else { user = "CN=\(user)" }
             if type == "tls" {
-                let message = "authentication.type tls issues no certificate; the user needs one with the subject \(user)"
+                let message =
+                    "authentication.type tls issues no certificate; the user needs one with the subject \(user)"
                 self.notes.append(YAMLError(line: login.line, message))
             }
         }
@@ -157,7 +164,8 @@ struct Strimzi {
         }
         self.notes.append(YAMLError(line: login.line, "\(lack); it is read from \(path) beside this file"))
         let password = login.replaced(byMap: ["file": login.replaced(by: path), "optional": isOptional])
-        self.add(.user, at: login, ["name": name, "password": password, "mechanisms": login.replaced(by: "SCRAM-SHA-512")])
+        self.add(
+            .user, at: login, ["name": name, "password": password, "mechanisms": login.replaced(by: "SCRAM-SHA-512")])
     }
 
     private mutating func readRule(_ rule: YAMLNode, of user: String) throws(YAMLError) {
@@ -180,7 +188,9 @@ struct Strimzi {
             }
         } else {
             fields["name"] = try resource.child("name")
-            if resource["patternType"] != nil, try resource.word(of: "patternType", among: ["literal", "prefix"]) == "prefix" {
+            if resource["patternType"] != nil,
+                try resource.word(of: "patternType", among: ["literal", "prefix"]) == "prefix"
+            {
                 fields["pattern"] = resource.replaced(by: "prefixed")
             }
         }
@@ -245,7 +255,8 @@ extension YAMLNode {
     fileprivate func objectName(of key: String) throws(YAMLError) -> String {
         let text = try self.word(of: key)
         guard text.percentEncoded(keeping: "-._") == text, text.contains(where: { $0 != "." }) else {
-            throw YAMLError(line: (self[key] ?? self).line, "'\(key)' must be a name of letters, digits, '-', '.' and '_'")
+            throw YAMLError(
+                line: (self[key] ?? self).line, "'\(key)' must be a name of letters, digits, '-', '.' and '_'")
         }
         return text
     }

@@ -72,6 +72,14 @@ struct StrimziTests {
         Self.expect(text, means: own, notes: notes)
     }
 
+    @Test("A config that brokers ignore is named")
+    func ignoredConfig() {
+        Self.expect(
+            Self.object("KafkaTopic", "config: {preallocate: true}"),
+            means: "- {kind: Topic, name: app, config: {preallocate: true}}",
+            notes: ["f:4: config preallocate is ignored: files are not preallocated"])
+    }
+
     @Test("The ACLs and quotas of a user with a certificate are those of its subject")
     func certificate() {
         let text = """
@@ -130,7 +138,9 @@ struct StrimziTests {
         state.facts = [SetFact("s", .created, topic.key)]
         var options = ApplyOptions(set: "s")
         options.prunesAll = true
-        for (annotation, count) in [("managed: 'false'", 0), ("pause-reconciliation: 'true'", 0), ("managed: 'true'", 1)] {
+        for (annotation, count) in [
+            ("managed: 'false'", 0), ("pause-reconciliation: 'true'", 0), ("managed: 'true'", 1),
+        ] {
             let metadata = "name: app, annotations: {strimzi.io/\(annotation)}"
             let files = Self.read(Self.object("KafkaTopic", "config: {retention.ms: 5}", metadata: metadata))
             #expect(ApplyPlan(files.resources, state: state, options: options).steps.count == count)
@@ -141,7 +151,8 @@ struct StrimziTests {
     func refusals() {
         let rule = "{resource: {type: cluster}, operations: [All], hosts: x}"
         let login = "{type: scram-sha-512, password: {valueFrom: {secretKeyRef: {name: '..', key: k}}}}"
-        let item = "- {apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: u, labels: {strimzi.io/cluster:"
+        let item =
+            "- {apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: u, labels: {strimzi.io/cluster:"
         let cases: [(String, String)] = [
             (Self.object("KafkaTopics", ""), "f:1: with 'apiVersion', 'kind' must be"),
             (Self.object("KafkaTopic", "configs: {}, replica: 1"), "f:4: unknown key 'configs', 'replica';"),
@@ -149,7 +160,10 @@ struct StrimziTests {
             (Self.object("KafkaUser", "authorization: {type: simple, acls: [\(rule)]}"), "f:4: unknown key 'hosts';"),
             (Self.object("KafkaUser", "authentication: \(login)"), "f:4: 'name' must be a name"),
             (Self.object("KafkaUser", "", metadata: "name: '*'"), "f:3: 'name' must be a name"),
-            ("apiVersion: v1\nkind: List\nitems:\n\(item) a}}}\n\(item) b}}}", "f:5: the list has resources of several"),
+            (
+                "apiVersion: v1\nkind: List\nitems:\n\(item) a}}}\n\(item) b}}}",
+                "f:5: the list has resources of several"
+            ),
         ]
         for (text, start) in cases {
             let errors: [String] = Self.read(text).errors.map { String($0.prefix(start.count)) }

@@ -50,7 +50,8 @@ package struct ConfigurationChange: Equatable, Sendable {
         // A client that does not know the protection must not lift it by leaving it out.
         let kept = Set(
             target.configs.map(\.name)
-                + (self.resource.kind == .topic ? [CloudConfigKey.storage, MirrorTopic.key, DeletionProtection.key] : []))
+                + (self.resource.kind == .topic
+                    ? [CloudConfigKey.storage, MirrorTopic.key, DeletionProtection.key] : []))
         let deleted = self.previous.keys.sorted().filter { !kept.contains($0) }
         self.entries = target.configs.map { Entry(key: $0.name, value: $0.value) } + deleted.map { Entry(key: $0) }
     }

@@ -171,7 +171,9 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
                 self.teams[team].pruned.insert(step.key.name)
             }
             let failures = try await applier.execute(plan)
-            if !isFinal || !plan.steps.isEmpty { complaint = "\(plan.steps.count) steps, with the failures \(failures)" }
+            if !isFinal || !plan.steps.isEmpty {
+                complaint = "\(plan.steps.count) steps, with the failures \(failures)"
+            }
         } catch {
             complaint = "\(error)"
         }

@@ -55,6 +55,7 @@ struct VoterWorkloadTests {
         plan.shape = shape
         plan.shape.voterPlan = voters
         plan.rolls = false
+        plan.appliesFiles = false
         plan.plan.steps = []
         plan.topics = [WorkloadTopic(name: "topic", partitionCount: 1, replicationFactor: 3, discipline: .idempotent)]
         (plan.writers, plan.writerPause, plan.readers, plan.nearbyReaders) = (1, .milliseconds(100), 0, 0)
