@@ -1,0 +1,92 @@
+/// What an install, upgrade or rollback is about to make of a release.
+package struct ReleaseChange: Sendable {
+    private let clusterID: String
+    private let controllerCount: Int
+    private let brokers: Set<String>
+    private let decommissioned: Set<Int>
+
+    /// Why a change must not begin.
+    package enum Refusal: Equatable, Sendable {
+        case otherCluster(existing: String)
+        case otherControllerCount(existing: Int)
+        case notDecommissioned(broker: Int)
+        case hasReplicas(broker: Int, count: Int)
+        case unknownReplicas(broker: Int)
+    }
+
+    /// - Parameter brokers: the names of their pods. A broker in a renamed zone gets a new volume, so it counts as removed.
+    package init(clusterID: String, controllerCount: Int, brokers: Set<String>, decommissioned: Set<Int>) {
+        self.clusterID = clusterID
+        self.controllerCount = controllerCount
+        self.brokers = brokers
+        self.decommissioned = decommissioned
+    }
+
+    /// The brokers that the change removes.
+    package func removed(from release: Release) -> [(id: Int, pod: Release.Pod?)] {
+        var removed: [(id: Int, pod: Release.Pod?)] = []
+        for group in release.sets where !group.isController {
+            for id in group.ids where !self.brokers.contains(group.pod(id)) {
+                removed.append((id: id, pod: release.pods[group.pod(id)]))
+            }
+        }
+        return removed
+    }
+
+    /// Empty if the change may begin.
+    ///
+    /// - Parameter replicaCounts: what the removed brokers have answered, by id.
+    package func refusals(for release: Release, record: ClusterRecord?, replicaCounts: [Int: Int]) -> [Refusal] {
+        var refusals: [Refusal] = []
+        if let existing = record?.clusterID ?? release.sets.first?.clusterID, existing != self.clusterID {
+            refusals.append(.otherCluster(existing: existing))
+        }
+        if let existing = record?.controllerCount ?? release.controllers?.ids.count, existing != self.controllerCount {
+            refusals.append(.otherControllerCount(existing: existing))
+        }
+        for (id, pod) in self.removed(from: release) {
+            if !self.decommissioned.contains(id) {
+                refusals.append(.notDecommissioned(broker: id))
+            } else if let count = replicaCounts[id] {
+                // Reverted values can list a broker that has returned since.
+                if count > 0 { refusals.append(.hasReplicas(broker: id, count: count)) }
+            } else if let pod, pod.state == .ready, pod.address != nil {
+                refusals.append(.unknownReplicas(broker: id))
+            }
+        }
+        return refusals
+    }
+}
+
+/// Says that a cluster has run. It is stored outside of the Helm release, so that no rollback or uninstall removes it.
+package struct ClusterRecord: Equatable, Sendable {
+    /// Both are nil until a ready controller has proved that they match the volumes.
+    package var clusterID: String?
+    package var controllerCount: Int?
+
+    package init(clusterID: String?, controllerCount: Int?) {
+        self.clusterID = clusterID
+        self.controllerCount = controllerCount
+    }
+
+    /// The record that the keeper stores. It waits for all controllers, because a late one may otherwise be unable to tell
+    /// its first start from the loss of its volume.
+    package static func whileRunning(_ release: Release, stored: ClusterRecord?) -> ClusterRecord? {
+        Self.next(release, stored: stored, readyMin: max(release.controllers?.ids.count ?? 0, 1))
+    }
+
+    /// The record that the guard stores; nil if nothing is left of the cluster.
+    package static func beforeChange(_ release: Release, stored: ClusterRecord?, hasClaims: Bool) -> ClusterRecord? {
+        guard hasClaims || !release.sets.isEmpty else { return nil }
+        return Self.next(release, stored: stored, readyMin: 1)
+    }
+
+    private static func next(_ release: Release, stored: ClusterRecord?, readyMin: Int) -> ClusterRecord? {
+        guard stored?.clusterID == nil, let controllers = release.controllers else { return stored }
+        let ready = controllers.ids.filter { release.pods[controllers.pod($0)]?.state == .ready }
+        if ready.count >= readyMin {
+            return ClusterRecord(clusterID: controllers.clusterID, controllerCount: controllers.ids.count)
+        }
+        return controllers.saysClusterExists ? ClusterRecord(clusterID: nil, controllerCount: nil) : stored
+    }
+}

@@ -1,0 +1,215 @@
+import ApusCore
+import CommandLineArguments
+import Configuration
+import EventLoop
+import Glibc
+import KafkaAdmin
+import KafkaClient
+import Monitoring
+import Rollout
+import Synchronization
+import Telemetry
+
+/// `apus kubernetes`
+enum KubernetesCommand {
+    static let command = Command(
+        CommandDeclaration(
+            "kubernetes", "Roll, guard and test a release of the Helm chart.",
+            discussion: "The chart runs these commands in pods of its own.",
+            examples: ["apus kubernetes test -b kafka:9092"]),
+        subcommands: [KeepCommand.command, GuardCommand.command, RoundTripCommand.command])
+}
+
+private enum KeepCommand {
+    static let command = Command(
+        CommandDeclaration(
+            "keep", "Restart the nodes that have old values, one at a time.",
+            discussion:
+                "Runs until it is stopped. /ready succeeds while all nodes are ready and have the current values.",
+            options: ReleaseClient.options + [
+                OptionDeclaration(
+                    "--values", value: "DIGEST", required: true, "The annotation apus/values of the StatefulSets."),
+                OptionDeclaration("--sets", value: "COUNT", required: true, "The number of StatefulSets."),
+                OptionDeclaration("--listener", value: "HOST:PORT", required: true, "Where to serve /ready."),
+            ],
+            examples: ["apus kubernetes keep --release kafka --values 5d41402a --sets 4 --listener :9404"]),
+        run: Self.run)
+
+    /// The period of the nodes' readiness probes.
+    private static let pauseSeconds = 2.0
+
+    private final class Readiness: Sendable {
+        let report = Mutex(HealthReport(isHealthy: false))
+    }
+
+    private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let roll = Roll(values: parsed.required("--values"), setCount: try parsed.integer("--sets", least: 1) ?? 1)
+        guard let address = HTTPListenerAddress(parsed.required("--listener")) else {
+            throw parsed.invalid("--listener", "host:port or :port")
+        }
+        let client = try ReleaseClient(parsed)
+        // The first process of a container ignores signals that have no handler.
+        _ = signal(SIGTERM) { _ in _exit(0) }
+        _ = signal(SIGPIPE, SIG_IGN)
+        let readiness = Readiness()
+        let server = try MonitoringServer(
+            address, registry: MetricRegistry(), readiness: { readiness.report.withLock { $0 } },
+            health: { HealthReport(isHealthy: true) })
+        var logged = ""
+        // The server must not be released while the loop runs.
+        while true {
+            let (isDone, line) = Self.advance(roll, client, terminal)
+            readiness.report.withLock { $0 = HealthReport(isHealthy: isDone, facts: ["reason": .string(line)]) }
+            if line != logged { terminal.complain(line) }
+            logged = line
+            withExtendedLifetime(server) { _ = OneShot<Bool>().wait(seconds: Self.pauseSeconds) }
+        }
+    }
+
+    private static func advance(_ roll: Roll, _ client: ReleaseClient, _ terminal: Terminal) -> (Bool, String) {
+        do {
+            let release = try client.release()
+            let stored = try client.record()
+            let record = ClusterRecord.whileRunning(release, stored: stored)
+            if record != stored { terminal.complain(try client.store(record)) }
+            var stamps: [String: String] = [:]
+            for name in Set(release.sets.compactMap { $0.secret }) { stamps[name] = try client.stamp(ofSecret: name) }
+            let step = roll.step(for: release, stamps: stamps)
+            let line = try client.perform(step)
+            return (step == .rest, line)
+        } catch {
+            return (false, "\(error)")
+        }
+    }
+}
+
+private enum GuardCommand {
+    static let command = Command(
+        CommandDeclaration(
+            "guard", "Refuse an install, upgrade or rollback that would damage the cluster.",
+            discussion: "The options describe the release after the change. Exits with 1 if the change must not begin.",
+            options: ReleaseClient.options + [
+                OptionDeclaration("--cluster-id", value: "ID", required: true, "The id of the cluster."),
+                OptionDeclaration("--controllers", value: "COUNT", required: true, "The number of controllers."),
+                OptionDeclaration("--broker", value: "POD", repeated: true, "The pod of a broker."),
+                OptionDeclaration("--decommissioned", value: "ID", repeated: true, "A broker that may be removed."),
+                OptionDeclaration.flag("--rollback", "After a refusal, also say how to end Helm's pending rollback."),
+            ],
+            examples: [
+                "apus kubernetes guard --release kafka --cluster-id ID --controllers 3 --broker kafka-broker-a-100"
+            ]),
+        run: Self.run)
+
+    private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let ids = parsed.values("--decommissioned").compactMap { Int($0) }
+        guard ids.count == parsed.values("--decommissioned").count else {
+            throw parsed.misuse("--decommissioned: expected the id of a broker")
+        }
+        let change = ReleaseChange(
+            clusterID: parsed.required("--cluster-id"),
+            controllerCount: try parsed.integer("--controllers", least: 1) ?? 1,
+            brokers: Set(parsed.values("--broker")), decommissioned: Set(ids))
+        let client = try ReleaseClient(parsed)
+        let release = try client.release()
+        let stored = try client.record()
+        let record = ClusterRecord.beforeChange(release, stored: stored, hasClaims: try client.hasClaims())
+        if record != stored { terminal.complain(try client.store(record)) }
+        var counts: [Int: Int] = [:]
+        for (id, pod) in change.removed(from: release) where ids.contains(id) {
+            guard let address = pod?.address else { continue }
+            do {
+                counts[id] = try ReleaseClient.replicaCount(at: address)
+            } catch {
+                terminal.complain("broker \(id) does not answer at \(address)")
+            }
+        }
+        let refusals = change.refusals(for: release, record: record, replicaCounts: counts)
+        for refusal in refusals { terminal.complain(Self.explain(refusal)) }
+        if !refusals.isEmpty, parsed.has("--rollback") {
+            terminal.complain(
+                "nothing was rolled back; before the next upgrade, run 'kubectl delete secret -n \(client.namespace) "
+                    + "-l owner=helm,name=\(client.name),status=pending-rollback'")
+        }
+        return refusals.isEmpty ? 0 : 1
+    }
+
+    private static func explain(_ refusal: ReleaseChange.Refusal) -> String {
+        switch refusal {
+        case .otherCluster(let id):
+            "clusterId cannot change: the volume claims belong to cluster \(id); set it back, or uninstall and delete "
+                + "the claims with all their records"
+        case .otherControllerCount(let count): "controllers.replicas cannot change; set it back to \(count)"
+        case .notDecommissioned(let id):
+            "these values remove broker \(id); run 'apus brokers decommission \(id)', then upgrade with the id in "
+                + "decommissioned"
+        case .hasReplicas(let id, let count):
+            "these values remove broker \(id), which has replicas (\(count)); run 'apus brokers decommission \(id)'"
+        case .unknownReplicas(let id):
+            "these values remove broker \(id), which may have replicas; let this pod reach the broker's port 9404"
+        }
+    }
+}
+
+private enum RoundTripCommand {
+    static let command = Command(
+        CommandDeclaration(
+            "test", "Produce records, and read them back.",
+            discussion:
+                "Creates a topic apus-test-NUMBER with as many partitions as brokers, and deletes it at the end.",
+            options: ClientSession.options + [ClientSession.timeoutOption],
+            examples: ["apus kubernetes test -b kafka:9092"]),
+        run: Self.run)
+
+    private static let recordsPerPartition = 10
+
+    private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let session = try ClientSession(parsed)
+        defer { session.close() }
+        let topic = "apus-test-\(UInt32.random(in: 0...UInt32.max))"
+        let count: Int = try session.administer(parsed) { admin in
+            let brokers = try await admin.describeCluster().brokers
+            let partitionCount = max(brokers.count, 1)
+            try await admin.createTopic(TopicDraft(topic, partitionCount: Int32(clamping: partitionCount)))
+            return partitionCount
+        }
+        var status: Int32 = 0
+        do {
+            try session.administer(parsed) { try await $0.waitForLeaders(of: topic, partitionCount: count) }
+            try Self.exchange(topic, partitionCount: count, session)
+            terminal.line("produced and consumed \(count * Self.recordsPerPartition) records")
+        } catch {
+            terminal.complain("\(error)")
+            status = 1
+        }
+        do {
+            try session.administer(parsed) { try await $0.deleteTopic(topic) }
+        } catch {
+            terminal.complain("warning: the topic \(topic) remains: \(error)")
+        }
+        return status
+    }
+
+    private static func exchange(_ topic: String, partitionCount: Int, _ session: ClientSession) throws {
+        let producing = session.makeCluster()
+        defer { producing.close() }
+        let writer = try DemoWriter(
+            topic: topic, partitionCount: partitionCount, recordCount: partitionCount * Self.recordsPerPartition,
+            recordsPerSecond: 1000, cluster: producing)
+        writer.start()
+        // The producer's delivery timeout ends the wait.
+        _ = writer.ended.wait()
+        let written = writer.progress()
+        guard written.failed == 0 else {
+            throw CommandFailure(
+                "\(written.failed) records were not acknowledged; check the ACLs, and run 'apus inspect'")
+        }
+        let consuming = session.makeCluster()
+        defer { consuming.close() }
+        let read = try DemoReader(written.ledger).read(topic, partitionCount: partitionCount, cluster: consuming)
+            .verdict
+        guard read.isGood else {
+            throw CommandFailure(
+                "\(read.lost) records are lost, \(read.duplicated) repeated and \(read.misplaced) out of order")
+        }
+    }
+}

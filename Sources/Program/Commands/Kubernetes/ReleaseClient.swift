@@ -1,0 +1,187 @@
+import ApusCore
+import ByteSlices
+import CommandLineArguments
+import Digests
+import FoundationEssentials
+import Rollout
+import WebClient
+
+/// Reads and changes a release at the API server of Kubernetes, with the service account of the pod. All calls block.
+///
+/// Each change is one atomic request. It is in etcd when the call returns, so it survives the loss of this pod.
+struct ReleaseClient {
+    let name: String
+    let namespace: String
+    private let origin: String
+    private let directory: String
+
+    private static let usualDirectory = "/var/run/secrets/kubernetes.io/serviceaccount"
+    /// Enough for a list of several thousand pods.
+    private static let responseBytesMax = 64 << 20
+
+    static let options = [
+        OptionDeclaration("--release", value: "NAME", required: true, "The name of the Helm release."),
+        OptionDeclaration(
+            "--account-dir", value: "DIR", completion: .files,
+            "The directory with token, ca.crt and namespace; default: that of the pod's service account."),
+    ]
+
+    init(_ parsed: ParsedCommand) throws {
+        let name = parsed.required("--release")
+        guard name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }) else {
+            throw parsed.invalid("--release", "letters, digits and hyphens")
+        }
+        let variables = ProcessArguments.environment
+        guard let host = variables["KUBERNETES_SERVICE_HOST"], let port = variables["KUBERNETES_SERVICE_PORT"] else {
+            throw CommandFailure(
+                "KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set; run this command in a pod")
+        }
+        let directory = parsed.value("--account-dir") ?? Self.usualDirectory
+        self.name = name
+        self.origin = "https://\(Self.inURL(host)):\(port)"
+        self.directory = directory
+        self.namespace = try String(contentsOfFile: "\(directory)/namespace", encoding: .utf8).trimmed
+    }
+
+    func release() throws -> Release {
+        let sets = try self.list("statefulsets")
+        guard let release = Release(setItems: sets, podItems: try self.list("pods")) else {
+            throw CommandFailure("the API server lists an invalid StatefulSet or pod for \(self.name)")
+        }
+        return release
+    }
+
+    func hasClaims() throws -> Bool {
+        try self.list("persistentvolumeclaims").contains { $0["metadata"]?["deletionTimestamp"]?.string == nil }
+    }
+
+    /// The digest of a Secret, as `roll.sh` computes it; nil if the Secret does not exist. The uid keeps readers of pods
+    /// from guessing passwords.
+    func stamp(ofSecret name: String) throws -> String? {
+        guard let secret = try self.send("GET", "secrets/\(name)", tolerating: [404]) else { return nil }
+        var text = secret["metadata"]?["uid"]?.string ?? ""
+        if case .object(let members)? = secret["data"] {
+            for member in members.sorted(by: { $0.name < $1.name }) {
+                text += " \(member.name)=\(member.value.string ?? "")"
+            }
+        }
+        guard let digest = Digest.sha256([ByteSlice(Array(text.utf8))]) else {
+            throw CommandFailure("OpenSSL does not offer SHA-256; check its configuration")
+        }
+        return digest.hexadecimal
+    }
+
+    func record() throws -> ClusterRecord? {
+        guard let map = try self.send("GET", "configmaps/\(self.name)-state", tolerating: [404]) else { return nil }
+        return ClusterRecord(
+            clusterID: map["data"]?["clusterId"]?.string,
+            controllerCount: Int(map["data"]?["controllers"]?.string ?? ""))
+    }
+
+    /// Stores the record, or deletes it. Returns a line for the log.
+    func store(_ record: ClusterRecord?) throws -> String {
+        let name = "\(self.name)-state"
+        guard let record else {
+            try self.send("DELETE", "configmaps/\(name)", tolerating: [404])
+            return "deleted the ConfigMap \(name), because its cluster has no nodes and no volume claims"
+        }
+        var fields = #""hasRun":"true""#
+        if let id = record.clusterID, let count = record.controllerCount {
+            fields += #","clusterId":\#(Self.quoted(id)),"controllers":"\#(count)""#
+        }
+        // Unlike a POST, a server-side apply can be permitted for a single name.
+        try self.send(
+            "PATCH", "configmaps/\(name)?fieldManager=apus&force=true", type: "apply-patch+yaml",
+            body: #"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"\#(name)"},"data":{\#(fields)}}"#)
+        return "recorded in the ConfigMap \(name) that the cluster has run"
+    }
+
+    /// Performs the step, and returns a line for the log.
+    func perform(_ step: Roll.Step) throws -> String {
+        switch step {
+        case .prepare(let group, let stamp):
+            var spec = #""updateStrategy":{"type":"OnDelete","rollingUpdate":null}"#
+            if let stamp {
+                let key = Release.StatefulSet.stampAnnotation
+                spec += #","template":{"metadata":{"annotations":{"\#(key)":\#(Self.quoted(stamp))}}}"#
+            }
+            try self.send(
+                "PATCH", "statefulsets/\(group.name)", type: "merge-patch+json",
+                body: #"{"metadata":{"resourceVersion":\#(Self.quoted(group.resourceVersion))},"spec":{\#(spec)}}"#,
+                tolerating: [404, 409])
+            return "preparing the StatefulSet \(group.name) for a roll"
+        case .delete(let pod):
+            let body = #"{"preconditions":{"resourceVersion":\#(Self.quoted(pod.resourceVersion))}}"#
+            try self.send("DELETE", "pods/\(pod.name)", body: body, tolerating: [404, 409])
+            return "replacing \(pod.name), which has old values and does not run"
+        case .evict(let pod):
+            let body =
+                #"{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":\#(Self.quoted(pod.name))},"#
+                + #""deleteOptions":{"preconditions":{"uid":\#(Self.quoted(pod.uid))}}}"#
+            let response = try self.send("POST", "pods/\(pod.name)/eviction", body: body, tolerating: [404, 409, 429])
+            return response == nil
+                ? "waiting until the disruption budget lets \(pod.name) stop" : "restarting \(pod.name)"
+        case .waitForUpgrade:
+            return "waiting until the StatefulSets match the values; if an upgrade has failed, repeat it"
+        case .waitForSecret(let name):
+            return "the Secret \(name) does not exist; create it, or change environmentSecret"
+        case .waitForPods(let names): return "waiting for \(names.joined(separator: ", "))"
+        case .rest: return "all nodes are ready and have the current values"
+        }
+    }
+
+    /// The number of replicas in the metrics of a broker; nil if they lack it.
+    static func replicaCount(at address: String) throws -> Int? {
+        var request = WebRequest(url: "http://\(Self.inURL(address)):9404/metrics")
+        request.timeout = .seconds(10)
+        request.responseBytesMax = Self.responseBytesMax
+        let prefix = "apus_partitions_replicas "
+        let lines = try request.sendAndWait().text.split(separator: "\n")
+        guard let line = lines.first(where: { $0.hasPrefix(prefix) }) else { return nil }
+        return Double(line.dropFirst(prefix.count)).flatMap { Int(exactly: $0) }
+    }
+
+    private static func inURL(_ host: String) -> String { host.unicodeScalars.contains(":") ? "[\(host)]" : host }
+
+    private static func quoted(_ text: String) -> String { JSONValue.string(text).text }
+
+    private func list(_ kind: String) throws -> [JSONValue] {
+        let selector =
+            "app.kubernetes.io/name=apus,app.kubernetes.io/instance=\(self.name),"
+            + "app.kubernetes.io/component+in+(controller,broker)"
+        guard let items = try self.send("GET", "\(kind)?labelSelector=\(selector)")?["items"]?.array else {
+            throw CommandFailure("the API server does not answer with a list of \(kind)")
+        }
+        return items
+    }
+
+    /// Returns nil if the response has a tolerated status.
+    @discardableResult
+    private func send(
+        _ method: String, _ path: String, type: String = "json", body: String? = nil, tolerating: [Int] = []
+    ) throws -> JSONValue? {
+        let group = path.hasPrefix("statefulsets") ? "apis/apps/v1" : "api/v1"
+        var request = WebRequest(method, url: "\(self.origin)/\(group)/namespaces/\(self.namespace)/\(path)")
+        // The kubelet replaces the token before it expires.
+        let token = try String(contentsOfFile: "\(self.directory)/token", encoding: .utf8).trimmed
+        guard token.isVisibleASCII else { throw CommandFailure("\(self.directory)/token does not contain a token") }
+        request.headers = ["authorization": "Bearer \(token)", "content-type": "application/\(type)"]
+        request.body = body.map { [ByteSlice(Array($0.utf8))] }
+        request.authorities = .file("\(self.directory)/ca.crt")
+        request.timeout = .seconds(30)
+        request.responseBytesMax = Self.responseBytesMax
+        let response: WebResponse
+        do throws(TransferError) {
+            response = try request.sendAndWait()
+        } catch {
+            throw CommandFailure("no response from the API server at \(self.origin): \(error.reason)")
+        }
+        if tolerating.contains(response.status) { return nil }
+        let value = JSONValue(Array(response.text.utf8))
+        guard response.status < 300, value != nil else {
+            let reason = value?["message"]?.string ?? "the response is not JSON"
+            throw CommandFailure("the API server answers \(method) \(path) with status \(response.status): \(reason)")
+        }
+        return value
+    }
+}

@@ -1,0 +1,51 @@
+import Rollout
+import Testing
+
+struct ReleaseChangeTests {
+    private let record = ClusterRecord(clusterID: "id", controllerCount: 3)
+    private let uninstalled = Release(sets: [], pods: [])
+
+    private func shrink(_ release: Release, listed: Set<Int>, counts: [Int: Int]) -> [ReleaseChange.Refusal] {
+        ReleaseChange(clusterID: "id", controllerCount: 3, brokers: ["a-100", "b-200"], decommissioned: listed)
+            .refusals(for: release, record: nil, replicaCounts: counts)
+    }
+
+    @Test("a broker is removed only if it is listed, and empty or down") func removal() {
+        var release = Release.sample()
+        release.pods["a-101"]?.address = "127.0.0.1"
+        #expect(self.shrink(release, listed: [], counts: [101: 0]) == [.notDecommissioned(broker: 101)])
+        #expect(self.shrink(release, listed: [101], counts: [101: 1]) == [.hasReplicas(broker: 101, count: 1)])
+        #expect(self.shrink(release, listed: [101], counts: [:]) == [.unknownReplicas(broker: 101)])
+        #expect(self.shrink(release, listed: [101], counts: [101: 0]).isEmpty)
+        release.pods["a-101"]?.state = .stopped
+        #expect(self.shrink(release, listed: [101], counts: [:]).isEmpty)
+    }
+
+    @Test("the id and the controllers are fixed, also after an uninstall") func identity() {
+        let change = ReleaseChange(
+            clusterID: "other", controllerCount: 5, brokers: ["a-100", "a-101", "b-200"], decommissioned: [])
+        let expected: [ReleaseChange.Refusal] = [.otherCluster(existing: "id"), .otherControllerCount(existing: 3)]
+        #expect(change.refusals(for: Release.sample(), record: nil, replicaCounts: [:]) == expected)
+        #expect(change.refusals(for: self.uninstalled, record: self.record, replicaCounts: [:]) == expected)
+        #expect(change.refusals(for: self.uninstalled, record: nil, replicaCounts: [:]).isEmpty)
+    }
+
+    @Test("the record lasts as long as the volume claims") func recordLasts() {
+        #expect(ClusterRecord.whileRunning(self.uninstalled, stored: self.record) == self.record)
+        #expect(ClusterRecord.beforeChange(self.uninstalled, stored: self.record, hasClaims: true) == self.record)
+        #expect(ClusterRecord.beforeChange(self.uninstalled, stored: self.record, hasClaims: false) == nil)
+    }
+
+    @Test("only ready controllers prove the id") func recordBegins() {
+        var release = Release.sample()
+        #expect(ClusterRecord.whileRunning(release, stored: nil) == self.record)
+        release.pods["c-0"] = nil
+        #expect(ClusterRecord.whileRunning(release, stored: nil) == nil)
+        #expect(ClusterRecord.beforeChange(release, stored: nil, hasClaims: true) == self.record)
+        release.pods = [:]
+        #expect(ClusterRecord.beforeChange(release, stored: nil, hasClaims: true) == nil)
+        release.sets[2].saysClusterExists = true
+        let unproved = ClusterRecord(clusterID: nil, controllerCount: nil)
+        #expect(ClusterRecord.beforeChange(release, stored: nil, hasClaims: true) == unproved)
+    }
+}
