@@ -5,7 +5,7 @@ set -euo pipefail
 [ $# -ge 1 ] || { echo "usage: roll.sh RELEASE [OPTION...]" >&2; exit 2; }
 release=$1
 kubectl=(kubectl "${@:2}")
-labels=app.kubernetes.io/name=apus,app.kubernetes.io/instance=$release
+labels="app.kubernetes.io/name=apus,app.kubernetes.io/instance=$release,app.kubernetes.io/component in (controller,broker)"
 
 # One line for each StatefulSet of a role: name, first id, replicas, current revision.
 sets() {
@@ -40,15 +40,50 @@ for name in $rolling; do
     "${kubectl[@]}" patch statefulset "$name" --patch '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}' >&2
 done
 
+# A digest of environmentSecret in the pod template gives a new revision when the content changes. The keeper computes the same.
+secrets=$("${kubectl[@]}" get statefulsets -l "$labels" \
+    -o jsonpath='{range .items[*]}{.metadata.name} {.spec.template.spec.containers[0].envFrom[0].secretRef.name}{"\n"}{end}')
+sha256=(sha256sum)
+command -v sha256sum >/dev/null || sha256=(shasum -a 256)
+while read -r name secret; do
+    [ -n "$secret" ] || continue
+    stamp=$("${kubectl[@]}" get secret "$secret" \
+        -o go-template="{{.metadata.uid}}{{range \$key, \$value := .data}} {{\$key}}={{\$value}}{{end}}" | "${sha256[@]}")
+    "${kubectl[@]}" patch statefulset "$name" \
+        --patch '{"spec":{"template":{"metadata":{"annotations":{"apus/environment":"'"${stamp%% *}"'"}}}}}' >/dev/null
+done <<<"$secrets"
+
+# The name, namespace, uid and revision of the next pod with old values; nothing if there is none.
+outdated() {
+    local all pods name first replicas revision id
+    all=$(sets controller && sets broker) || exit 1
+    pods=$("${kubectl[@]}" get pods -l "$labels" -o go-template='{{range .items}}{{with .metadata}}
+        {{- .name}} {{.namespace}} {{.uid}} {{index .labels "controller-revision-hash"}}{{"\n"}}{{end}}{{end}}') || exit 1
+    while read -r name first replicas revision; do
+        for ((id = first + replicas - 1; id >= first; id--)); do
+            if grep "^$name-$id " <<<"$pods" | grep -v " $revision\$"; then return; fi
+        done
+    done <<<"$all"
+}
+
 settle
-controllers=$(sets controller)
-brokers=$(sets broker)
-while read -r name first replicas revision; do
-    for ((id = first + replicas - 1; id >= first; id--)); do
-        running=$("${kubectl[@]}" get pod "$name-$id" -o jsonpath='{.metadata.labels.controller-revision-hash}')
-        [ "$running" != "$revision" ] || continue
-        "${kubectl[@]}" delete pod "$name-$id"
+while true; do
+    next=$(outdated)
+    # The keeper may have stopped a node since the last check.
+    settle
+    [ -n "$next" ] || break
+    [ "$next" = "$(outdated)" ] || continue
+    read -r name namespace uid _ <<<"$next"
+    # Unlike a deletion, an eviction is refused if the keeper or a drain has just stopped another node.
+    eviction='{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'$name'"},
+        "deleteOptions":{"preconditions":{"uid":"'$uid'"}}}'
+    if response=$("${kubectl[@]}" create --raw "/api/v1/namespaces/$namespace/pods/$name/eviction" -f - <<<"$eviction" 2>&1); then
+        echo "restarting $name"
         settle
-    done
-done <<<"$controllers"$'\n'"$brokers"
+    else
+        echo "roll: $name: $response" >&2
+        [[ $response =~ TooManyRequests|Conflict|NotFound ]] || exit 1
+        sleep 2
+    fi
+done
 echo "all nodes have the current values"

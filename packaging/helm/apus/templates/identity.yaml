@@ -40,12 +40,20 @@
 {{- $name := printf "%s-identity" .Release.Name }}
 {{- with lookup "v1" "ConfigMap" .Release.Namespace $name }}
 {{- $before := .data }}
+{{- $zoneBefore = fromJson $before.brokers }}
+{{- /* If the API server has rejected the StatefulSets of a role, its storage can still be corrected. */}}
+{{- $isFree := dict "brokers.storage" true }}
+{{- $_ := set $isFree "controllers.storage" (lookup "apps/v1" "StatefulSet" $.Release.Namespace (printf "%s-controller" $.Release.Name) | empty) }}
+{{- range values $zoneBefore | uniq }}
+{{- if lookup "apps/v1" "StatefulSet" $.Release.Namespace (printf "%s-broker-%s" $.Release.Name .) }}
+{{- $_ := unset $isFree "brokers.storage" }}
+{{- end }}
+{{- end }}
 {{- range $key, $value := $fixed }}
-{{- if ne (get $before $key) $value }}
+{{- if and (ne (get $before $key) $value) (not (get $isFree $key)) }}
 {{- fail (printf "%s cannot change; set it back to %s" $key (get $before $key)) }}
 {{- end }}
 {{- end }}
-{{- $zoneBefore = fromJson $before.brokers }}
 {{- /* A broker in a renamed zone gets a new volume, so that also removes it. */}}
 {{- range $id, $zone := $zoneBefore }}
 {{- if and (ne (get $zoneOf $id) $zone) (not (has $id $emptied)) }}
@@ -59,16 +67,24 @@
 {{- fail (printf "decommissioned has %s, but these values run that broker; remove the id from the list, or the broker from its zone" $id) }}
 {{- end }}
 {{- end }}
-{{- if and (hasKey .Values.controllers "replaced") (ge (int .Values.controllers.replaced) (int .Values.controllers.replicas)) }}
+{{- /* A rollback runs the hooks of the revision that it returns to. */}}
+{{- range $id, $zone := $zoneOf }}
+{{- with and (ne (get $zoneBefore $id) $zone) (include "apus.unguardedRevisions" $) }}
+{{- fail (printf "these values add broker %s, and a rollback to a revision that has no guard would remove it; upgrade without new brokers first, then run 'kubectl delete secret --namespace %s %s'" $id $.Release.Namespace .) }}
+{{- end }}
+{{- end }}
+{{- if and (not (kindIs "invalid" .Values.controllers.replaced)) (ge (int .Values.controllers.replaced) (int .Values.controllers.replicas)) }}
 {{- fail "controllers.replaced is not the id of a controller" }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  labels:
-    {{- include "apus.labels" . | nindent 4 }}
+  labels: {{ include "apus.metadataLabels" . }}
 data:
   {{- toYaml $fixed | nindent 2 }}
   brokers: {{ toJson $zoneOf | quote }}
+  {{- if include "apus.hasKeeper" . }}
+  guardedSince: {{ include "apus.guardedSince" . | quote }}
+  {{- end }}
   hasRun: {{ include "apus.hasRun" . | quote }}
