@@ -43,6 +43,36 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed."
           remedy: Repair or replace the disk, then restart the broker.
+      - alert: ApusDiskFilling
+        expr: apus_disk_free_bytes / apus_disk_size_bytes < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has less than 15 % free."
+          remedy: Grow the disk, shorten the retention, or move partitions.
+      - alert: ApusUncleanElection
+        expr: |
+          max(increase(apus_unclean_leader_elections_total[15m])) > 0
+          # A broker that has just started may have counted before its first scrape.
+          or max(apus_unclean_leader_elections_total and time() - process_start_time_seconds < 900) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica that may lack records has become a leader."
+          remedy: Read the loss report, as docs/repair-no-leader.md describes.
+      - alert: ApusVotersBehind
+        expr: max(apus_quorum_voters - apus_quorum_voters_in_sync) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} voters of the quorum are down or behind."
+          remedy: Start them, or check their disks and network. Stop no other controller.
+      - alert: ApusExporterIncomplete
+        expr: apus_exporter_omitted + apus_exporter_brokers_missing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The series of kafka_exporter lack topics or groups, so their alerts cannot fire."
+          remedy: Check that all brokers answer, and delete unused topics and groups.
       - alert: ApusCertificateExpires
         expr: (apus_certificate_expiry_seconds > 0) - time() < 30 * 86400
         labels: {severity: warning}

@@ -8,6 +8,7 @@ import Telemetry
 /// Another thread reads the metrics, because some of them wait for other brokers and must not delay health checks.
 struct MonitoringHandler: Sendable {
     let registry: MetricRegistry
+    let exporter: (@Sendable () -> MetricRegistry?)?
     let reader: BlockingPool
     let logger: Logger
     let health: @Sendable () -> HealthReport
@@ -21,18 +22,22 @@ struct MonitoringHandler: Sendable {
         guard Self.knownMethods.contains(method) else { return self.send(.notImplemented, to: exchange) }
         let isRead = method == "GET" || method == "HEAD"
         switch exchange.head.path {
-        case "/metrics" where isRead: self.readMetrics(for: exchange)
+        case "/metrics" where isRead: self.readMetrics(for: exchange) { self.registry }
+        case "/metrics/kafka-exporter" where isRead:
+            guard let exporter = self.exporter else { return self.send(.noExporter, to: exchange) }
+            self.readMetrics(for: exchange, from: exporter)
         case "/health" where isRead: self.send(.health(self.health()), to: exchange)
         case "/ready" where isRead: self.send(.health(self.readiness()), to: exchange)
-        case "/metrics", "/health", "/ready": self.send(.methodNotAllowed, to: exchange)
+        case "/metrics", "/metrics/kafka-exporter", "/health", "/ready": self.send(.methodNotAllowed, to: exchange)
         default: self.send(.notFound, to: exchange)
         }
     }
 
-    private func readMetrics(for exchange: HTTPExchange) {
+    private func readMetrics(for exchange: HTTPExchange, from source: @escaping @Sendable () -> MetricRegistry?) {
         let isAccepted = self.reader.submit {
             guard !exchange.isGone else { return }
-            self.send(.metrics(self.registry, accept: exchange.head.headers["Accept"]), to: exchange)
+            guard let registry = source() else { return self.send(.noReports, to: exchange) }
+            self.send(.metrics(registry, accept: exchange.head.headers["Accept"]), to: exchange)
         }
         if !isAccepted { self.send(.busy, to: exchange) }
     }
@@ -51,6 +56,10 @@ private struct MonitoringResponse {
     var body: String
 
     static let notFound = Self(status: 404, body: "Not found. Use /metrics, /health or /ready.\n")
+    static let noExporter = Self(
+        status: 404, body: "Only brokers with apus.metrics.kafka.exporter.enable=true serve this path.\n")
+    static let noReports = Self(
+        status: 503, body: "This broker is fenced, or the others did not report in time. Try another broker.\n")
     static let busy = Self(status: 503, body: "Too many requests for metrics.\n")
     static let methodNotAllowed = Self(status: 405, body: "Only GET and HEAD are supported.\n")
     static let notImplemented = Self(status: 501, body: Self.methodNotAllowed.body)

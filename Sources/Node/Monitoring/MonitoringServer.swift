@@ -24,16 +24,19 @@ package final class MonitoringServer: Sendable {
     /// Listens on `address` and starts to serve requests.
     ///
     /// - Parameters:
+    ///   - exporter: collects the series of kafka_exporter, or returns nil if it cannot now. It may block.
     ///   - readiness: returns whether the node has caught up with the cluster; nil if that is its health.
     ///   - health: returns the health of the node. Both are called on the server's thread and must not block.
     /// - Throws: `MonitoringServerError`.
     package init(
         _ address: HTTPListenerAddress, registry: MetricRegistry, logger: Logger = .disabled,
+        exporter: (@Sendable () -> MetricRegistry?)? = nil,
         readiness: (@Sendable () -> HealthReport)? = nil, health: @escaping @Sendable () -> HealthReport
     ) throws(MonitoringServerError) {
-        let network = try Self.startThreads()
+        let network = try Self.startThreads(readerCount: exporter == nil ? 1 : 2)
         let handler = MonitoringHandler(
-            registry: registry, reader: network.blocking, logger: logger, health: health, readiness: readiness ?? health
+            registry: registry, exporter: exporter, reader: network.blocking, logger: logger, health: health,
+            readiness: readiness ?? health
         )
         do {
             self.listener = try Networking.Listener(
@@ -68,10 +71,10 @@ package final class MonitoringServer: Sendable {
         precondition(self.isStopped.withLock { $0 }, "stop() must be called before the server is released")
     }
 
-    private static func startThreads() throws(MonitoringServerError) -> Network {
+    private static func startThreads(readerCount: Int) throws(MonitoringServerError) -> Network {
         do {
             let loops = EventLoopGroup([try EventLoop(name: "apus-http")])
-            let reader = try BlockingPool(threadCount: 1, capacity: Self.waitingMax, name: "metrics")
+            let reader = try BlockingPool(threadCount: readerCount, capacity: Self.waitingMax, name: "metrics")
             try loops.start()
             return Network(loops: loops, blocking: reader)
         } catch {

@@ -231,7 +231,7 @@ package final class BrokerReporter: NodeComponent {
 }
 
 extension Traffic {
-    fileprivate init(_ totals: (bytesIn: Int, recordsIn: Int, bytesOut: Int)) {
+    init(_ totals: (bytesIn: Int, recordsIn: Int, bytesOut: Int)) {
         self.init(bytesIn: Int64(totals.bytesIn), recordsIn: Int64(totals.recordsIn), bytesOut: Int64(totals.bytesOut))
     }
 }

@@ -64,6 +64,40 @@ struct ClusterReportTests {
         return ClusterReport(answers, image: self.image, time: time, previous: previous)
     }
 
+    @Test("the exporter leaves out what a silent broker has, and whole topics and groups beyond its limit")
+    func exporter() {
+        func values(_ name: String, _ report: ClusterReport, limit: Int = 100) -> [Int64] {
+            let series = ExporterSeries(report, image: self.image, addresses: [:], seriesMax: limit)
+            return series.families[name]?.samples.map { $0.value } ?? []
+        }
+        let whole = self.report(of: [1, 2], at: 1)
+        #expect(values("kafka_consumergroup_lag", whole) == [4, 4])
+        #expect(values("kafka_topic_partition_leader", whole) == [1, 1, 2])
+        #expect(values("kafka_topic_partition_leader", whole, limit: 8) == [1])
+        #expect(values("apus_exporter_omitted", whole, limit: 8) == [3])
+        let withoutLeader = self.report(of: [1], at: 2, after: whole)
+        #expect(values("kafka_topic_partition_current_offset", withoutLeader) == [9, 9])
+        #expect(values("kafka_consumergroup_lag", withoutLeader) == [4])
+        #expect(values("apus_exporter_brokers_missing", withoutLeader) == [1])
+        let withoutCoordinator = self.report(of: [2], at: 2, after: whole)
+        #expect(values("kafka_consumergroup_current_offset", withoutCoordinator).isEmpty)
+    }
+
+    @Test("the traffic of a topic does not fall when a replica leaves or returns")
+    func topicTraffic() {
+        var traffic = TopicTraffic()
+        var totals: [Int64?] = []
+        let scrapes: [[Int64]] = [[10, 20], [11], [11, 5], [11, 2], []]
+        for counts in scrapes {
+            traffic.update(
+                counts.indices.map { index -> TopicTraffic.Reading in
+                    (Self.id(index), "a", Traffic(bytesIn: counts[index], recordsIn: 0, bytesOut: 0))
+                })
+            totals.append(traffic.totals["a"]?.bytesIn)
+        }
+        #expect(totals == [30, 31, 36, 38, nil])
+    }
+
     @Test("reports survive their encoding, and each shorter payload is refused")
     func encoding() throws {
         let (report, groups) = (Self.report([0, 1], at: 7), [Self.group])

@@ -23,5 +23,11 @@ extension BrokerConfigs {
         ConfigKey(
             "telemetry.max.bytes", .int, "1048576", valid: .atLeast(1), .low,
             "The maximum size of metrics that a client pushes, before and after decompression."),
+        ConfigKey(
+            "apus.metrics.topics.max", .int, "1000", valid: .atLeast(0), .low,
+            "How many topics of the cluster have metrics of their own. 0 turns the metrics by topic off."),
+        ConfigKey(
+            "apus.metrics.kafka.exporter.enable", .boolean, "false", .low,
+            "Whether a broker serves the series of kafka_exporter at /metrics/kafka-exporter of apus.http.listener."),
     ]
 }

@@ -50,8 +50,11 @@ package final class BrokerMetrics: NodeComponent {
 
     package func replicasUpdated(_ publication: MetadataPublication) {
         let before = self.metadata.current.image
-        self.traffic.add(
-            LeadershipChanges(from: before, to: publication, localID: self.replication.configuration.nodeID))
+        let localID = self.replication.configuration.nodeID
+        var changes = LeadershipChanges(from: before, to: publication, localID: localID)
+        // A starting broker replays old elections, which must not raise an alert again.
+        if before.brokers[localID]?.epoch != self.replication.brokerEpoch.value { changes.uncleanElections = 0 }
+        self.traffic.add(changes)
         if !publication.delta.changedBrokers.isEmpty { self.countZones(publication.image.zones, self.registry) }
     }
 
@@ -93,6 +96,9 @@ package final class BrokerMetrics: NodeComponent {
         show(
             "apus_leader_elections_total", "Leader changes of all partitions in the metadata.",
             traffic.leaderElections)
+        show(
+            "apus_unclean_leader_elections_total", "Elections in the cluster of a leader that may lack records.",
+            traffic.uncleanElections)
     }
 
     private func registerReplicas(_ registry: MetricRegistry) {

@@ -16,6 +16,7 @@ package final class BrokerTraffic: Sendable {
     let isrExpansions = Counter()
     /// Leader changes of all partitions in the metadata.
     let leaderElections = Counter()
+    let uncleanElections = Counter()
 
     package init() {}
 
@@ -29,6 +30,7 @@ package final class BrokerTraffic: Sendable {
         self.isrShrinks.increment(by: changes.isrShrinks)
         self.isrExpansions.increment(by: changes.isrExpansions)
         self.leaderElections.increment(by: changes.leaderElections)
+        self.uncleanElections.increment(by: changes.uncleanElections)
     }
 }
 
@@ -36,6 +38,8 @@ package final class BrokerTraffic: Sendable {
 package struct LeadershipChanges: Equatable, Sendable {
     /// Existing partitions with a new leader.
     package var leaderElections = 0
+    /// Partitions whose new leader was in neither the ISR nor the ELR.
+    package var uncleanElections = 0
     /// Partitions with their leader on this broker in both images, and a smaller or larger ISR.
     package var isrShrinks = 0
     package var isrExpansions = 0
@@ -47,6 +51,10 @@ package struct LeadershipChanges: Equatable, Sendable {
         for id in publication.delta.changedPartitions {
             guard let before = old.partition(id), let after = publication.image.partition(id) else { continue }
             if after.hasLeader, after.leader != before.leader { self.leaderElections += 1 }
+            if after.hasLeader, after.leaderRecoveryState == .recovering {
+                let wasInSync = before.isr.contains(after.leader) || before.eligibleLeaders.contains(after.leader)
+                if !wasInSync || before.leaderRecoveryState != .recovering { self.uncleanElections += 1 }
+            }
             guard before.leader == localID, after.leader == localID else { continue }
             if after.isr.count < before.isr.count { self.isrShrinks += 1 }
             if after.isr.count > before.isr.count { self.isrExpansions += 1 }

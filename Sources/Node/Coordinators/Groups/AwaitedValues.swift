@@ -1,9 +1,9 @@
-import ApusCore
+package import ApusCore
 import EventLoop
 import Glibc
 
 /// Values from other threads, for a thread that waits for them.
-final class AwaitedValues<Value: Sendable>: @unchecked Sendable {
+package final class AwaitedValues<Value: Sendable>: @unchecked Sendable {
     // Unchecked: `values` and `missing` are accessed with the mutex. The pointers never change.
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private let isComplete: UnsafeMutablePointer<pthread_cond_t>
@@ -11,7 +11,7 @@ final class AwaitedValues<Value: Sendable>: @unchecked Sendable {
     private var missing: Int
 
     /// - Parameter count: how often `add` will be called.
-    init(count: Int) {
+    package init(count: Int) {
         self.missing = count
         self.mutex = .allocate(capacity: 1)
         self.isComplete = .allocate(capacity: 1)
@@ -33,7 +33,7 @@ final class AwaitedValues<Value: Sendable>: @unchecked Sendable {
     }
 
     /// Thread-safe.
-    func add(_ value: Value) {
+    package func add(_ value: Value) {
         pthread_mutex_lock(self.mutex)
         self.values.append(value)
         self.missing -= 1
@@ -42,7 +42,7 @@ final class AwaitedValues<Value: Sendable>: @unchecked Sendable {
     }
 
     /// Waits for all values, and returns those that came in time. Do not call it on an event loop.
-    func wait(atMost limit: Interval) -> [Value] {
+    package func wait(atMost limit: Interval) -> [Value] {
         let end = (MonotonicClock.now() + limit).nanoseconds
         var time = timespec(tv_sec: Int(end / 1_000_000_000), tv_nsec: Int(end % 1_000_000_000))
         pthread_mutex_lock(self.mutex)

@@ -6,6 +6,7 @@ import Glibc
 import Networking
 import ObjectStore
 import Replicas
+import Reporting
 import Serving
 import Synchronization
 package import Telemetry
@@ -103,9 +104,16 @@ package final class NodeServer: Sendable {
             ThreadSizing(
                 configuration, counts: counts, loops: self.dataLoops, pool: pool, disks: self.diskPools, log: self.log))
         self.registerMetrics(sizing)
+        SampledMetrics(configuration, quorum: self.node.parts.quorum, platform: platform).register(in: self.metrics)
     }
 
     private func registerMetrics(_ sizing: ThreadSizing) {
+        if let broker = self.node.parts.broker {
+            TopicMetrics(
+                replication: broker.records.replication, metadata: self.node.parts.metadata,
+                topicsMax: self.configuration.settings.int("apus.metrics.topics.max")
+            ).register(in: self.metrics)
+        }
         for loop in self.controlLoops.loops + self.dataLoops.loops + [self.largeRequests] {
             self.node.metrics.registerStalls(of: loop)
         }
@@ -224,6 +232,15 @@ package final class NodeServer: Sendable {
         self.logThread?.stop()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
+    }
+
+    /// Collects the series of kafka_exporter; nil if this node does not offer them. The function blocks. It returns nil
+    /// while the broker is fenced, because its metadata may be old.
+    package var exporter: (@Sendable () -> MetricRegistry?)? {
+        guard self.configuration.settings.boolean("apus.metrics.kafka.exporter.enable"),
+            let reports = self.node.parts.broker?.reports, let listener = self.configuration.listeners.interBrokerName
+        else { return nil }
+        return { self.health.isServing ? reports.exporterMetrics(listener: listener) : nil }
     }
 
     /// The health of the node. Thread-safe.

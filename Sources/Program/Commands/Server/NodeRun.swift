@@ -21,7 +21,7 @@ enum NodeRun {
         ProcessMetrics.register(in: node.metrics)
         let monitoring = try configuration.httpListener.map { address in
             try MonitoringServer(
-                address, registry: node.metrics, logger: logs.logger("http"),
+                address, registry: node.metrics, logger: logs.logger("http"), exporter: node.exporter,
                 readiness: { Self.report(node.health, problem: node.status.readinessProblem) },
                 health: { Self.health(of: node) })
         }

@@ -79,6 +79,19 @@ struct LeadershipChangesTests {
         #expect(try Self.changes([Self.change(0, isr: [1], leader: -1)]) == Self.expected())
     }
 
+    @Test("a leader that has to recover was elected uncleanly")
+    func unclean() throws {
+        var change = PartitionChangeRecord()
+        change.topicId = Self.topic
+        change.partitionId = 0
+        change.isr = [2]
+        change.leader = 2
+        change.leaderRecoveryState = LeaderRecoveryState.recovering.rawValue
+        var expected = Self.expected(elections: 1)
+        expected.uncleanElections = 1
+        #expect(try Self.changes([Self.change(0, isr: [1], leader: -1), .partitionChange(change)]) == expected)
+    }
+
     @Test("partitions without a leader are counted")
     func census() throws {
         var replay = try Self.replay()
