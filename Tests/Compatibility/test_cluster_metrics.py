@@ -7,18 +7,26 @@ import urllib.error
 import urllib.request
 
 import pytest
+from cluster import Cluster, create_topic, free_port, wait_until
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-
-from cluster import Cluster, create_topic, free_port, wait_until
 from group_members import fill, make_consumer, poll_until
 
 
 @pytest.fixture(scope="module")
 def measured(apus, tmp_path_factory):
     """Only `orders` and `__consumer_offsets` are within the limit. Node 2 has no exporter."""
-    cluster = Cluster(apus, tmp_path_factory.mktemp("metrics"), free_port(), serves_metrics=True, extra=lambda node: [
-        "apus.metrics.topics.max=2", "offsets.topic.num.partitions=3", *["apus.metrics.kafka.exporter.enable=true"] * (node < 2)])
+    cluster = Cluster(
+        apus,
+        tmp_path_factory.mktemp("metrics"),
+        free_port(),
+        serves_metrics=True,
+        extra=lambda node: [
+            "apus.metrics.topics.max=2",
+            "offsets.topic.num.partitions=3",
+            *["apus.metrics.kafka.exporter.enable=true"] * (node < 2),
+        ],
+    )
     with cluster.running():
         admin = AdminClient(cluster.settings())
         for topic, count in ("orders", 30), ("visits", 6):
@@ -28,7 +36,9 @@ def measured(apus, tmp_path_factory):
             found = []
             consumer.assign([TopicPartition("orders", index, 0) for index in range(3)])
             poll_until([consumer], lambda: len(found) == 30, 20, "all is read", found)
-            consumer.commit(offsets=[TopicPartition("orders", 0, 4), TopicPartition("orders", 1, 12)], asynchronous=False)
+            consumer.commit(
+                offsets=[TopicPartition("orders", 0, 4), TopicPartition("orders", 1, 12)], asynchronous=False
+            )
         yield cluster
 
 
@@ -41,7 +51,9 @@ def total(cluster, name, label=""):
 
 
 def exported(cluster, node):
-    with urllib.request.urlopen(f"http://127.0.0.1:{cluster.port + 250 + node}/metrics/kafka-exporter", timeout=30) as answer:
+    with urllib.request.urlopen(
+        f"http://127.0.0.1:{cluster.port + 250 + node}/metrics/kafka-exporter", timeout=30
+    ) as answer:
         return answer.read().decode()
 
 
@@ -72,12 +84,21 @@ def test_each_broker_shows_the_whole_cluster_also_after_a_kill(measured):
     def shows(node, brokers):
         text = exported(measured, node)
         expected = {
-            "topic_partitions": [3], "topic_partition_current_offset": [10] * 3, "topic_partition_oldest_offset": [0] * 3,
-            "topic_partition_in_sync_replica": [brokers] * 3, "topic_partition_under_replicated_partition": [3 - brokers] * 3,
-            "consumergroup_current_offset": [4, 12, -1], "consumergroup_current_offset_sum": [15],
-            "consumergroup_lag": [6, -2, -1], "consumergroup_lag_sum": [4]}
-        return (expected == {name: values(text, f"kafka_{name}", 'topic="orders"') for name in expected}
-                and values(text, "kafka_brokers") == [brokers] and total(measured, "apus_quorum_voters_in_sync") == brokers)
+            "topic_partitions": [3],
+            "topic_partition_current_offset": [10] * 3,
+            "topic_partition_oldest_offset": [0] * 3,
+            "topic_partition_in_sync_replica": [brokers] * 3,
+            "topic_partition_under_replicated_partition": [3 - brokers] * 3,
+            "consumergroup_current_offset": [4, 12, -1],
+            "consumergroup_current_offset_sum": [15],
+            "consumergroup_lag": [6, -2, -1],
+            "consumergroup_lag_sum": [4],
+        }
+        return (
+            expected == {name: values(text, f"kafka_{name}", 'topic="orders"') for name in expected}
+            and values(text, "kafka_brokers") == [brokers]
+            and total(measured, "apus_quorum_voters_in_sync") == brokers
+        )
 
     wait_until(lambda: shows(0, 3) and shows(1, 3), 20, "both show the same", 0.2)
     measured.kill(0)
