@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import hashlib
 import json
 import os
 import re
@@ -16,7 +17,7 @@ import share_groups
 from cluster import Cluster, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from managed import MANAGEMENT
+from managed import MANAGEMENT, Client
 from mirrors import EARLIEST, Broker, Mirror, mirroring_broker, numbered
 from registries import ENABLED, Registry, avro
 from secured import AUTHORIZER, PLAIN, SECRETS, jaas
@@ -166,6 +167,18 @@ def test_the_sites_compare_their_logs_without_sending_them(east, west, there, ba
     assert divergences(back.turn("failback", "--dry-run")) == {0: (11, 12, 11)}
 
     assert 0 < west.node.metric(counter) - before < 500_000
+
+
+@configured(lambda port: [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}"])
+def test_the_sites_compare_batches_by_sha_256(east, west, there):
+    topic, sent = begin(there), bytes(batch([b"chosen by a producer"]))
+    with Wire(east.port) as wire:
+        assert wire.produce(topic, sent).base_offset == 10
+    there.await_ends(topic)
+
+    answer = Client(west)("GET", f"/apus/v1/mirrors/{there.name}/hashes", topic=topic, partition=0, offset=10, max_bytes=1)
+
+    assert base64.b64encode(hashlib.sha256(sent[21:43] + sent[61:]).digest()).hex() in answer["payload"]
 
 
 def test_a_failback_without_a_failover_is_refused(east, there, back):

@@ -24,17 +24,18 @@ struct DivergenceTests {
             if side == .source { producer = self.link.producerID(of: producer) }
             return ByteSlice(try batch(Offset(Int64(index)), String(log[index]), producer: producer))
         }
+        let hash: BatchHashes.HashFunction = { parts in parts.map { $0.array }.description }
         var sent: [Offset] = []
         for count in 0..<1000 {
             switch search.next() {
             case .found(let offset): return (offset, count, sent)
             case .fetchHashes(let offset, _):
                 let hashes = try BatchHashes(
-                    of: read(.source, from: offset), from: offset, scratch: CompressionScratch())
+                    of: read(.source, from: offset), from: offset, scratch: CompressionScratch(), hash: hash)
                 search.receive(hasHashes ? hashes : BatchHashes())
             case .fetch(let side, let offset, _):
                 if side == .source { sent.append(offset) }
-                try search.receive(read(side, from: offset), from: side, scratch: CompressionScratch())
+                try search.receive(read(side, from: offset), from: side, scratch: CompressionScratch(), hash: hash)
             }
         }
         return (Offset.unknown, 1000, sent)

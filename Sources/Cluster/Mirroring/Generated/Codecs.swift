@@ -153,13 +153,13 @@ extension BatchHashes.Batch: ReportPart {
         self.baseOffset = Swift.max(0, try Offset(from: &reader))
         self.endOffset = Swift.max(0, try Offset(from: &reader))
         self.producer = try ProducerID(from: &reader)
-        self.hash = try Int64(from: &reader)
+        self.hash = try String(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.baseOffset as Offset).encode(into: &writer)
         (self.endOffset as Offset).encode(into: &writer)
         (self.producer as ProducerID).encode(into: &writer)
-        (self.hash as Int64).encode(into: &writer)
+        (self.hash as String).encode(into: &writer)
     }
 }
 

@@ -11,26 +11,27 @@ package struct BatchHashes: Equatable, Sendable {
         var baseOffset: Offset
         var endOffset: Offset
         var producer: ProducerID
-        var hash: Int64
+        var hash: String
     }
+
+    /// Hashes the concatenation of some bytes. It must be cryptographic, because producers choose the records, and a
+    /// collision would hide a divergence.
+    package typealias HashFunction = ([ByteSlice]) -> String
 
     /// The limit of a fetch for a comparison.
     package static let fetchBytesMax = 1 << 20
 
     package init() {}
 
-    package init(of bytes: ByteSlice, from offset: Offset, scratch: CompressionScratch) throws(RecordError) {
+    package init(of bytes: ByteSlice, from offset: Offset, scratch: CompressionScratch, hash: HashFunction)
+        throws(RecordError)
+    {
         for batch in try bytes.checkedBatches(from: offset, scratch: scratch) where batch.header.recordCount > 0 {
             self.batches.append(
                 Batch(
                     baseOffset: batch.header.baseOffset, endOffset: batch.header.nextOffset,
-                    producer: batch.header.producerID, hash: batch.copyHash))
+                    producer: batch.header.producerID, hash: hash(batch.copiedParts)))
         }
-    }
-
-    /// The hashes of a fetch, as the other site receives them.
-    package static func text(of bytes: ByteSlice, from offset: Offset) throws(RecordError) -> String {
-        try BatchHashes(of: bytes, from: offset, scratch: CompressionScratch()).hexadecimal
     }
 }
 
@@ -38,15 +39,6 @@ extension RecordBatchView {
     /// The header's attributes, last offset delta and timestamps.
     private static let hashedHeader: Range<Int> = 21..<43
 
-    /// FNV-1a of the records, and of the fields that give them their meaning. A copy has the same hash as its original.
-    var copyHash: Int64 {
-        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-        let parts: [ByteSlice] = [self.bytes[Self.hashedHeader], self.records]
-        for part in parts {
-            part.withUnsafeBytes { bytes in
-                for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-            }
-        }
-        return Int64(bitPattern: hash)
-    }
+    /// The records, and the fields that give them their meaning. They are the same in a copy and its original.
+    var copiedParts: [ByteSlice] { [self.bytes[Self.hashedHeader], self.records] }
 }

@@ -60,11 +60,12 @@ package struct Divergence: Sendable {
     }
 
     /// - Parameter bytes: empty only if the rest of the log has no records.
-    package mutating func receive(_ bytes: ByteSlice, from side: Side, scratch: CompressionScratch) throws(RecordError)
-    {
+    package mutating func receive(
+        _ bytes: ByteSlice, from side: Side, scratch: CompressionScratch, hash: BatchHashes.HashFunction
+    ) throws(RecordError) {
         switch side {
-        case .ours: try self.ours.add(bytes, scratch: scratch)
-        case .source: try self.source.add(bytes, scratch: scratch)
+        case .ours: try self.ours.add(bytes, scratch: scratch, hash: hash)
+        case .source: try self.source.add(bytes, scratch: scratch, hash: hash)
         }
     }
 
@@ -147,7 +148,7 @@ package struct Divergence: Sendable {
 private struct BatchPrint: Sendable {
     let offsets: Range<Offset>
     let producer: ProducerID
-    let hash: Int64
+    let hash: String
     /// Empty while only the hash is known.
     var records: [Offset: Int] = [:]
 }
@@ -178,7 +179,9 @@ private struct LogWindow: Sendable {
         return !self.batches.isEmpty
     }
 
-    mutating func add(_ bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) {
+    mutating func add(_ bytes: ByteSlice, scratch: CompressionScratch, hash: BatchHashes.HashFunction)
+        throws(RecordError)
+    {
         precondition(self.batches.isEmpty, "records arrived without a fetch")
         let fetched = try bytes.checkedBatches(from: self.readEnd, scratch: scratch)
         var prints: [BatchPrint] = []
@@ -189,7 +192,9 @@ private struct LogWindow: Sendable {
             guard !hashes.isEmpty else { continue }
             let offsets = batch.header.baseOffset..<batch.header.nextOffset
             prints.append(
-                BatchPrint(offsets: offsets, producer: batch.header.producerID, hash: batch.copyHash, records: hashes))
+                BatchPrint(
+                    offsets: offsets, producer: batch.header.producerID, hash: hash(batch.copiedParts), records: hashes)
+            )
         }
         self.batches = prints[...]
         self.byteCount += bytes.count

@@ -1,11 +1,12 @@
 package import ApusCore
 import ClusterMetadata
+import Digests
 package import KafkaAdmin
 import KafkaClient
 package import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
-import Mirroring
+package import Mirroring
 
 /// Makes the fetches of `Divergence` and `TailCommits` for one topic.
 struct TailReader: Sendable {
@@ -32,7 +33,7 @@ struct TailReader: Sendable {
                 case .fetch(let side, let offset, let bytesMax):
                     let data = try await self.fetch(
                         log, of: side, from: offset, bytesMax: bytesMax, leader: &leaders[side])
-                    try search.receive(data.bytes, from: side, scratch: scratch)
+                    try search.receive(data.bytes, from: side, scratch: scratch, hash: BatchHashes.sha256)
                 }
             }
         } catch {
@@ -113,6 +114,18 @@ struct TailReader: Sendable {
         }
         let reason = "offset \(offset) cannot be read \(side == .ours ? "here" : "on the other side"): \(code)"
         throw TurnHalt([Difference(name.topic, name.partition, reason)], isRefusal: code.isDenial)
+    }
+}
+
+extension BatchHashes {
+    /// The hashes of a fetch, as the other site receives them.
+    package static func text(of bytes: ByteSlice, from offset: Offset) throws -> String {
+        try BatchHashes(of: bytes, from: offset, scratch: CompressionScratch(), hash: Self.sha256).hexadecimal
+    }
+
+    fileprivate static func sha256(_ parts: [ByteSlice]) -> String {
+        guard let digest = Digest.sha256(parts) else { preconditionFailure("OpenSSL has no SHA-256") }
+        return digest.base64
     }
 }
 
