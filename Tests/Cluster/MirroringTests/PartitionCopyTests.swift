@@ -25,8 +25,11 @@ private struct Copier {
     private var now: Instant { Instant(nanoseconds: 0) + .seconds(self.seconds) }
 
     @discardableResult
-    mutating func answer(_ bytes: [UInt8], end: Offset, error: ErrorCode = .noError) -> PartitionCopy.Action {
-        let answer = sourceAnswer(bytes, end: end, error: error)
+    mutating func answer(_ bytes: [UInt8], start: Offset = 0, end: Offset, error: ErrorCode = .noError)
+        -> PartitionCopy.Action
+    {
+        var answer = sourceAnswer(bytes, end: end, error: error)
+        answer.logStartOffset = start
         return self.perform(
             self.copy.answered(answer, self.rules, scratch: CompressionScratch(), now: self.now, time: self.time))
     }
@@ -156,6 +159,26 @@ struct PartitionCopyTests {
         #expect(copier.copy.skippedCount == 0)
         try copier.restart()
         #expect(copier.copy.position == 5)
+    }
+
+    @Test(
+        "no replica gets the records below the source's start, so no new leader can show them",
+        arguments: [CompressionCodec.none, CompressionCodec.gzip])
+    func deletedRecords(codec: CompressionCodec) throws {
+        var copier = Copier()
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 2, hasOpenTransaction: false)
+        let bytes: [UInt8] = try batch(0, "abcd", producer: 4, codec: codec) + batch(4, "e")
+        copier.answer(bytes, start: 2, end: 5)
+        var offsets: [Offset] = []
+        for stored in copier.log {
+            #expect(stored.hasValidChecksum)
+            var records = try RecordIterator(stored, scratch: CompressionScratch())
+            while let record = try records.next() { offsets.append(record.offset) }
+        }
+        #expect(offsets == [2, 3, 4])
+        #expect(copier.ranges == ["0..<4", "4..<5"])
+        #expect(copier.log.first?.header.producerID == copier.rules.link.producerID(of: 4))
     }
 
     @Test("records beyond the start that the source deletes before the first fetch are counted")

@@ -27,6 +27,7 @@ package struct CopyRules: Sendable {
 package struct MirroredBatches: Equatable, Sendable {
     package private(set) var bytes = ByteSlice.empty
     package private(set) var endOffset: Offset
+    /// As the source has sent them, including those below its start.
     package private(set) var recordCount = 0
     /// Whether the source lacks a record among these offsets.
     private(set) var hasHoles = false
@@ -44,8 +45,12 @@ package struct MirroredBatches: Equatable, Sendable {
     /// not be used afterwards.
     ///
     /// It ends before a damaged entry, and throws only if that is the first.
+    ///
+    /// - Parameter start: the source's log start offset. A batch that spans it loses the records below it. Our own log
+    ///   start cannot hide them, because a new leader may have the batch without knowing that start.
     init(
-        _ answer: FetchResponse.PartitionData, after endOffset: Offset, _ rules: CopyRules, scratch: CompressionScratch
+        _ answer: FetchResponse.PartitionData, after endOffset: Offset, start: Offset = 0, _ rules: CopyRules,
+        scratch: CompressionScratch
     )
         throws(RecordError)
     {
@@ -69,7 +74,9 @@ package struct MirroredBatches: Equatable, Sendable {
             }
             let place = scanner.position - entry.sizeInBytes..<scanner.position
             let header = batch.header
-            let isInPlace = if case .batch = entry { true } else { false }
+            let trimmed = Self.trim(batch, below: start, scratch: scratch)
+            let kept = trimmed ?? batch
+            let isInPlace = if case .batch = entry { trimmed == nil } else { false }
             let needsFiller = rules.fillsGaps && header.baseOffset > self.endOffset
             if needsFiller || !isInPlace || run.upperBound != place.lowerBound {
                 if !run.isEmpty { self.pieces.append(fetched[run]) }
@@ -80,8 +87,8 @@ package struct MirroredBatches: Equatable, Sendable {
             }
             if needsFiller { try self.fill(upTo: header.baseOffset, rules) }
             let producer = Self.producer(of: header, rules.link, open: &open)
-            batch.overwrite(producerID: producer, leaderEpoch: rules.leaderEpoch)
-            if isInPlace { run = run.lowerBound..<place.upperBound } else { self.pieces.append(batch.bytes) }
+            kept.overwrite(producerID: producer, leaderEpoch: rules.leaderEpoch)
+            if isInPlace { run = run.lowerBound..<place.upperBound } else { self.pieces.append(kept.bytes) }
             self.endOffset = header.nextOffset
             self.recordCount += Int(header.recordCount)
         }
@@ -132,6 +139,40 @@ package struct MirroredBatches: Equatable, Sendable {
             throw RecordError(.invalidRecord, "its batch at offset \(header.baseOffset) overlaps the end of our log")
         }
         return try self.rest(ofConverted: batch, scratch: scratch)
+    }
+
+    /// The batch without its records below `start`. It keeps its offsets, as in a compaction. Nil if it stays whole.
+    private static func trim(_ batch: RecordBatchView, below start: Offset, scratch: CompressionScratch)
+        -> RecordBatchView?
+    {
+        var header = batch.header
+        guard header.baseOffset < start, start < header.nextOffset, !header.isControl, let codec = header.compression
+        else { return nil }
+        do throws(RecordError) {
+            var plain: ByteSlice = batch.records
+            if codec != CompressionCodec.none {
+                plain = try scratch.decompress(plain, codec: codec, limit: RecordIterator.decompressedBytesMax)
+            }
+            let bytes = UnsafeRawBufferPointer(start: plain.pointer, count: plain.count)
+            let firstDelta: Int64 = start - header.baseOffset
+            var scanner = RecordScanner(bytes)
+            var position = 0
+            while header.recordCount > 0, let record = scanner.next(), Int64(record.offsetDelta) < firstDelta {
+                position = record.range.upperBound
+                header.recordCount -= 1
+            }
+            var remaining = RemainingBatch(capacity: bytes.count - position)
+            remaining.append(UnsafeRawBufferPointer(rebasing: bytes[position...]))
+            withExtendedLifetime(plain) {}
+            guard position > 0 else { return nil }
+            guard header.recordCount > 0 else { return try RecordBatchView(at: header.withoutRecords) }
+            let rest: ByteSlice = try remaining.finish(header, scratch: scratch)
+            guard rest.count <= Self.batchBytesMax else { return nil }
+            return try RecordBatchView(at: rest)
+        } catch {
+            // A batch that cannot be rebuilt must not stop the copy. Our log start follows the source's in any case.
+            return nil
+        }
     }
 
     /// An old compressed message may begin before the offset that was asked for.

@@ -201,7 +201,8 @@ package struct PartitionCopy: Sendable {
             if answer.bytes.isEmpty, answer.highWatermark == copy.position, copy.position > copy.endOffset {
                 return try MirroredBatches(gap: copy.endOffset..<copy.position, rules)
             }
-            return try MirroredBatches(answer, after: copy.endOffset, rules, scratch: scratch)
+            return try MirroredBatches(
+                answer, after: copy.endOffset, start: copy.sourceStart ?? copy.firstOffset, rules, scratch: scratch)
         }
     }
 

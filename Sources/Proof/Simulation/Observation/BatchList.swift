@@ -63,6 +63,8 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
     /// A hash of the bytes after the header.
     var records: UInt64 = 0
     var isEmpty = false
+    /// Whether one of its offsets has no record.
+    var hasHoles = false
     var producer = ProducerID.none
     var isTransactional = false
     var isMarker = false
@@ -82,6 +84,7 @@ package struct BatchDigest: Hashable, Sendable, CustomStringConvertible {
         (self.size, self.timestamp) = (batch.header.sizeInBytes, batch.header.maxTimestamp)
         self.records = batch.records.withUnsafeBytes { UInt64.digest($0) }
         self.isEmpty = batch.header.recordCount == 0
+        self.hasHoles = batch.header.recordCount <= batch.header.lastOffsetDelta
         self.producer = batch.header.producerID
         (self.isTransactional, self.isMarker) = (batch.header.isTransactional, batch.header.isControl)
         let end = Result { () throws(RecordError) in try TransactionEnd(header: batch.header, records: batch.records) }

@@ -30,6 +30,7 @@ final class MirrorCheck: Check {
         guard let theirs = self.source.committed[sourceID] else { return }
         let isCompacted = self.source.mayCompact(sourceID)
         let mayHaveGaps = isCompacted || name == "expiring"
+        let start: Offset = max(self.source.claimedStarts[sourceID] ?? 0, mirror.firstOffset(of: id.partition))
         let isTurned = !link.formerIDs.isEmpty
         func hasProducer(_ batch: BatchDigest, of original: BatchDigest) -> Bool {
             if link.producerID(of: original.producer) == batch.producer { return true }
@@ -38,10 +39,11 @@ final class MirrorCheck: Check {
         }
         for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
             let original = theirs.batch(at: batch.baseOffset)
+            let mayLackRecords: Bool = isCompacted || (batch.hasHoles && batch.baseOffset < start)
             let isSame = original.map {
                 $0.endOffset == batch.endOffset && $0.isAbort == batch.isAbort
                     && hasProducer(batch, of: $0)
-                    && (isCompacted || $0.records == batch.records && $0.timestamp == batch.timestamp)
+                    && (mayLackRecords || $0.records == batch.records && $0.timestamp == batch.timestamp)
             }
             // Records on a failing disk are served from memory, but cannot be observed.
             guard
