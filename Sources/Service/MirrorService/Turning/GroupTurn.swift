@@ -103,7 +103,15 @@ struct GroupTurn: Sendable {
             }
         }
         let turned = TurnedGroup(
-            ours: ours, source: source, ends: self.ends, mayHaveLaterState: group.isShareGroup && !self.isPlanned)
+            ours: ours, source: source, ends: self.ends, mayHaveLaterState: group.isShareGroup && !self.isPlanned,
+            mayHaveLostJobs: !group.isShareGroup && RedriveGroup.matches(group.id) && !self.shortened.isEmpty)
+        if let first = turned.dropped.min() {
+            try await admin.deleteOffsets(turned.dropped.sorted(), of: group.id)
+            let reason =
+                "the letters of \(first.topic) that only this site has sent back or discarded are listed again, "
+                + "because their jobs may have been cut"
+            omissions.append(Omission(.group, group.id, reason))
+        }
         var plain = turned.own
         if group.isShareGroup {
             plain.merge(turned.copied.mapValues(\.offset)) { $1 }

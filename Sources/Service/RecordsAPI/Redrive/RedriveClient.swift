@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import EventLoop
 import KafkaAdmin
 import KafkaClient
@@ -32,10 +33,12 @@ struct RedriveClient: Sendable {
     }
 
     /// What the log shows of an attempt's batch.
-    enum Presence: Sendable {
+    enum Presence: Equatable, Sendable {
         case stored
         /// It is not below the high watermark, but may still be on its way.
         case absent
+        /// The same, unless it is one of these batches, to which a mirror has given another producer id.
+        case mirrored([Range<Offset>])
         /// Records were deleted where it could be, or they are too many to search.
         case unknown
     }
@@ -52,6 +55,8 @@ struct RedriveClient: Sendable {
     private static let fetchBytes: Int32 = 1 << 20
     /// Limits the search for a batch to a few seconds. A stored batch is normally among the first.
     private static let searchBytesMax = 256 << 20
+    /// Each mirrored batch that may be the wanted one costs a fetch.
+    private static let candidatesMax = 100
     /// The latest version of Fetch and of Produce with topic names.
     private static let newestByName: Int16 = 12
 
@@ -170,11 +175,12 @@ struct RedriveClient: Sendable {
         var position: Offset = attempt.earliest
         var end = Offset(Int64.max)
         var searchedBytes = 0
+        var candidates: [Range<Offset>] = []
         while searchedBytes < Self.searchBytesMax {
             let answer = try await self.fetch(partition, from: position, readsCommitted: false)
             guard answer.errorCode == .noError else { return .unknown }
             end = min(end, answer.highWatermark)
-            guard position < end else { return .absent }
+            guard position < end else { return candidates.isEmpty ? .absent : .mirrored(candidates) }
             guard case .bytes(let bytes) = answer.records else { return .unknown }
             let start: Offset = position
             var scanner = LogEntryScanner(bytes)
@@ -183,6 +189,12 @@ struct RedriveClient: Sendable {
                     guard case .batch(let view) = entry else { return .unknown }
                     let header = view.header
                     if header.producerID == attempt.producer, header.producerEpoch == attempt.epoch { return .stored }
+                    if header.producerID >= ProducerID.firstMirrored, header.producerEpoch == attempt.epoch,
+                        header.baseSequence == 0, !header.isTransactional, header.baseOffset < header.nextOffset,
+                        candidates.count < Self.candidatesMax
+                    {
+                        candidates.append(header.baseOffset..<header.nextOffset)
+                    }
                     // Compaction has left a gap.
                     guard header.baseOffset <= position else { return .unknown }
                     position = header.nextOffset
@@ -195,6 +207,24 @@ struct RedriveClient: Sendable {
             searchedBytes += bytes.count
         }
         return .unknown
+    }
+
+    /// Whether one of these batches consists of exactly these jobs.
+    func finds(_ jobs: [QueueJob], among batches: [Range<Offset>], in partition: TopicPartition) async throws -> Bool {
+        let take: @Sendable (inout Int, Record, CompressionCodec) -> Bool = { count, record, codec in
+            guard count < jobs.count, let job = QueueJob(record, codec: codec, isLetter: false),
+                job.key == jobs[count].key, job.value == jobs[count].value, job.headers == jobs[count].headers
+            else { return false }
+            count += 1
+            return true
+        }
+        for range in batches {
+            let length: Int64 = range.upperBound - range.lowerBound
+            guard length == Int64(jobs.count) else { continue }
+            let found = try await self.scan(partition, range, into: 0, take: take)
+            if found.state == jobs.count { return true }
+        }
+        return false
     }
 
     private func fetch(_ partition: TopicPartition, from offset: Offset, readsCommitted: Bool) async throws
