@@ -79,6 +79,22 @@ struct BlockCacheTests {
         #expect(!before && after && kept == [0])
     }
 
+    @Test("a full cache gives up its least recently used spent block without a search")
+    func spentOrder() {
+        var cache = Self.full()
+        var effects = Cache.Effects()
+        for number in 0..<2 { cache.spent(Self.block(number), now: Self.start, effects: &effects) }
+        for number in 2..<10 {
+            let kept = cache.contents(of: [Self.block(0)], now: Self.start)
+            let hasRoom = cache.readAhead(Self.block(number), now: Self.start, effects: &effects)
+            #expect(hasRoom && kept == [0])
+            cache.arrived(Self.block(number), content: number, now: Self.start, effects: &effects)
+            cache.spent(Self.block(number), now: Self.start, effects: &effects)
+        }
+        #expect(cache.searchCount == 0)
+        #expect(cache.byteCount == 200)
+    }
+
     @Test("a demand that is larger than the cache gets it alone, and a failed download ends its demand")
     func oversize() {
         var cache = Self.full()

@@ -45,6 +45,8 @@ package struct BlockCache<Content: Sendable>: Sendable {
         var isSpent = false
         /// The demands that have their memory and wait for a download.
         var pins = 0
+
+        var isEvictable: Bool { self.content != nil && self.pins == 0 }
     }
 
     /// Long enough for a consumer to read a slice, and short enough that a slow one hardly delays the others.
@@ -56,7 +58,11 @@ package struct BlockCache<Content: Sendable>: Sendable {
 
     package let capacity: Int
     package private(set) var byteCount = 0
+    /// How often an eviction has had to visit all entries.
+    package private(set) var searchCount = 0
     private var entries: [SegmentBlock: Entry] = [:]
+    /// The blocks of the spent entries, the least recently used first.
+    private var spentBlocks: [SegmentBlock] = []
     /// The demands that wait for memory, and those that wait for downloads, each in order.
     private var queued: [Account: [Demand]] = [:]
     private var loading: [Demand] = []
@@ -75,6 +81,7 @@ package struct BlockCache<Content: Sendable>: Sendable {
             self.useCount += 1
             self.entries[block]?.use = self.useCount
             self.entries[block]?.usedAt = now
+            if self.entries[block]?.isSpent == true { self.mark(block, isSpent: true) }
         }
         return contents
     }
@@ -127,7 +134,7 @@ package struct BlockCache<Content: Sendable>: Sendable {
 
     /// A reader has read the block to its end.
     package mutating func spent(_ block: SegmentBlock, now: Instant, effects: inout Effects) {
-        self.entries[block]?.isSpent = true
+        self.mark(block, isSpent: true)
         self.entries[block]?.heldUntil = now
         self.advance(now: now, effects: &effects)
     }
@@ -180,23 +187,39 @@ package struct BlockCache<Content: Sendable>: Sendable {
             for block in demand {
                 self.entries[block]?.pins -= 1
                 self.entries[block]?.heldUntil = now + Self.holdTime
-                self.entries[block]?.isSpent = false
+                self.mark(block, isSpent: false)
             }
         }
         effects.ended += demands
     }
 
+    private mutating func mark(_ block: SegmentBlock, isSpent: Bool) {
+        guard let wasSpent = self.entries[block]?.isSpent else { return }
+        if wasSpent, let index = self.spentBlocks.firstIndex(of: block) { self.spentBlocks.remove(at: index) }
+        if isSpent { self.spentBlocks.append(block) }
+        self.entries[block]?.isSpent = isSpent
+        precondition(self.spentBlocks.count <= self.entries.count, "each spent block is listed once")
+    }
+
     /// Evicts blocks, first the spent ones and then the least recently used, or none if that would not be enough.
     private mutating func makeRoom(for bytes: Int, evicting isAllowed: (SegmentBlock, Entry) -> Bool) -> Bool {
         guard self.byteCount + bytes > self.capacity else { return true }
+        // A loop gets here twice for each small segment, and a search would cost more than the rest of the read.
+        if let block = self.spentBlocks.first, let entry = self.entries[block], entry.isEvictable,
+            isAllowed(block, entry), self.byteCount + bytes - self.cost(of: block) <= self.capacity
+        {
+            self.remove(block)
+            return true
+        }
+        self.searchCount += 1
         var candidates: [(block: SegmentBlock, rank: (Int, UInt64))] = []
         var evictableBytes = 0
-        for (block, entry) in self.entries where entry.content != nil && entry.pins == 0 && isAllowed(block, entry) {
+        for (block, entry) in self.entries where entry.isEvictable && isAllowed(block, entry) {
             candidates.append((block: block, rank: (entry.isSpent ? 0 : 1, entry.use)))
             evictableBytes += self.cost(of: block)
         }
         guard self.byteCount + bytes - evictableBytes <= self.capacity else { return false }
-        // One block is usually enough, and a loop does this for each small segment, so the candidates are not sorted.
+        // One block is usually enough, so the candidates are not sorted.
         while self.byteCount + bytes > self.capacity,
             let first = candidates.indices.min(by: { candidates[$0].rank < candidates[$1].rank })
         {
@@ -206,6 +229,7 @@ package struct BlockCache<Content: Sendable>: Sendable {
     }
 
     private mutating func remove(_ block: SegmentBlock) {
+        self.mark(block, isSpent: false)
         if self.entries.removeValue(forKey: block) != nil { self.byteCount -= self.cost(of: block) }
     }
 }
