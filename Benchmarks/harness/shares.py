@@ -31,6 +31,7 @@ RECONNECTS = {"reconnect.backoff.ms": 50, "reconnect.backoff.max.ms": 1000, "log
 EARLIEST = {"share.auto.offset.reset": "earliest"}
 EXPLICIT = {"share.acknowledgement.mode": "explicit"}
 DEAD_LETTERS, SEGMENT_JOBS = "dlq.queue", 10
+BACKLOG_SAMPLES = 5
 
 
 class Worker(threading.Thread):
@@ -38,17 +39,18 @@ class Worker(threading.Thread):
 
     With explicit acknowledgements, it rejects `poison` records in a hundred."""
 
-    def __init__(self, cluster: Cluster, group: str, settings: dict[str, Any], pause: float, poison: int) -> None:
+    def __init__(self, cluster: Cluster, group: str, settings: dict[str, Any], pause: float, poison: int, topic: str) -> None:
         super().__init__(daemon=True)
         self.consumer = ShareConsumer({**cluster.client, **RECONNECTS, "group.id": group, **settings})
         self.pause, self.count, self.must_end = pause, 0, False
         self.poison = poison
+        self.topic = topic
         self.is_explicit = EXPLICIT.items() <= settings.items()
         #: The partition, and when the record was sent and received.
         self.arrivals: list[tuple[int, float, float]] = []
 
     def run(self) -> None:
-        self.consumer.subscribe([TOPIC])
+        self.consumer.subscribe([self.topic])
         while not self.must_end:
             messages, now = [each for each in self.consumer.poll(1) if each.error() is None], time.monotonic()
             if self.is_explicit:
@@ -68,13 +70,13 @@ class Worker(threading.Thread):
 
 @contextlib.contextmanager
 def working(cluster: Cluster, group: str, count: int = MEMBERS, configs: dict[str, str] | None = None,
-            settings: dict[str, Any] | None = None, pause: float = 0, poison: int = 0) -> Iterator[list[Worker]]:
+            settings: dict[str, Any] | None = None, pause: float = 0, poison: int = 0, topic: str = TOPIC) -> Iterator[list[Worker]]:
     entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in (configs or {}).items()]
     if entries:
         client, resource = traffic.admin(cluster), ConfigResource(ResourceType.GROUP, group, incremental_configs=entries)
         client.incremental_alter_configs([resource])[resource].result(30)
         time.sleep(1)
-    workers = [Worker(cluster, group, settings or {}, pause, poison) for _ in range(count)]
+    workers = [Worker(cluster, group, settings or {}, pause, poison, topic) for _ in range(count)]
     for worker in workers:
         worker.start()
     try:
@@ -226,9 +228,9 @@ def fill_store(cluster: Cluster, topics: list[str], segments: int) -> None:
              "the backlog is only in the store", 1)
 
 
-def backlog(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
-    """One worker against one consumer. Each has its own topic, so that neither finds records in the cache."""
-    segments = 60 * plan.latency_seconds
+def backlog_rates(cluster: Cluster, sample: int, segments: int) -> tuple[float, float]:
+    """Those of one worker and of one consumer. Each has a new topic, so that neither finds records in the cache."""
+    queue, stream = f"queue{sample}", f"stream{sample}"
     total, consumed = segments * PARTITIONS * SEGMENT_JOBS, 0
 
     def consume(count: float) -> int:
@@ -237,14 +239,22 @@ def backlog(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
             consumed += sum(each.error() is None for each in consumer.consume(500, 0.02))
         return consumed
 
+    fill_store(cluster, [queue, stream], segments)
+    with contextlib.closing(traffic.volume_consumer(cluster, stream, PARTITIONS, "read_uncommitted")) as consumer:
+        read = middle_rate(consume, total)
+    with working(cluster, f"backlog{sample}", 1, EARLIEST, topic=queue) as workers:
+        return middle_rate(functools.partial(await_count, workers), total), read
+
+
+def backlog(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
+    """The samples share a cluster, so most of them find its caches full, as in a broker that has run for long."""
+    ratios = []
     with stored(make) as store:
-        fill_store(store.cluster, [TOPIC, "stream"], segments)
-        with contextlib.closing(traffic.volume_consumer(store.cluster, "stream", PARTITIONS, "read_uncommitted")) as consumer:
-            read = middle_rate(consume, total)
-        with working(store.cluster, "backlog", 1, EARLIEST) as workers:
-            drained = middle_rate(functools.partial(await_count, workers), total)
-    say(f"{kind}: a share group drains {drained:.0f} jobs/s from the store, and a consumer reads {read:.0f}")
-    return {"share-backlog": drained / read}
+        for sample in range(BACKLOG_SAMPLES):
+            drained, read = backlog_rates(store.cluster, sample, 30 * plan.latency_seconds)
+            say(f"{kind}: a share group drains {drained:.0f} jobs/s from the store, and a consumer reads {read:.0f}")
+            ratios.append(drained / read)
+    return {"share-backlog": statistics.median(ratios)}
 
 
 def poison_jobs(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
