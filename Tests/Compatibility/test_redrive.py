@@ -126,6 +126,21 @@ def test_letters_of_one_job_in_different_batches_yield_one_record(cluster):
     assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
 
 
+# A redrive keeps 100,000 letters in memory.
+@pytest.mark.parametrize("distance", [11_000, pytest.param(110_000, marks=pytest.mark.long)])
+def test_a_later_redrive_refuses_the_second_letter_of_a_job_at_any_distance(cluster, distance):
+    queue = Queue(cluster, 300)
+    dead = f"dlq.{queue.topic}"
+    letters = [dict(letter.headers()) for letter in read_to_end(queue.settings, dead, offset=0)[0]]
+    queue.redrive("--all")
+    for start in range(1000, 1000 + distance, 11_000):
+        produce(queue.settings, dead, [{"headers": letters[0] | {"__dlq.errors.offset": str(start + index)}} for index in range(11_000)])
+        queue.redrive("--all --discard")
+    produce(queue.settings, dead, [{"headers": letter} for letter in letters])
+    assert "letter 0:0 names the same job" in queue.redrive("--all", code=1).stderr
+    assert sorted(queue.sent_back()) == sorted(queue.jobs)
+
+
 @pytest.mark.parametrize(("topic", "configs", "problem"), [
     ("letters", None, "lacks the prefix 'dlq.'; choose another topic"),
     ("dlq.missing", None, "does not exist; create it with errors.deadletterqueue.group.enable=true"),

@@ -116,16 +116,23 @@ private struct Redrive {
     private static let rangesMax = 400
 
     mutating func settleAll(in logs: [Log]) async throws {
-        let deadline: Instant = self.queue.now + DeadLetterQueue.callTimeMax
+        var deadline: Instant = self.queue.now + DeadLetterQueue.callTimeMax
+        var hasSearched = false
         self.sent = self.order.cursor?.sent ?? []
         for var log in logs {
             self.settledLetters = SettledLetters()
+            if let cursor = self.order.cursor, cursor.partition == log.partition.partition, !self.order.allowsDuplicates
+            {
+                self.settledLetters = cursor.settled
+                self.settledLetters.isCurrent = false
+            }
             let range = log.range(from: self.order.cursor)
             var wanted = log.progress.settled.gaps(in: range)
             while let start = wanted.ranges.first?.lowerBound {
                 guard self.queue.now < deadline else {
                     self.result.next = LetterCursor(
-                        partition: log.partition.partition, rest: start..<range.upperBound, sent: self.sent)
+                        partition: log.partition.partition, rest: start..<range.upperBound, sent: self.sent,
+                        settled: self.settledLetters)
                     return
                 }
                 guard log.progress.hasRoom(toPass: start) else {
@@ -139,6 +146,11 @@ private struct Redrive {
                 let others = OffsetRanges(window.letters.map { $0.id.range }).gaps(in: start..<window.end)
                 for other in others.ranges { log.progress.settled.insert(other) }
                 try await self.settle(window.letters, in: &log)
+                if !hasSearched, self.settledLetters.isCurrent {
+                    // Otherwise a long search would leave each call only one window.
+                    hasSearched = true
+                    deadline = self.queue.now + DeadLetterQueue.callTimeMax
+                }
                 wanted = log.progress.settled.gaps(in: window.end..<range.upperBound)
             }
         }
@@ -292,11 +304,15 @@ private struct Redrive {
 
     /// Settles the letters whose job this pass has sent, fails those whose job may have been sent, and returns the rest.
     private mutating func unsent(among entries: [Entry], in log: inout Log) async throws -> [Entry] {
+        if !self.order.allowsDuplicates {
+            let letters: [ListedLetter] = entries.map { $0.letter }
+            try await self.settledLetters.search(for: letters, sources: self.sources, in: log, of: self.queue)
+        }
         var rest: [Entry] = []
         for entry in entries {
             if let origin = entry.origin, self.sent.contains(origin) {
                 self.noteDone([entry.letter], in: &log)
-            } else if let other = try await self.otherLetter(of: entry, in: log) {
+            } else if let other = self.otherLetter(of: entry) {
                 self.result.fail(
                     [entry.letter],
                     "letter \(other) names the same job, and was sent back or discarded; "
@@ -308,10 +324,8 @@ private struct Redrive {
         return rest
     }
 
-    private mutating func otherLetter(of entry: Entry, in log: Log) async throws -> LetterID? {
-        guard !self.order.allowsDuplicates else { return nil }
-        let queue = self.queue
-        guard let other = try await self.settledLetters.find(like: entry.letter, in: log, of: queue) else { return nil }
+    private func otherLetter(of entry: Entry) -> LetterID? {
+        guard !self.order.allowsDuplicates, let other = self.settledLetters.find(like: entry.letter) else { return nil }
         // A record that was produced between the two letters is in a topic that was created again.
         let isBetween: Bool = entry.job.isNewer(than: other.time) && !entry.job.isNewer(than: entry.letter.time)
         return entry.origin != nil && isBetween ? nil : other.id

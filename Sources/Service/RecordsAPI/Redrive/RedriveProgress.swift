@@ -65,7 +65,7 @@ package struct RedriveProgress: Equatable, Sendable {
 }
 
 /// A set of offsets, none of them negative.
-package struct OffsetRanges: Equatable, Sendable {
+package struct OffsetRanges: Hashable, Sendable {
     /// In ascending order. None is empty, and no two touch.
     package private(set) var ranges: [Range<Offset>] = []
 

@@ -2,53 +2,84 @@ import ApusCore
 import KafkaAdmin
 import ManagementAPI
 
-/// What one call knows of the letters that have left the list of a partition. It is derived from the stored progress and
+/// What a pass knows of the letters that have left the list of a partition. It is derived from the stored progress and
 /// the log, so it also covers earlier calls and killed ones. The progress does not tell sent letters from discarded ones.
-struct SettledLetters: Sendable {
+struct SettledLetters: Hashable, Sendable {
+    struct Letter: Hashable, Sendable {
+        let id: LetterID
+        let time: Timestamp
+    }
+
     private struct Place: Hashable, Sendable {
         let source: TopicPartition
         let offset: Offset
-    }
 
-    private var latest: [Place: (id: LetterID, time: Timestamp)] = [:]
-    private var searched = OffsetRanges()
-
-    /// With more letters than this, all are forgotten and read again when needed.
-    private static let countMax = 100_000
-    /// A search covers a letter's block of offsets and both neighbours. Large copies make the blocks shorter.
-    private static let blockLengthMax = 5000
-    private static let blockBytes = 16 << 20
-
-    /// Must be called for each letter that is sent after the first search.
-    mutating func insert(_ letter: ListedLetter) {
-        let place = Place(source: letter.source, offset: letter.sourceOffset)
-        if let known = self.latest[place], known.id.offset > letter.id.offset { return }
-        self.latest[place] = (id: letter.id, time: letter.time)
-    }
-
-    /// A settled letter near `letter` that names the same source offset.
-    mutating func find(like letter: ListedLetter, in log: DeadLetterQueue.Log, of queue: DeadLetterQueue) async throws
-        -> (id: LetterID, time: Timestamp)?
-    {
-        if self.latest.count > Self.countMax { self = SettledLetters() }
-        let size: Int = max(1, letter.copy?.size ?? 0)
-        let length = Int64(max(1, min(Self.blockLengthMax, Self.blockBytes / size)))
-        let start: Int64 = letter.id.offset.rawValue / length * length
-        let end: Int64 = start + min(2 * length, Int64.max - start)
-        let near: Range<Offset> = (Offset(start - length)..<Offset(end)).clamped(to: log.bounds)
-        let deadline: Instant = queue.now + queue.client.admin.timeout
-        for range in self.searched.gaps(in: near).ranges {
-            let wanted = OffsetRanges(log.progress.settled.ranges.map { $0.clamped(to: range) })
-            let window = try await queue.read(
-                wanted, of: log.partition, limit: Int.max, loadsCopies: false, until: deadline)
-            guard window.end >= wanted.end else {
-                throw APIError.unavailable(
-                    "the search for other letters of the job of \(letter.id) has timed out; "
-                        + "try again, or allow duplicates")
-            }
-            for other in window.letters { self.insert(other) }
-            self.searched.insert(range)
+        init(of letter: ListedLetter) {
+            self.source = letter.source
+            self.offset = letter.sourceOffset
         }
-        return self.latest[Place(source: letter.source, offset: letter.sourceOffset)]
+    }
+
+    private var latest: [Place: Letter] = [:]
+    /// The highest source offsets that were dropped from `latest`. Jobs die roughly in order, so few letters need them.
+    private var forgotten: [TopicPartition: Offset] = [:]
+    private var searched = OffsetRanges()
+    /// False at the start of a call, because another redrive may have run since the last one.
+    var isCurrent = false
+
+    /// With more letters than this, the older ones are forgotten and read again when needed.
+    private static let countMax = 100_000
+    /// Limits the memory of one read.
+    private static let readCountMax = 10_000
+
+    /// Must be called for each letter that is sent after a search.
+    mutating func insert(_ letter: ListedLetter) {
+        let place = Place(of: letter)
+        if let known = self.latest[place], known.id.offset > letter.id.offset { return }
+        self.latest[place] = Letter(id: letter.id, time: letter.time)
+    }
+
+    /// The latest settled letter with the same source offset as `letter`, which must be one of the last search.
+    func find(like letter: ListedLetter) -> Letter? { self.latest[Place(of: letter)] }
+
+    /// Reads as much of the log as `find` needs for these letters. It ignores letters of partitions other than `sources`.
+    mutating func search(
+        for letters: [ListedLetter], sources: Set<TopicPartition>, in log: DeadLetterQueue.Log,
+        of queue: DeadLetterQueue
+    ) async throws {
+        guard !letters.isEmpty else { return }
+        let places: Set<Place> = Set(letters.map { Place(of: $0) })
+        for place in places {
+            if let highest = self.forgotten[place.source], place.offset <= highest { self = SettledLetters() }
+        }
+        self.trim(keeping: places)
+        let deadline: Instant = queue.now + queue.client.admin.timeout
+        while !self.isCurrent {
+            let searched: OffsetRanges = self.searched
+            let settled: [Range<Offset>] = log.progress.settled.ranges.map { $0.clamped(to: log.bounds) }
+            let wanted = OffsetRanges(settled.flatMap { searched.gaps(in: $0).ranges })
+            guard queue.now < deadline else {
+                throw APIError.unavailable(
+                    "the search of \(log.partition) for jobs that were sent back before has timed out; run the command "
+                        + "with a longer --timeout, delete the topic's old records, or allow duplicates")
+            }
+            let window = try await queue.read(
+                wanted, of: log.partition, limit: Self.readCountMax, loadsCopies: false, until: deadline)
+            for other in window.letters where sources.contains(other.source) { self.insert(other) }
+            for range in wanted.ranges { self.searched.insert(range.clamped(to: Offset(0)..<window.end)) }
+            self.trim(keeping: places)
+            self.isCurrent = window.end >= wanted.end
+        }
+    }
+
+    private mutating func trim(keeping places: Set<Place>) {
+        guard self.latest.count > Self.countMax else { return }
+        let offsets: [Offset] = self.latest.values.map { $0.id.offset }.sorted()
+        let middle: Offset = offsets[offsets.count / 2]
+        for (place, letter) in self.latest where letter.id.offset < middle && !places.contains(place) {
+            let highest: Offset = self.forgotten[place.source] ?? place.offset
+            self.forgotten[place.source] = max(highest, place.offset)
+            self.latest[place] = nil
+        }
     }
 }
