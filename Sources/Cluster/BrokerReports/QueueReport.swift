@@ -118,7 +118,8 @@ package struct QueueJobs: Hashable, Sendable {
         guard self.awaitingLetterCount == 0, self.storedLetterCount > 0 else { return self }
         var jobs = self
         jobs.awaitingLetterCount = self.storedLetterCount
-        jobs.letterProblem = "the partition's new leader needs a worker in whose name it can write; start one"
+        jobs.letterProblem =
+            "the partition's new leader needs a worker in whose name it can write; start one that reads the partition"
         return jobs
     }
 }

@@ -48,23 +48,37 @@ struct QueueCheckTests {
         #expect(Self.results([], isComplete: false).unknownChecks == ["queue"])
     }
 
+    /// Each wait is that of one partition; nil if its letters wait for a worker.
+    private static func letters(waits: [Int64?], hasMember: Bool = true) -> [Observation] {
+        var group = GroupsView.Group(id: "q")
+        group.isQueue = true
+        group.members = hasMember ? 1 : 0
+        for (index, wait) in waits.enumerated() {
+            let partition = TopicPartition(topic: "jobs", partition: PartitionIndex(Int32(index)))
+            var position = GroupsView.Position(partition: partition, committed: 7, unread: nil)
+            let problem: String? = wait == nil ? "no worker" : "it is full"
+            position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
+            position.delivery?.letters = (3, wait, "dlq.jobs", problem)
+            group.positions.append(position)
+        }
+        let view = GroupsView([group], isComplete: true)
+        return DeadLetterCheck.results(of: view, pace: Pace(interval: .seconds(60))).observations
+    }
+
     @Test("a dead letter that has waited for a minute is a finding with its cause")
     func deadLetters() {
-        func causes(after wait: Int64?, hasMember: Bool = false) -> [String] {
-            var position = GroupsView.Position(
-                partition: TopicPartition(topic: "jobs", partition: 0), committed: 7, unread: nil)
-            position.delivery = Self.delivery(inFlight: 0, stalledFor: nil)
-            position.delivery?.letters = (3, wait, "dlq.jobs", "it is full")
-            var group = GroupsView.Group(id: "q", positions: [position])
-            group.isQueue = true
-            group.members = hasMember ? 1 : 0
-            let view = GroupsView([group], isComplete: true)
-            return DeadLetterCheck.results(of: view, pace: Pace(interval: .seconds(60))).observations.map(\.cause)
-        }
-        #expect(causes(after: nil).count == 1)
-        #expect(causes(after: nil, hasMember: true).isEmpty)
-        #expect(causes(after: 59_000).isEmpty)
-        #expect(causes(after: 60_000) == ["The letters for 'dlq.jobs' wait: it is full."])
+        #expect(Self.letters(waits: [59_000]).isEmpty)
+        let seen = Self.letters(waits: [nil, 60_000])
+        #expect(seen.map(\.cause) == ["The letters for 'dlq.jobs' wait: it is full."])
+        #expect(seen.map(\.after) == [Interval.zero])
+    }
+
+    @Test("members have a minute to fetch a partition whose letters wait for a worker, whatever they do in others")
+    func lettersWithoutWorker() {
+        #expect(Self.letters(waits: [nil], hasMember: false).map(\.after) == [Interval.zero])
+        let seen = Self.letters(waits: [nil, 100])
+        #expect(seen.map(\.cause) == ["The letters for 'dlq.jobs' wait: no worker."])
+        #expect(seen.map(\.after) == [Interval.seconds(60)])
     }
 
     @Test("members that come and go are not a finding")

@@ -19,10 +19,9 @@ package enum DeadLetterCheck {
 
     private static func observation(of group: GroupsView.Group, after time: Interval) -> Observation? {
         let all = group.positions.compactMap { $0.delivery?.letters }
-        guard let longest = all.max(by: { ($0.wait ?? -1) < ($1.wait ?? -1) }) else { return nil }
-        // Letters without a time wait for a worker, and the members of a group soon find a new leader.
-        let isDue: Bool = longest.wait.map { $0 >= time.milliseconds } ?? (group.members == 0)
-        guard isDue else { return nil }
+        // Letters without a time wait for a worker.
+        let due = all.filter { ($0.wait ?? Int64.max) >= time.milliseconds }
+        guard let longest = due.max(by: { ($0.wait ?? -1) < ($1.wait ?? -1) }) else { return nil }
         let count = all.reduce(Int64(0)) { $0.addingClamped($1.count) }
         let problem = longest.problem ?? "the leader waits for earlier writes, or for the records to copy"
         var remedy = "Remove the cause, and the letters are written."
@@ -35,6 +34,8 @@ package enum DeadLetterCheck {
             value: "it cannot write \(Wording.count(count, "dead letter"))",
             cause: "The letters for \(Wording.topic(longest.topic)) wait: \(problem).",
             remedy: remedy)
+        // Members soon find a new leader, unless they hang or read only other topics.
+        if longest.wait == nil, group.members != 0 { seen.after = time }
         seen.group = group.id
         seen.topics = [longest.topic]
         return seen
