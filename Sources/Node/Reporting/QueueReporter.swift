@@ -44,7 +44,7 @@ struct QueueReporter: Sendable {
             deliveries: ReportedQueue.list(deliveries, countMax: Self.entryCountMax, in: image))
         let givenUp = self.leader.givenUp.all.map { (group: $0.key.group, entry: self.reported($0)) }
         report.givenUp = ReportedQueue.list(givenUp, countMax: Self.entryCountMax, in: image)
-        let jobs = self.joined(self.leader.jobTotals.entries, figures, coordinators)
+        let jobs = self.joined(self.leader.jobTotals.entries, figures, coordinators.map { $0.1.letterCounts })
         report.jobs = ReportedQueue.list(jobs, countMax: Self.entryCountMax, in: image)
         return report
     }
@@ -52,12 +52,13 @@ struct QueueReporter: Sendable {
     func jobs(of group: String, _ coordinators: [(PartitionIndex, ShareCoordinator)]) -> [QueueJobs] {
         let id = ExactText(group)
         let totals = self.leader.jobTotals.entries.filter { $0.key.group == id }
-        return self.joined(totals, self.leader.figures(of: id), coordinators).filter { $0.group == id }.map { $0.entry }
+        let stored: [[SharePartitionKey: Int64]] = coordinators.map { $0.1.letterCounts(of: id) }
+        return self.joined(totals, self.leader.figures(of: id), stored).map { $0.entry }
     }
 
     private func joined(
         _ totals: [SharePartitionKey: JobTotals.Entry], _ current: [(key: SharePartitionKey, figures: ShareFigures)],
-        _ coordinators: [(PartitionIndex, ShareCoordinator)]
+        _ letterCounts: [[SharePartitionKey: Int64]]
     ) -> [(group: ExactText, entry: QueueJobs)] {
         var all: [SharePartitionKey: QueueJobs] = [:]
         for (key, total) in totals {
@@ -79,8 +80,8 @@ struct QueueReporter: Sendable {
             }
             all[key] = jobs
         }
-        for (_, coordinator) in coordinators {
-            for (key, count) in coordinator.letterCounts {
+        for counts in letterCounts {
+            for (key, count) in counts {
                 var jobs = all[key] ?? QueueJobs(partition: key.partition)
                 jobs.storedLetterCount = count
                 jobs.letterTopic = self.metadata.current.image.deadLetterTopic(ofGroup: key.group.text)

@@ -103,6 +103,24 @@ private final class Harness {
             ])
     }
 
+    @Test("The waiting letters of one group are found by an index, which follows snapshots, updates and tombstones")
+    func lettersOfGroup() {
+        var coordinator = ShareCoordinator(policy: ShareCoordinator.Policy())
+        let first = Harness.key(0)
+        let second = Harness.key(1)
+        let other = SharePartitionKey(group: ExactText("other"), partition: first.partition)
+        let state = ShareState(startOffset: 0, ranges: [range(0...2, .archiving, 1), range(3...9, .available, 1)])
+        let snapshot = ShareSnapshot(epoch: 0, state: state, createdAt: 0, writtenAt: 0)
+        coordinator.apply(.snapshot(first, snapshot), at: 0, epoch: 1)
+        coordinator.apply(.snapshot(other, snapshot), at: 1, epoch: 1)
+        coordinator.apply(.update(second, snapshotEpoch: 0, state), at: 2, epoch: 1)
+        #expect(coordinator.letterCounts(of: first.group) == [first: 3, second: 3])
+        coordinator.apply(.snapshot(first, nil), at: 3, epoch: 1)
+        #expect(coordinator.letterCounts(of: first.group) == [second: 3])
+        coordinator.apply(.snapshot(second, nil), at: 4, epoch: 1)
+        #expect(Array(coordinator.partitions.keys) == [other.group])
+    }
+
     @Test("Merging equals a comparison of each offset")
     func randomMerges() {
         var random = SeededRandom(seed: 1)

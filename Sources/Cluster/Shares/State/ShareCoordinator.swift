@@ -29,6 +29,8 @@ package struct ShareCoordinator: CoordinatorMachine {
 
     let policy: Policy
     private(set) var entries: [SharePartitionKey: Entry] = [:]
+    /// The keys of `entries`, by group.
+    private(set) var partitions: [ExactText: Set<TopicIDPartition>] = [:]
     private(set) var image = MetadataImage()
     /// The offset after the last applied record.
     private(set) var endOffset: Offset = 0
@@ -44,15 +46,16 @@ package struct ShareCoordinator: CoordinatorMachine {
     }
 
     /// The number of records that are stored as archiving, for the share partitions that have any.
-    package var letterCounts: [SharePartitionKey: Int64] {
-        self.entries.compactMapValues { entry -> Int64? in
-            var count: Int64 = 0
-            for range in entry.current.state.ranges where range.state == .archiving {
-                let span: Int64 = range.lastOffset - range.firstOffset
-                count = count.addingClamped(span).addingClamped(1)
-            }
-            return count > 0 ? count : nil
+    package var letterCounts: [SharePartitionKey: Int64] { self.entries.compactMapValues { $0.letterCount } }
+
+    /// The `letterCounts` of one group. Its work does not grow with the other groups.
+    package func letterCounts(of group: ExactText) -> [SharePartitionKey: Int64] {
+        var counts: [SharePartitionKey: Int64] = [:]
+        for partition in self.partitions[group, default: []] {
+            let key = SharePartitionKey(group: group, partition: partition)
+            counts[key] = self.entries[key]?.letterCount
         }
+        return counts
     }
 
     /// Takes new metadata. Called before `activated`.
@@ -179,21 +182,36 @@ package struct ShareCoordinator: CoordinatorMachine {
         switch record {
         case .snapshot(let key, nil):
             self.entries[key] = nil
+            self.partitions[key.group]?.remove(key.partition)
+            if self.partitions[key.group]?.isEmpty == true { self.partitions[key.group] = nil }
         case .snapshot(let key, var snapshot?):
             let ranges = snapshot.state.ranges
             snapshot.state.ranges = []
             snapshot.state.ranges.merge(ranges, from: snapshot.state.startOffset)
             self.entries[key] = Entry(current: snapshot, snapshotOffset: offset)
+            self.partitions[key.group, default: []].insert(key.partition)
         case .update(let key, let snapshotEpoch, let write):
             // If the snapshot was pruned, a later one follows.
             let empty = ShareSnapshot(
                 epoch: snapshotEpoch, state: ShareState(stateEpoch: 0), createdAt: 0, writtenAt: 0)
+            let count = self.entries.count
             self.entries[key, default: Entry(current: empty, snapshotOffset: offset)].add(write)
+            if self.entries.count > count { self.partitions[key.group, default: []].insert(key.partition) }
         }
     }
 }
 
 extension ShareCoordinator.Entry {
+    /// Nil instead of 0.
+    fileprivate var letterCount: Int64? {
+        var count: Int64 = 0
+        for range in self.current.state.ranges where range.state == .archiving {
+            let span: Int64 = range.lastOffset - range.firstOffset
+            count = count.addingClamped(span).addingClamped(1)
+        }
+        return count > 0 ? count : nil
+    }
+
     fileprivate mutating func add(_ write: ShareState) {
         self.current.state.add(write)
         self.updateCount += 1
