@@ -1,5 +1,6 @@
 """The command and the console list the jobs that workers have rejected, and send them back."""
 
+import base64
 import concurrent.futures
 import contextlib
 import threading
@@ -9,11 +10,13 @@ from browser import Console, chromium, expect
 from cluster import Cluster, free_port, wait_until
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, ShareConsumer
+from messages import Connection
 from mirrors import Mirror, mirroring_broker
 from proxy import browser_configs, url_of
 from records import produce, read_to_end
 from share_groups import QUICK, new_group
 from topics import new_topic
+from wire import Wire, batch
 
 MANAGEMENT = 150
 MARKUP = '<img src=x onerror="alert(1)">'
@@ -180,7 +183,9 @@ def test_a_throttled_redrive_stops_at_its_timeout_and_can_be_continued(cluster):
     assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
 
 
-def test_a_standby_sends_letters_back_only_after_a_failover(apus, tmp_path):
+@pytest.fixture
+def mirrored(apus, tmp_path):
+    """A mirror, its topics with one job and its letter, and their group."""
     def lines(_):
         return [*QUICK, "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
                 "errors.deadletterqueue.topic.name.prefix=m"]
@@ -200,18 +205,59 @@ def test_a_standby_sends_letters_back_only_after_a_failover(apus, tmp_path):
         mirror.create("--queues")
         for topic in (jobs, letters):
             mirror.await_ends(topic)
-        redrive = f"groups redrive -g {group} --all"
-
-        wait_until(lambda: "redrive at the site that clients write to" in west.shell.run(redrive, code=None).stderr,
+        wait_until(lambda: "redrive at the site that clients write to" in
+                   west.shell.run(f"groups redrive -g {group} --all", code=None).stderr,
                    30, "the standby has the queue and refuses", pause=0.5)
+        yield mirror, jobs, letters, group
 
-        assert f"a mirror keeps {letters}" in west.shell.run(f"{redrive} --discard", code=1).stderr
-        assert west.committed(f"{group}.apus-redrive", letters).offset < 0
-        assert west.values(jobs) == [b"job"]
-        assert [one["interrupted"] for one in west.shell.json(f"groups dead-letters -g {group}")["data"]] == [False]
-        mirror.run("failover")
-        assert west.shell.run(redrive).stdout == "Sent back 1 letter.\n"
-        assert west.values(jobs) == [b"job", b"job"]
+
+def test_a_standby_sends_letters_back_only_after_a_failover(mirrored):
+    mirror, jobs, letters, group = mirrored
+    west, redrive = mirror.target, f"groups redrive -g {group} --all"
+
+    assert f"a mirror keeps {letters}" in west.shell.run(f"{redrive} --discard", code=1).stderr
+    assert west.committed(f"{group}.apus-redrive", letters).offset < 0
+    assert west.values(jobs) == [b"job"]
+    assert [one["interrupted"] for one in west.shell.json(f"groups dead-letters -g {group}")["data"]] == [False]
+    mirror.run("failover")
+    assert west.shell.run(redrive).stdout == "Sent back 1 letter.\n"
+    assert west.values(jobs) == [b"job", b"job"]
+
+
+@pytest.mark.parametrize("cuts_letters", [False, True])
+def test_a_letter_is_listed_again_if_a_failback_cuts_its_job(mirrored, cuts_letters):
+    mirror, jobs, letters, group = mirrored
+    east, back, redrive = mirror.source, mirror.opposite(), f"groups redrive -g {group} --all"
+    mirror.run("failover")
+    if cuts_letters:
+        east.write(letters, [{"headers": {"__dlq.errors.group": "neighbour"}}])
+    east.shell.run(redrive)
+
+    answer = back.turn("failback")
+    back.turn("reverse")
+
+    assert east.shell.run(redrive).stdout == "Sent back 1 letter.\n"
+    assert east.values(jobs) == [b"job", b"job"]
+    assert "listed again" in str(answer["omissions"])
+
+
+@pytest.mark.parametrize(("stored", "expected"), [(b"job", "Sent back 1 letter."), (b"other", "cannot tell whether")])
+def test_a_redrive_finds_the_batch_that_it_has_sent_before_a_swap(mirrored, stored, expected):
+    mirror, jobs, letters, group = mirrored
+    # Nothing is settled, and producer 60 in epoch 3 sends letter 0 to offset 1 or later.
+    progress = base64.urlsafe_b64encode(bytes(2 * number for number in (0, 0, 60, 3, 1, 1, 0, 1))).decode().rstrip("=")
+    with Connection(mirror.source.port) as connection:
+        connection.ask("OffsetCommit", 8, GroupId=f"{group}.apus-redrive", GenerationIdOrMemberEpoch=-1, Topics=[
+            {"Name": letters, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 0, "CommittedMetadata": progress}]}])
+    with Wire(mirror.source.port) as wire:
+        assert wire.produce(jobs, batch([stored], (60, 3, 0))).base_offset == 1
+    mirror.opposite()
+    mirror.turn("reverse")
+
+    result = mirror.target.shell.run(f"groups redrive -g {group} --all", code=None)
+
+    assert expected in result.stdout + result.stderr
+    assert mirror.target.values(jobs) == [b"job", stored]
 
 
 @pytest.mark.http

@@ -222,11 +222,16 @@ private struct Redrive {
         do {
             let presence = try await self.queue.client.presence(of: attempt, in: source)
             if presence == .stored { return letters }
-            // A forged or mirrored attempt names the producer id of another client.
-            guard presence == .absent, attempt.producer == self.identity.id, attempt.epoch < self.identity.epoch
-            else { return [] }
+            guard presence != .unknown else { return [] }
             let entries = try await self.takeBatch(from: &left)
             guard OffsetRanges(entries.map { $0.letter.id.range }) == attempt.letters else { return [] }
+            if case .mirrored(let batches) = presence,
+                try await self.queue.client.finds(Self.jobs(of: entries), among: batches, in: source)
+            {
+                return letters
+            }
+            // A forged or mirrored attempt names the producer id of another client.
+            guard attempt.producer == self.identity.id, attempt.epoch < self.identity.epoch else { return [] }
             try await self.queue.client.append(Self.jobs(of: entries), to: source, as: attempt, at: time)
             return letters
         } catch {
