@@ -86,6 +86,21 @@ package struct ConfigProviders {
         try self.resolve(Properties(property.unresolved))[property.key] ?? property
     }
 
+    /// The files from which `resolve` has taken the value of `property`.
+    package static func paths(of property: Property) -> [String] {
+        let given = Properties(property.unresolved)
+        let text = given[property.key]?.value ?? ""
+        var paths: [String] = []
+        for start in text.ranges(of: "${") {
+            let variable: Substring = text[start.upperBound...].prefix { $0 != "}" }
+            let parts: [Substring] = variable.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            guard parts.count == 3, let name = given["config.providers.\(parts[0]).class"] else { continue }
+            let isDirectory = Kind(rawValue: name.value.trimmed) == .directory
+            paths.append(isDirectory ? "\(parts[1])/\(parts[2])" : String(parts[1]))
+        }
+        return paths
+    }
+
     private func resolve(_ text: String, _ providers: [String: Result<Provider, ConfigurationError>])
         throws(ConfigurationError) -> String
     {

@@ -24,6 +24,8 @@ package final class ListenerSecurity: Sendable {
     private let state: Mutex<State>
     /// Locked during a reload, so that an older reload cannot replace a newer one. A stuck disk can hold it for ever.
     private let reloading = Mutex(())
+    /// The files from which config providers have read TLS configs; nil until the first check. Event loops never lock it.
+    private let providerFiles = Mutex<StoreFiles?>(nil)
 
     private struct State {
         /// The static configuration and the dynamic TLS configs.
@@ -102,8 +104,8 @@ extension ListenerSecurity {
             } catch {
                 isComplete = false
                 self.log.error(
-                    "cannot read a TLS config from its provider; the current value remains in use. Repair the file, and "
-                        + "send SIGHUP again", ["error": LogValue(error.message)])
+                    "cannot read a TLS config from its provider; the current value remains in use. Repair the file",
+                    ["error": LogValue(error.message)])
             }
         }
         self.state.withLock { [entries] in $0.layers.properties = Properties(entries) }
@@ -182,12 +184,33 @@ extension ListenerSecurity {
         _ = loop.schedule(after: Self.fileCheckInterval) { [weak self] in
             guard let self else { return }
             let isAccepted = pool.submit {
+                self.reloadChangedProviders()
                 let changed = self.contexts.filter { context in context.files.withLock { $0.takeChange() } }
                 if !changed.isEmpty { self.reloading.withLock { _ in self.reload(changed, checksIdentity: true) } }
                 // The next check is scheduled only now, so that a stuck disk occupies at most one thread.
                 loop.execute { self.watchFiles(on: loop, pool: pool) }
             }
             if !isAccepted { self.watchFiles(on: loop, pool: pool) }
+        }
+    }
+
+    /// A Secret of Kubernetes has the key and the certificate in two files, which only config providers can read.
+    private func reloadChangedProviders() {
+        let before: [Property] = self.state.withLock { $0.layers.properties.entries }
+        let hasChanged = self.providerFiles.withLock { files -> Bool in
+            if files == nil {
+                let paths: [String] = before.filter { self.reads($0.key) }.flatMap { ConfigProviders.paths(of: $0) }
+                files = StoreFiles(alreadyRead: paths)
+            }
+            return files?.takeChange() == true
+        }
+        guard hasChanged else { return }
+        self.reloading.withLock { _ in
+            let isComplete = self.resolveVariables()
+            if !isComplete { self.providerFiles.withLock { files -> Void in files?.retryLater() } }
+            let after: [Property] = self.state.withLock { $0.layers.properties.entries }
+            guard after.map(\.value) != before.map(\.value) else { return }
+            self.reload(self.contexts, checksIdentity: true, logsSuccess: isComplete)
         }
     }
 

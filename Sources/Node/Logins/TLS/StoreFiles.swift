@@ -36,6 +36,17 @@ struct StoreFiles: Sendable {
         self.lastSeen = self.read
     }
 
+    /// For files that have been read already. They may have changed since, so they are reported once. Pipes are left out,
+    /// because they cannot be read again.
+    init(alreadyRead paths: [String]) {
+        let regular = paths.filter { (path: String) -> Bool in
+            var status = stat()
+            return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+        }
+        self.init(regular)
+        if !regular.isEmpty { self.callsUntilRetry = 1 }
+    }
+
     /// Whether the files differ from those that were read.
     var hasChanged: Bool { self.paths.map { Stamp($0) } != self.read }
 
