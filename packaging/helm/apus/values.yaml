@@ -6,6 +6,8 @@ image:
   repository: ""
   # Default: the appVersion of the chart.
   tag: ""
+  # Such as sha256:…. It takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -21,6 +23,8 @@ controllers:
     className: ""
   resources:
     requests: {cpu: 100m, memory: 256Mi}
+  # Configs of the controllers only. They take precedence over `config`.
+  config: {}
 
 brokers:
   storage:
@@ -28,8 +32,11 @@ brokers:
     className: ""
   resources:
     requests: {cpu: 500m, memory: 1Gi}
+  # Configs of the brokers only. They take precedence over `config`.
+  config: {}
 
-# One StatefulSet for each zone. The name is the broker.rack, and the node ids count up from firstId.
+# One StatefulSet for each zone. The name is the broker.rack, and the node ids count up from firstId. If the zone's
+# label on Kubernetes nodes differs from the name, add labelValue.
 zones:
   - {name: zone-a, firstId: 100, replicas: 1}
   - {name: zone-b, firstId: 200, replicas: 1}
@@ -42,16 +49,116 @@ zoneLabel: topology.kubernetes.io/zone
 # to keep or add one of these.
 decommissioned: []
 
-# Configs of all nodes, which take precedence over those of the chart. The listeners are CLIENTS, INTERNAL and
-# CONTROLLER; listener.security.protocol.map secures them.
+# Configs of all nodes, which take precedence over those of the chart. The listeners are CLIENTS, INTERNAL, CONTROLLER
+# and EXTERNAL. super.users, config.providers and apus.management.hosts add to the chart's lists.
 config: {}
+
+# Restarts the nodes one at a time after a change, and guards upgrades and rollbacks.
+keeper:
+  enabled: true
+  # A whole reference, for the keeper, the guard and `helm test`. Default: the image of the nodes.
+  image: ""
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+
+# TLS on all listeners.
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. Nodes load a renewed one without a restart.
+  secretName: ""
+  # Lets cert-manager fill that Secret, such as {name: company-ca, kind: ClusterIssuer}.
+  issuerRef: {}
+  # A Secret whose ca.crt the nodes trust instead.
+  caSecretName: ""
+
+# Logins on all listeners, and ACLs.
+sasl:
+  # A Secret with the passwords of `admin` and of the nodeUsers. The keys are the names.
+  secretName: ""
+  # Nodes log in to each other as the first, and accept all.
+  nodeUsers: [node]
+
+# Allows an upgrade to switch tls or sasl on or off. You must then restart all nodes together.
+allowDowntime: false
+
+# The console and the HTTP API, on port 8080 of the brokers.
+console:
+  enabled: false
+  # Without both tls and sasl, only `kubectl port-forward` reaches the console, unless this is true.
+  allowInsecure: false
+  ingress:
+    # Creates an Ingress.
+    host: ""
+    className: ""
+    tlsSecretName: ""
+    annotations: {}
+
+# Access for Kafka clients outside Kubernetes. In host and annotations, {id} is a broker's id, or "bootstrap".
+external:
+  # LoadBalancer, NodePort or TLSRoute.
+  type: ""
+  # Such as "kafka-{id}.example.com". The default for NodePort is the IP address of the broker's Kubernetes node.
+  host: ""
+  # The port that clients use: by default 9095, 30000 for NodePort and 443 for TLSRoute. NodePort adds the broker's id.
+  # port: 9095
+  # Of the Services.
+  annotations: {}
+  # Another host, port or more annotations for one id, such as {"100": {host: 203.0.113.7}}.
+  overrides: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  # The Gateways of a TLSRoute, such as [{name: edge, namespace: gateways}].
+  parentRefs: []
+  # Allows access from outside without both tls and sasl.
+  allowInsecure: false
+
+# The store of tiered and cloud topics.
+objectStore:
+  # s3://bucket/prefix
+  url: ""
+  region: ""
+  endpoint: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without it, nodes use the role of their service account.
+  secretName: ""
+
+# The service account of the nodes. It needs no permissions in Kubernetes.
+serviceAccount:
+  create: false
+  # The default for a created one is the name of the release.
+  name: ""
+  annotations: {}
+
+# Objects for the Prometheus Operator, and for the sidecar of Grafana.
+metrics:
+  serviceMonitor: {enabled: false, labels: {}, interval: 30s}
+  rules: {enabled: false, labels: {}}
+  dashboard: {enabled: false, labels: {}, annotations: {}}
+  # The series of kafka_exporter. With serviceMonitor, a Probe scrapes them.
+  kafkaExporter: {enabled: false}
+
+# Topics, users, ACLs and other documents for `apus apply`, which a Job runs after each install and upgrade.
+resources: []
+apply:
+  # More arguments, such as [--prune].
+  args: []
+  # A Secret whose files appear in /etc/apus/passwords.
+  secretName: ""
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
 
 # A Secret whose files appear in /etc/kafka/secrets, such as key stores.
 filesSecret: ""
 # A Secret whose keys are KAFKA_* variables, for configs with passwords.
 environmentSecret: ""
+# A Secret with client.properties, for the Job and `helm test`. Set it if you secure the listeners with `config`.
+clientSecret: ""
 
 clusterDomain: cluster.local
+# The user and group of all pods. With "auto", the platform chooses them, as OpenShift does.
+userId: 1000
+priorityClassName: ""
+# Of all objects and pods.
+commonLabels: {}
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -10,6 +10,11 @@
 {{- $name = printf "%s-%s" $name .name }}
 {{- $_ := set $labels "apus/zone" .name }}
 {{- end }}
+{{- $volumes := include "apus.nodeVolumes" . }}
+{{- $annotations := dict }}
+{{- if and .zone ($values.external).type }}
+{{- $_ := set $annotations "apus/addresses" (include "apus.addressesDigest" .root) }}
+{{- end }}
 {{- if gt (len $name) 52 }}
 {{- fail (printf "Kubernetes cannot create the pods of %s, which has more than 52 characters; use a shorter release name" $name) }}
 {{- end -}}
@@ -17,7 +22,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{ toJson $labels }}
+  labels: {{ include "apus.strings" (list $values.commonLabels $labels) }}
+  annotations: {apus/values: {{ include "apus.valuesDigest" .root | quote }}}
 spec:
   serviceName: {{ .root.Release.Name }}-nodes
   # No pod becomes ready before a majority of the controllers runs.
@@ -40,28 +46,15 @@ spec:
     matchLabels: {{ toJson $labels }}
   template:
     metadata:
-      labels: {{ toJson $labels }}
-      annotations: {{ toJson $values.podAnnotations }}
+      labels: {{ include "apus.podLabels" (list .root $labels) }}
+      annotations: {{ include "apus.strings" (list $values.podAnnotations $annotations) }}
     spec:
-      # A service named kafka would set KAFKA_PORT, which becomes a config.
-      enableServiceLinks: false
+      {{- include "apus.podSettings" .root | nindent 6 }}
+      {{- with include "apus.serviceAccount" .root }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 180
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with $values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
-      nodeSelector: {{ toJson $values.nodeSelector }}
-      tolerations: {{ toJson $values.tolerations }}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -74,7 +67,7 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             nodeSelectorTerms:
               - matchExpressions:
-                  - {key: {{ quote $values.zoneLabel }}, operator: In, values: [{{ quote .zone.name }}]}
+                  - {key: {{ quote $values.zoneLabel }}, operator: In, values: [{{ include "apus.text" (kindIs "invalid" .zone.labelValue | ternary .zone.name .zone.labelValue) | quote }}]}
         {{- end }}
       {{- if and (not .zone) $values.zoneLabel }}
       topologySpreadConstraints:
@@ -85,8 +78,8 @@ spec:
       {{- end }}
       containers:
         - name: apus
-          image: {{ printf "%s:%s" $values.image.repository ($values.image.tag | default .root.Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ $values.image.pullPolicy }}
+          {{- include "apus.containerSettings" .root | nindent 10 }}
+          terminationMessagePolicy: FallbackToLogsOnError
           args: [server, --from-environment]
           env:
             {{- include "apus.environment" . | nindent 12 }}
@@ -98,6 +91,12 @@ spec:
             {{- if .zone }}
             - {name: clients, containerPort: 9092}
             - {name: internal, containerPort: 9094}
+            {{- if ($values.external).type }}
+            - {name: external, containerPort: 9095}
+            {{- end }}
+            {{- if ($values.console).enabled }}
+            - {name: console, containerPort: 8080}
+            {{- end }}
             {{- else }}
             - {name: controller, containerPort: 9093}
             {{- end }}
@@ -115,20 +114,14 @@ spec:
             httpGet: {port: http, path: /ready}
             periodSeconds: 2
             timeoutSeconds: 2
-          resources: {{ toJson $group.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          resources: {{ include "apus.resources" $group.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
-            {{- if $values.filesSecret }}
-            - {name: secrets, mountPath: /etc/kafka/secrets, readOnly: true}
+            {{- range include "apus.mounts" $volumes | fromJsonArray }}
+            - {{ toJson . }}
             {{- end }}
-      {{- with $values.filesSecret }}
-      volumes:
-        - name: secrets
-          secret: {secretName: {{ quote . }}, defaultMode: 288}
+      {{- with fromJsonArray $volumes }}
+      volumes: {{ toJson . }}
       {{- end }}
   # Kubernetes refuses any change here, so it has nothing that depends on the version of the chart.
   volumeClaimTemplates:
@@ -138,8 +131,8 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $group.storage.className }}
-        storageClassName: {{ quote . }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
         {{- end }}
         resources:
-          requests: {storage: {{ quote $group.storage.size }}}
+          requests: {storage: {{ include "apus.text" $group.storage.size | quote }}}
 {{- end }}

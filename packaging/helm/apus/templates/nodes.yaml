@@ -3,18 +3,24 @@
 ---
 {{ include "apus.statefulSet" (dict "root" $ "role" "broker" "zone" .) }}
 {{- end }}
-{{- range list "controller" "broker" }}
 ---
+# Restarts and drains are evictions, so this one budget keeps them from stopping two nodes at once.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $.Release.Name }}-{{ . }}
-  labels:
-    {{- include "apus.labels" $ | nindent 4 }}
+{{ include "apus.metadata" (list . "nodes" dict) }}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      {{- include "apus.labels" $ | nindent 6 }}
-      app.kubernetes.io/component: {{ . }}
+      {{- include "apus.labels" . | nindent 6 }}
+    matchExpressions:
+      - {key: app.kubernetes.io/component, operator: In, values: [controller, broker]}
+{{- if (.Values.serviceAccount).create }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "apus.serviceAccount" . | quote }}
+  labels: {{ include "apus.metadataLabels" . }}
+  annotations: {{ include "apus.strings" (list .Values.serviceAccount.annotations) }}
 {{- end }}

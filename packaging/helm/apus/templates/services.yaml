@@ -3,8 +3,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-nodes
-  labels:
-    {{- include "apus.labels" . | nindent 4 }}
+  labels: {{ include "apus.metadataLabels" . }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -17,9 +16,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels:
-    {{- include "apus.labels" . | nindent 4 }}
+  name: {{ quote .Release.Name }}
+  labels: {{ include "apus.metadataLabels" . }}
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -27,3 +25,6 @@ spec:
     app.kubernetes.io/component: broker
   ports:
     - {name: clients, port: 9092, targetPort: clients}
+    {{- if ((.Values.metrics).kafkaExporter).enabled }}
+    - {name: exporter, port: 9404, targetPort: http}
+    {{- end }}

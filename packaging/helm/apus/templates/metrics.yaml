@@ -1,0 +1,76 @@
+{{- /* Restricts every expr in a tree to this release, because one Prometheus may watch several. The argument lists the root and the tree. */}}
+{{- define "apus.restrictQueries" -}}
+{{- $root := first . }}
+{{- $tree := last . }}
+{{- if or (kindIs "map" $tree) (kindIs "slice" $tree) }}
+{{- range $key, $value := $tree }}
+{{- if eq (toString $key) "expr" }}
+{{- $labels := printf `namespace="%s",service="%s-nodes"` $root.Release.Namespace $root.Release.Name }}
+{{- $_ := set $tree "expr" (regexReplaceAll `\b(apus_\w+|up)\b` $value (print "${1}{" $labels "}") | replace "}{" ",") }}
+{{- else }}
+{{- include "apus.restrictQueries" (list $root $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- $metrics := .Values.metrics | default dict }}
+{{- $missing := "this copy of the chart lacks the files in monitoring/; copy the chart with 'helm package'" }}
+{{- if ($metrics.serviceMonitor).enabled }}
+{{- $interval := $metrics.serviceMonitor.interval | default "30s" }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+{{ include "apus.metadata" (list . "nodes" $metrics.serviceMonitor) }}
+spec:
+  # The rules expect the job apus.
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels:
+      {{- include "apus.labels" . | nindent 6 }}
+  endpoints:
+    - port: http
+      interval: {{ $interval }}
+      # A pod keeps its name, but not its address.
+      relabelings: [{action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}]
+{{- if ($metrics.kafkaExporter).enabled }}
+---
+# Each broker serves these series for the whole cluster, so the brokers are one target.
+apiVersion: monitoring.coreos.com/v1
+kind: Probe
+{{ include "apus.metadata" (list . "kafka-exporter" $metrics.serviceMonitor) }}
+spec:
+  jobName: kafka-exporter
+  interval: {{ $interval }}
+  prober: {url: "{{ .Release.Name }}.{{ .Release.Namespace }}.svc:9404", path: /metrics/kafka-exporter}
+  targets: {staticConfig: {static: ["{{ .Release.Name }}.{{ .Release.Namespace }}"]}}
+{{- end }}
+{{- end }}
+{{- if ($metrics.rules).enabled }}
+{{- $rules := .Files.Get "monitoring/prometheus-rules.yml" | required $missing | fromYaml }}
+{{- include "apus.restrictQueries" (list . $rules) }}
+{{- range $rules.groups }}
+{{- range .rules }}
+{{- $_ := merge . (dict "labels" (dict "namespace" $.Release.Namespace "service" (print $.Release.Name "-nodes"))) }}
+{{- end }}
+{{- end }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+{{ include "apus.metadata" (list . "rules" $metrics.rules) }}
+spec:
+  {{- toYaml $rules | nindent 2 }}
+{{- end }}
+{{- if ($metrics.dashboard).enabled }}
+{{- $dashboard := .Files.Get "monitoring/grafana-dashboard.json" | required $missing | mustFromJson }}
+{{- include "apus.restrictQueries" (list . $dashboard) }}
+{{- $name := print .Release.Name "." .Release.Namespace }}
+{{- $_ := set $dashboard "uid" (print "apus-" (sha256sum $name | trunc 16)) }}
+{{- $_ := set $dashboard "title" (print $dashboard.title " " $name) }}
+---
+apiVersion: v1
+kind: ConfigMap
+{{ include "apus.metadata" (list . "dashboard" (merge (deepCopy $metrics.dashboard) (dict "labels" (dict "grafana_dashboard" "1")))) }}
+data:
+  apus-{{ $name }}.json: {{ toJson $dashboard | quote }}
+{{- end }}
