@@ -1,12 +1,17 @@
 """packaging/check.sh runs these tests."""
 
+import contextlib
 import os
 import pathlib
+import re
+import secrets
 import sys
 
 import pytest
-from cluster import ROOT
+from cluster import ROOT, wait_until
+from control_plane import API, ControlPlane
 from hosts import succeed
+from pods import Runner, build_root
 
 # Debian's python3-yaml.
 sys.path.append("/usr/lib/python3/dist-packages")
@@ -35,3 +40,52 @@ def chart(apus):
     """The chart with its required values, as arguments of helm."""
     return [ROOT / "packaging" / "helm" / "apus", "--set", "image.repository=apus",
             "--set", "clusterId=" + succeed(apus, "storage", "random-uuid").strip()]
+
+
+@pytest.fixture(scope="session")
+def released_chart(tmp_path_factory):
+    """The directory of the chart of 0.3.0."""
+    folder = tmp_path_factory.mktemp("released")
+    commit = re.search(r"0\.3\.0=(\w+)", (ROOT / "scripts" / "earlier_releases.sh").read_text())[1]
+    succeed("git", "-C", ROOT, "archive", "--output", folder / "chart.tar", f"{commit}:packaging/helm")
+    succeed("tar", "-xf", "chart.tar", cwd=folder)
+    return folder / "apus"
+
+
+@pytest.fixture(scope="session")
+def control_plane(tools, tmp_path_factory):
+    with contextlib.closing(ControlPlane(tools, tmp_path_factory.mktemp("kubernetes"))) as plane:
+        plane.start()
+        yield plane
+
+
+@pytest.fixture
+def api(control_plane):
+    """A new namespace, which admits only pods of the strictest security standard."""
+    client = API(control_plane, f"test-{secrets.token_hex(4)}")
+    metadata = {"name": client.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
+    with contextlib.closing(control_plane.send("POST", "/api/v1/namespaces", {"metadata": metadata})) as connection:
+        assert connection.getresponse().status == 201
+    wait_until(lambda: client.list("serviceaccounts"), 60, "the namespace has its service account", 0.2)
+    return client
+
+
+@pytest.fixture
+def kubernetes(api, environment):
+    """The environment of the tools for that namespace. No pod runs in it without the fixture `release`."""
+    api.plane.write_config(pathlib.Path(environment["KUBECONFIG"]), api.namespace)
+    return environment
+
+
+@pytest.fixture(scope="session")
+def container_root(apus, tmp_path_factory):
+    return build_root(apus, tmp_path_factory.mktemp("container") / "root")
+
+
+@pytest.fixture
+def release(api, apus, chart, container_root, kubernetes, tmp_path):
+    # It needs yaml, from the path above.
+    from releases import Release
+
+    with contextlib.closing(Runner(api, apus, container_root, tmp_path / "pods")) as runner:
+        yield Release(runner, apus, chart, kubernetes)

@@ -17,9 +17,13 @@ GUEST = "65534:65534"
 GET = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())"
 
 
+def attempt(*words, **options):
+    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
+
+
 def succeed(*words, **options):
     """Runs a command on this machine, and returns its output."""
-    done = subprocess.run(words, capture_output=True, text=True, check=False, **options)
+    done = attempt(*words, **options)
     assert done.returncode == 0, f"{words}: {done.stdout[-4000:]}{done.stderr[-4000:]}"
     return done.stdout
 
@@ -42,7 +46,8 @@ class Namespace:
         succeed(*self.enter, "ip", "-batch", "-", input="\n".join(commands) + "\n")
 
     def close(self):
-        self.holder.communicate()
+        if self.holder.returncode is None:
+            self.holder.communicate()
 
 
 class Process:
@@ -86,20 +91,24 @@ class Host(Namespace):
         self.root, self.folder, self.name, self.processes = root, folder, name, []
         devices = {f"/dev/{device}": f"/dev/{device}" for device in ("null", "urandom")}
         self.preparation = [["mount", "--bind", *(["-o", "ro"] if is_read_only else []), root, root]]
-        for path, source in (devices | (mounts or {})).items():
-            target = root / path[1:]
-            if not target.exists():
-                target.parent.mkdir(parents=True, exist_ok=True)
-                target.mkdir() if os.path.isdir(source) else target.touch()
-            self.preparation.append(["mount", "--bind", source, target])
+        self.preparation += self.bind(devices | (mounts or {}))
         (root / "proc").mkdir(exist_ok=True)
         self.preparation += [["mount", "-t", "proc", "proc", root / "proc"], ["hostname", name]]
 
-    def start(self, words, user="0:0", environment=None):
+    def bind(self, mounts):
+        for path, source in mounts.items():
+            target = self.root / path[1:]
+            if not target.exists():
+                target.parent.mkdir(parents=True, exist_ok=True)
+                target.mkdir(exist_ok=True) if os.path.isdir(source) else target.touch()
+            yield ["mount", "--bind", source, target]
+
+    def start(self, words, user="0:0", environment=None, group=None, mounts=None):
+        """`group` and `mounts` add to those of the user and the host."""
         variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"} | (environment or {})
         command = ["exec", "env", "-i", *(f"{name}={value}" for name, value in variables.items()),
-                   shutil.which("chroot"), f"--userspec={user}", self.root, *words]
-        script = " && ".join(shlex.join(map(str, step)) for step in [*self.preparation, command])
+                   shutil.which("chroot"), f"--userspec={user}", *([f"--groups={group}"] if group else []), self.root, *words]
+        script = " && ".join(shlex.join(map(str, step)) for step in [*self.preparation, *self.bind(mounts or {}), command])
         log = self.folder / f"{self.name}-{len(self.processes)}.log"
         self.processes.append(Process([*self.enter, "unshare", "--mount", "--pid", "--fork", "sh", "-c", script], log))
         return self.processes[-1]

@@ -2,76 +2,17 @@
 
 import json
 import re
-import secrets
 import shutil
 import subprocess
 
 import pytest
 import yaml
-from cluster import ROOT, free_port, wait_until
-from hosts import succeed
+from cluster import ROOT, wait_until
+from hosts import attempt, succeed
+from releases import zones
 
 PODS = ["kafka-broker-zone-a-100", "kafka-broker-zone-b-200", "kafka-broker-zone-c-300",
         "kafka-controller-0", "kafka-controller-1", "kafka-controller-2"]
-
-
-def attempt(*words, **options):
-    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
-
-
-def zones(*entries):
-    return ["--set-json", "zones=" + json.dumps([dict(zip(["name", "firstId", "replicas"], entry)) for entry in entries])]
-
-
-@pytest.fixture(scope="module")
-def control_plane(tools, tmp_path_factory):
-    """The kubeconfig of an API server with the controllers of StatefulSets."""
-    folder, port, token = tmp_path_factory.mktemp("kubernetes"), free_port(), secrets.token_hex()
-    store, peers, server = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}", f"https://127.0.0.1:{port + 2}"
-    config = folder / "kubeconfig"
-    config.write_text(json.dumps({
-        "apiVersion": "v1", "kind": "Config", "current-context": "test",
-        "clusters": [{"name": "test", "cluster": {"server": server, "certificate-authority": "certs/apiserver.crt"}}],
-        "users": [{"name": "test", "user": {"token": token}}],
-        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
-    config.chmod(0o600)
-    (folder / "tokens.csv").write_text(f"{token},test,test,system:masters\n")
-    succeed("openssl", "genrsa", "-out", folder / "accounts.key")
-    processes = []
-
-    def start(name, options):
-        with (folder / f"{name}.log").open("wb") as log:
-            processes.append(subprocess.Popen([tools / name, *options.split()], cwd=folder, stdout=log, stderr=log, env={}))
-
-    try:
-        start("etcd", f"""--listen-client-urls {store} --advertise-client-urls {store} --listen-peer-urls {peers}
-            --initial-advertise-peer-urls {peers} --initial-cluster default={peers}""")
-        start("kube-apiserver", f"""--etcd-servers={store} --bind-address=127.0.0.1 --advertise-address=127.0.0.1
-            --secure-port={port + 2} --endpoint-reconciler-type=none --cert-dir=certs --token-auth-file=tokens.csv
-            --authorization-mode=RBAC --service-account-issuer={server} --service-account-key-file=accounts.key
-            --service-account-signing-key-file=accounts.key --service-cluster-ip-range=192.0.2.0/24""")
-        ready = [tools / "kubectl", "--kubeconfig", config, "get", "--raw", "/readyz"]
-        wait_until(lambda: attempt(*ready, env={}, cwd=folder).returncode == 0, 60, f"it is ready; see {folder}", 1)
-        start("kube-controller-manager", """--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false
-            --controllers=statefulset,serviceaccount""")
-        yield config
-    finally:
-        for process in processes:
-            process.kill()
-            process.wait()
-
-
-@pytest.fixture
-def kubernetes(control_plane, environment):
-    """The environment for a new namespace, which admits only pods of the strictest security standard."""
-    config, name = json.loads(control_plane.read_text()), f"test-{secrets.token_hex(4)}"
-    config["contexts"][0]["context"]["namespace"] = name
-    config["clusters"][0]["cluster"]["certificate-authority"] = str(control_plane.parent / "certs" / "apiserver.crt")
-    with open(environment["KUBECONFIG"], "w") as file:
-        json.dump(config, file)
-    succeed("kubectl", "create", "namespace", name, env=environment)
-    succeed("kubectl", "label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted", env=environment)
-    return environment
 
 
 def pods(kubernetes):
