@@ -41,7 +41,7 @@
 {{- end }}
 
 {{- range .Values.tolerations }}
-{{- if eq (toString .operator) "Exists" | ternary .value (not .key) }}
+{{- if eq (toString .operator) "Exists" | ternary (.value | default "") (not .key) }}
 {{- fail "a toleration needs either the operator Exists and no value, or a key" }}
 {{- end }}
 {{- if and (not (kindIs "invalid" .tolerationSeconds)) (ne (toString .effect) "NoExecute") }}

@@ -1,0 +1,112 @@
+"""The features of the chart's values, with pods that run."""
+
+import json
+
+import pytest
+import yaml
+from hosts import succeed
+from pods import NODE_ADDRESS
+from releases import SMALL, zones
+
+NO_KEEPER = ["--set", "keeper.enabled=false"]
+SECURE = [*NO_KEEPER, *zones(("zone-a", 100, 2)), "--set", (
+    "controllers.replicas=1,tls.secretName=tls,sasl.secretName=logins,console.enabled=true,"
+    f"external.type=NodePort,external.host={NODE_ADDRESS}")]
+
+
+def issue(release, folder):
+    """Plays cert-manager: fills the Secret of the chart's Certificate. Each certificate is its own authority."""
+    text = release.helm("template", release.chart, *release.required, *SECURE, "--set", "tls.issuerRef.name=test")
+    [spec] = [item["spec"] for item in yaml.safe_load_all(text) if item and item["kind"] == "Certificate"]
+    names = [f"DNS:{name}" for name in spec["dnsNames"]] + [f"IP:{address}" for address in spec["ipAddresses"]]
+    succeed("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={spec['commonName']}",
+            "-addext", "subjectAltName=" + ",".join(names), "-keyout", "key", "-out", "ca.crt", cwd=folder)
+    # The default encoding of cert-manager is PKCS #1.
+    key, certificate = succeed("openssl", "rsa", "-traditional", "-in", folder / "key"), (folder / "ca.crt").read_text()
+    release.secret(spec["secretName"], {"tls.key": key, "tls.crt": certificate, "ca.crt": certificate})
+
+
+def login(folder, user="admin", password="a/$b+=", mechanism="PLAIN"):
+    module = "plain.Plain" if mechanism == "PLAIN" else "scram.Scram"
+    (folder / user).write_text(f"""security.protocol=SASL_SSL
+        ssl.truststore.type=PEM
+        ssl.truststore.location={folder}/ca.crt
+        sasl.mechanism={mechanism}
+        sasl.jaas.config=org.apache.kafka.common.security.{module}LoginModule required username="{user}" password="{password}";""")
+    return ["--command-config", folder / user]
+
+
+@pytest.fixture
+def secured(release, tmp_path):
+    issue(release, tmp_path)
+    release.secret("logins", {"admin": "a/$b+=", "node": "1st", "next": "2nd"})
+    release.install(*SECURE)
+    release.wait_until_ready()
+    yield release
+    # Node ports belong to all namespaces.
+    release.kubectl("delete", "services", "--all")
+
+
+def test_a_secured_cluster_serves_clients_inside_and_outside(secured, tmp_path):
+    admin, alice = login(tmp_path), login(tmp_path, "alice", "secret", "SCRAM-SHA-512")
+    outside = ["-b", f"{NODE_ADDRESS}:30000"]
+    (tmp_path / "password").write_text("secret")
+    secured.apus("users", "set", "alice", "--password-file", tmp_path / "password", *admin)
+    secured.apus("topics", "create", "-t", "orders", *admin)
+    secured.apus("acls", "add", "--allow-principal", "User:alice", "--producer", "--topic", "orders", *admin)
+    secured.wait_for(lambda: "orders" in secured.apus("topics", "list", *alice, check=False).stdout, "alice sees the topic")
+    secured.apus("produce", "-t", "orders", *alice, *outside, input="hello\n")
+    assert secured.apus("topics", "create", "-t", "other", *alice, check=False).returncode == 1
+    assert secured.apus("consume", "-t", "orders", "--from-beginning", "-n", "1", *admin) == "hello\n"
+    assert f"{NODE_ADDRESS}:30101" in secured.apus("brokers", "list", *admin, *outside)
+    assert "alice" in secured.run(*secured.runner.command(
+        "curl", "-sSf", "--cacert", tmp_path / "ca.crt", "-u", "alice:secret", "https://kafka-console:8080/apus/v1/session"))
+    assert "unknown config" not in secured.runner.output("kafka-")
+    assert "set allowDowntime" in secured.upgrade(*SECURE, "--set", "sasl=null,external=null", check=False).stderr
+
+
+def test_a_renewed_certificate_needs_no_restart(secured, tmp_path):
+    def is_renewed(pod, port):
+        address = f"kafka-{pod}.kafka-nodes.{secured.namespace}.svc.cluster.local:{port}"
+        shown = secured.run(*secured.runner.command("openssl", "s_client", "-connect", address), input="", check=False)
+        return (tmp_path / "ca.crt").read_text() in shown.stdout
+
+    places = [("controller-0", 9093), *(("broker-zone-a-100", port) for port in (9092, 9094, 9095, 8080))]
+    assert all(is_renewed(*place) for place in places)
+    before = secured.uids()
+    issue(secured, tmp_path)
+    secured.wait_for(lambda: all(is_renewed(*place) for place in places), "all listeners have the new certificate")
+    assert secured.uids() == before
+    # The brokers open new connections to the controller and to each other, for which they must trust the new authority.
+    secured.kubectl("delete", "pod", "kafka-controller-0")
+    secured.wait_until_ready()
+    secured.apus("topics", "create", "-t", "orders", "--config", "min.insync.replicas=2", *login(tmp_path))
+    secured.apus("produce", "-t", "orders", *login(tmp_path), input="hello\n")
+
+
+def test_the_password_of_the_nodes_changes_in_three_rolls(secured, tmp_path):
+    for users in ("node,next", "next,node", "next"):
+        secured.upgrade(*SECURE, "--set", f"sasl.nodeUsers={{{users}}}")
+        secured.roll()
+    secured.apus("topics", "create", "-t", "orders", *login(tmp_path))
+
+
+def test_the_job_applies_the_resources(secured, tmp_path):
+    secured.secret("users", {"shop": "secret"})
+    resources = [{"kind": "Topic", "name": "orders", "config": {"retention.ms": 1209600000}},
+                 {"kind": "User", "name": "shop", "password": {"file": "secrets/users/shop"}},
+                 {"kind": "ACL", "principal": "User:shop", "resource": "topic", "name": "orders", "operations": ["write"]}]
+    secured.upgrade(*SECURE, "--set", "apply.secrets={users}", "--set-json", f"resources={json.dumps(resources)}")
+    secured.apus("produce", "-t", "orders", *login(tmp_path, "shop", "secret", "SCRAM-SHA-512"), input="hello\n")
+
+
+def test_the_job_of_an_install_waits_for_the_brokers(release):
+    release.install(*SMALL, *NO_KEEPER, "--set", "resources[0].kind=Topic,resources[0].name=orders")
+    assert "orders" in release.apus("topics", "list")
+
+
+def test_a_node_port_advertises_the_address_of_its_machine(release):
+    release.install(*SMALL, *NO_KEEPER, "--set", "external.type=NodePort,external.port=31000,external.allowInsecure=true,console.enabled=true")
+    release.wait_until_ready()
+    assert f"{NODE_ADDRESS}:31100" in release.apus("brokers", "list", "-b", f"{NODE_ADDRESS}:31000")
+    assert "127.0.0.1:8080" in release.runner.output("kafka-broker")

@@ -1,0 +1,162 @@
+"""Which values the chart accepts, and what it renders for them. No pod runs."""
+
+import json
+import re
+import shutil
+
+import pytest
+import yaml
+from cluster import ROOT
+from hosts import attempt, succeed
+
+SECURE = "tls: {secretName: tls}, sasl: {secretName: logins}, "
+NAMES = "host: 'k-{id}.example.com'"
+
+
+@pytest.fixture
+def template(chart, environment):
+    return lambda values, name="kafka": attempt(
+        "helm", "template", name, *chart, "--values", "-", input=f"{{{values}}}", env=environment)
+
+
+@pytest.fixture
+def render(template):
+    def objects(values):
+        done = template(values)
+        assert done.returncode == 0, done.stderr
+        return {f"{item['kind']}/{item['metadata']['name']}": item for item in yaml.safe_load_all(done.stdout) if item}
+    return objects
+
+
+def pod(objects, name="broker-zone-a"):
+    return objects[f"StatefulSet/kafka-{name}"]["spec"]["template"]
+
+
+def variables(objects, name="broker-zone-a"):
+    return {entry["name"]: entry.get("value") for entry in pod(objects, name)["spec"]["containers"][0]["env"]}
+
+
+@pytest.mark.parametrize("values", [
+    "global: {a: b}, enabled: true, image: {tag: 20270102, pullSecrets: [a, {name: b}]}",
+    "podAnnotations: {a/port: 9404, b: true, c: null}, nodeSelector: {a: 1}, commonLabels: {b: 2}, podLabels: {c: true}",
+    "brokers: {storage: {size: 107374182400, className: '-'}, resources: {limits: {cpu: 0.5, memory: 1024Mi}}}",
+    "brokers: {storage: {size: 1.5Ti}, resources: {limits: {cpu: null}}}, controllers: {replaced: null}",
+    "zones: [{name: a, labelValue: US_AD.1, firstId: 100, replicas: 1}], userId: auto, priorityClassName: high",
+    "tolerations: [{operator: Exists}, {key: a, value: b, effect: NoExecute, tolerationSeconds: 0}]",
+    "objectStore: {url: 's3://a/b', secretName: keys}, serviceAccount: {create: true, annotations: {a/role: 'arn:a'}}",
+    SECURE + "console: {enabled: true, ingress: {host: a.example.com}}, external: {type: NodePort}",
+    SECURE + f"external: {{type: LoadBalancer, {NAMES}, loadBalancerSourceRanges: [192.0.2.0/24], overrides: {{100: {{host: '::1'}}}}}}",
+    "resources: [{kind: Topic, name: a}], clientSecret: a, metrics: {dashboard: {enabled: true}, kafkaExporter: {enabled: true}}"])
+def test_the_api_server_accepts_what_the_chart_accepts(render, kubernetes, values):
+    done = attempt("kubectl", "create", "--dry-run=server", "--filename", "-", input=yaml.dump_all(render(values).values()), env=kubernetes)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_null_removes_any_value_that_is_not_required(template):
+    def paths(tree):
+        for key, value in tree.items():
+            yield [key]
+            if isinstance(value, dict):
+                yield from ([key, *rest] for rest in paths(value))
+
+    refused = set()
+    for path in paths(yaml.safe_load((ROOT / "packaging/helm/apus/values.yaml").read_text())):
+        done = template(": {".join(path) + ": null" + "}" * (len(path) - 1))
+        assert "<nil>" not in done.stdout
+        if done.returncode:
+            assert path == ["image"] or "missing property" in done.stderr, done.stderr
+            refused.add(path[-1])
+    assert refused - {"image"} == {"controllers", "replicas", "brokers", "storage", "size", "zones", "clusterDomain"}
+
+
+@pytest.mark.parametrize("values, problem", [
+    ("brokers: {storage: {size: 100GB}}", "brokers.storage.size is 100GB, which is not a quantity"),
+    ("brokers: {storage: {size: 100m}}", "less than a byte"),
+    ("brokers: {resources: {limits: {memory: 1G}}}", "requests.memory is 1Gi, which is above its limit"),
+    ("brokers: {resources: {limits: {mem: 1G}}}", "mem"),
+    ("image: {digest: abc}", "digest"),
+    ("filesSecret: My_Files", "filesSecret"),
+    ("podLabels: {a: b c}", "podLabels"),
+    ("podLabels: {apus/zone: a}", "selects its pods"),
+    ("userId: 0", "userId"),
+    ("tolerations: [{operator: Exists, value: a}]", "no value"),
+    ("tolerations: [{key: a, tolerationSeconds: 1}]", "NoExecute"),
+    ("brokers: {config: {listeners: a}}", "which the chart sets"),
+    ("tls: {issuerRef: {name: a}}", "also set tls.secretName"),
+    ("console: {enabled: true, ingress: {host: a}}", "console.allowInsecure"),
+    ("external: {type: NodePort}", "external.allowInsecure"),
+    (SECURE + "external: {type: LoadBalancer}", "set external.host"),
+    (SECURE + "external: {type: LoadBalancer, host: a}", "100 and 200 would share a:9095"),
+    (SECURE + "external: {type: NodePort, port: 32500}", "external.overrides.300.port"),
+    (SECURE + f"external: {{type: TLSRoute, {NAMES}}}", "external.parentRefs")])
+def test_a_wrong_value_is_refused_with_its_cause(template, values, problem):
+    done = template(values)
+    assert done.returncode == 1
+    assert problem in done.stderr
+
+
+@pytest.mark.parametrize("name", ["a.b", "1a"])
+def test_the_release_must_have_the_name_of_a_service(template, name):
+    assert "name of a Service" in template("", name).stderr
+
+
+def test_each_role_gets_its_configs(render):
+    objects = render(SECURE + """config: {a: 1, b: [c, d], apus.management.listeners: 'CLIENTS://:1', super.users: 'User:me'},
+                                 brokers: {config: {a: 2}}, controllers: {config: {b: null}}""")
+    names = ["KAFKA_A", "KAFKA_B", "KAFKA_APUS_MANAGEMENT_LISTENERS"]
+    assert [variables(objects).get(name) for name in names] == ["2", "c,d", "CLIENTS://:1"]
+    assert [variables(objects, "controller").get(name) for name in names] == ["1", None, None]
+    assert variables(objects)["KAFKA_SUPER_USERS"] == "User:admin;User:node;User:me"
+
+
+def test_common_values_reach_every_object_and_pod(render):
+    digest = "sha256:" + "a" * 64
+    objects = render(f"""commonLabels: {{team: a}}, userId: auto, priorityClassName: high, image: {{tag: 20270102, digest: '{digest}'}},
+                         resources: [{{kind: Topic, name: a}}]""")
+    assert [name for name, item in objects.items() if item["metadata"]["labels"].get("team") != "a"] == []
+    for spec in [item["spec"]["template"]["spec"] for item in objects.values() if "template" in item.get("spec", {})]:
+        assert (spec["priorityClassName"], spec["containers"][0]["image"]) == ("high", f"apus:20270102@{digest}")
+        assert not {"runAsUser", "runAsGroup", "fsGroup"} & set(spec["securityContext"])
+
+
+def test_nodes_get_the_store_and_the_account_of_its_role(render):
+    objects = render("objectStore: {url: 's3://a/b', region: c}, serviceAccount: {create: true}")
+    assert [variables(objects)[f"KAFKA_APUS_CLOUD_{name}"] for name in ("STORE", "S3_REGION")] == ["s3://a/b", "c"]
+    assert "ServiceAccount/" + pod(objects)["spec"]["serviceAccountName"] in objects
+
+
+def test_brokers_restart_for_a_new_address_but_not_for_a_new_broker(render):
+    first, grown, moved = (
+        pod(render(SECURE + f"external: {{type: NodePort, port: {port}}}, zones: [{{name: zone-a, firstId: 100, replicas: {count}}}]"))
+        for port, count in [(30000, 3), (30000, 4), (31000, 3)])
+    assert first == grown != moved
+
+
+def test_routes_and_certificate_have_the_advertised_names(render):
+    objects = render(f"""tls: {{secretName: a, issuerRef: {{name: b}}}}, sasl: {{secretName: c}},
+                         external: {{type: TLSRoute, {NAMES}, parentRefs: [{{name: edge}}]}}""")
+    assert objects["ConfigMap/kafka-external"]["data"]["200"] == "k-200.example.com:443"
+    route = objects["TLSRoute/kafka-external-200"]["spec"]
+    assert route["hostnames"] == ["k-200.example.com"]
+    service = objects["Service/" + route["rules"][0]["backendRefs"][0]["name"]]
+    assert service["spec"]["selector"]["apps.kubernetes.io/pod-index"] == "200"
+    assert {"k-200.example.com", "k-bootstrap.example.com"} < set(objects["Certificate/kafka-nodes"]["spec"]["dnsNames"])
+
+
+@pytest.mark.skipif(not shutil.which("promtool"), reason="needs promtool")
+def test_queries_are_valid_and_see_only_their_release(render, tmp_path):
+    objects = render("metrics: {rules: {enabled: true}, dashboard: {enabled: true}, serviceMonitor: {enabled: true}}")
+    groups = objects["PrometheusRule/kafka-rules"]["spec"]["groups"]
+    [dashboard] = objects["ConfigMap/kafka-dashboard"]["data"].values()
+    groups.append({"name": "panels", "rules": [{"record": "panel", "expr": re.sub(r"\$__\w+", "5m", target["expr"])}
+                                               for panel in json.loads(dashboard)["panels"] for target in panel.get("targets", [])]})
+    assert all('service="kafka-nodes"' in rule["expr"] for group in groups for rule in group["rules"])
+    (tmp_path / "rules.yml").write_text(yaml.dump({"groups": groups}))
+    succeed("promtool", "check", "rules", "--lint=none", tmp_path / "rules.yml")
+
+
+def test_the_examples_of_the_manual_work_together(render):
+    values = {}
+    for block in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.DOTALL):
+        values |= yaml.safe_load(block)
+    assert {"Ingress/kafka-console", "Job/kafka-apply", "ServiceMonitor/kafka-nodes"} < set(render(json.dumps(values)[1:-1]))
