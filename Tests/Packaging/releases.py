@@ -1,5 +1,6 @@
 """What an operator does with the release `kafka`, whose pods run."""
 
+import contextlib
 import json
 import sys
 
@@ -51,6 +52,35 @@ class Release:
 
     def upgrade(self, *values, chart=None, **options):
         return self.helm("upgrade", chart or self.chart, *self.required, *values, **options)
+
+    def revision(self):
+        return json.loads(self.helm("history", "--output", "json"))[-1]["revision"]
+
+    def rollback(self, revision):
+        """Returns the completed process. Helm leaves a refused rollback pending, which would block the next upgrade."""
+        done = self.helm("rollback", str(revision), "--history-max=0", check=False)
+        if done.returncode:
+            self.kubectl("delete", "secret", "--selector", "owner=helm,name=kafka,status=pending-rollback")
+        return done
+
+    def uninstall(self):
+        self.kubectl("delete", *self.applied) if self.applied else self.helm("uninstall")
+        self.applied = set()
+
+        def is_gone():
+            # A broker whose controllers have stopped first would wait for them.
+            for pod in self.runner.pods.values():
+                if pod.deleted.is_set():
+                    pod.delete(2)
+            return not self.nodes()
+
+        self.wait_for(is_gone, "the nodes are gone")
+
+    def evict(self, name):
+        """Returns whether the disruption budget has allowed it."""
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+        with contextlib.closing(self.api.send("POST", f"pods/{name}/eviction", eviction)) as connection:
+            return connection.getresponse().status == 201
 
     def roll(self):
         return self.run(ROOT / "packaging" / "helm" / "roll.sh", "kafka", timeout=600)

@@ -1,0 +1,142 @@
+"""Installing, changing and removing a release whose pods run."""
+
+import pytest
+from random_operator import ZONES, Invariants
+from releases import SMALL, zones
+
+BROKER = "kafka-broker-zone-a-100"
+WITHOUT_KEEPER = ["--set", "keeper.enabled=false"]
+
+
+def start(release, *values, **options):
+    """Installs a release and writes records."""
+    invariants = Invariants(release)
+    release.install(*values, "--wait", **options)
+    release.wait_until_current()
+    invariants.write()
+    return invariants
+
+
+def test_a_rollback_removes_no_broker(release):
+    invariants = start(release)
+    large = zones(*((name, first, 2) for name, first in ZONES.items()))
+    release.upgrade(*large)
+    release.wait_until_current()
+    invariants.write()
+    before = release.uids()
+    assert release.rollback(1).returncode == 1
+    assert "101" in release.runner.output("kafka-guard")
+    release.upgrade(*large, "--wait")
+    assert release.uids() == before
+    invariants.check()
+
+
+def test_after_a_rollback_a_controller_without_its_volume_starts_no_new_cluster(release):
+    def has_stopped_or_is_ready():
+        pod = release.nodes().get("kafka-controller-0", {"status": {}})
+        return any(state["ready"] or state["lastState"] for state in pod["status"].get("containerStatuses", []))
+
+    start(release, *SMALL)
+    release.upgrade(*SMALL, "--wait")
+    release.helm("rollback", "1", "--wait")
+    release.kubectl("delete", "persistentvolumeclaim/data-kafka-controller-0", "pod/kafka-controller-0")
+    release.wait_for(lambda: "APUS_REPLACED_CONTROLLER" in release.runner.output("kafka-controller") or has_stopped_or_is_ready(),
+                     "the controller decides")
+    assert "APUS_REPLACED_CONTROLLER" in release.runner.output("kafka-controller")
+    assert not release.running()["kafka-controller-0"]
+
+
+@pytest.mark.parametrize("values", [
+    "console.enabled=true",
+    r"config.apus\.management\.listeners=CLIENTS://:8080,config.apus\.management\.allow\.insecure=true"], ids=["value", "config"])
+def test_the_console_can_be_had(release, values):
+    start(release, *SMALL, "--set", values)
+    assert "<html" in release.get(f"http://{release.nodes()[BROKER]['status']['podIP']}:8080/")
+
+
+def test_helm_does_not_succeed_while_a_node_is_not_ready(release):
+    release.runner.held.add(BROKER)
+    assert release.install(*SMALL, "--wait", "--timeout", "30s", check=False).returncode == 1
+    assert release.running()[BROKER] is False
+
+
+def test_helm_waits_for_an_install_and_a_roll_and_tests_the_cluster(release):
+    invariants = Invariants(release)
+    release.install("--wait")
+    assert release.running() == release.wanted()
+    invariants.write()
+    before = release.uids()
+    release.upgrade("--set", "image.tag=next", "--wait")
+    assert release.running() == release.wanted()
+    assert not before.items() & release.uids().items()
+    invariants.check()
+    assert "Succeeded" in release.helm("test")
+    release.kubectl("delete", "service", "kafka")
+    assert release.helm("test", check=False).returncode == 1
+
+
+@pytest.mark.parametrize("values", [[], WITHOUT_KEEPER], ids=["keeper", "script"])
+def test_a_changed_environment_secret_rolls(release, values):
+    def expect(hours, before):
+        if values:
+            release.roll()
+        else:
+            release.wait_for(lambda: not before.items() & release.uids().items(), "all nodes are restarted")
+            release.wait_until_current()
+        assert not before.items() & release.uids().items()
+        assert hours in release.apus("configs", "describe", "--broker", "100", "--all")
+        return release.uids()
+
+    release.secret("first", {"KAFKA_LOG_RETENTION_HOURS": "71717"})
+    release.secret("second", {"KAFKA_LOG_RETENTION_HOURS": "73737"})
+    invariants = start(release, *SMALL, *values, "--set", "environmentSecret=first")
+    uids = expect("71717", {})
+    release.secret("first", {"KAFKA_LOG_RETENTION_HOURS": "72727"})
+    uids = expect("72727", uids)
+    release.upgrade(*SMALL, *values, "--set", "environmentSecret=second")
+    uids = expect("73737", uids)
+    release.roll()
+    assert release.uids() == uids
+    invariants.check()
+
+
+def test_a_wrong_size_is_refused_before_anything_is_created(release):
+    done = release.upgrade("--install", *SMALL, "--set", "brokers.storage.size=100GB", check=False)
+    assert done.returncode == 1
+    assert "100GB" in done.stderr and "Gi" in done.stderr
+    assert not release.wanted()
+    release.upgrade("--install", *SMALL, "--set", "brokers.storage.size=100Gi", "--wait")
+
+
+@pytest.mark.parametrize("values", [[], WITHOUT_KEEPER], ids=["keeper", "script"])
+def test_old_claims_do_not_serve_another_cluster_id(release, values):
+    invariants = start(release, *SMALL, *values)
+    invariants.excused = {0, 100}
+    release.uninstall()
+    original = release.required[-1].removeprefix("clusterId=")
+    done = release.install(*SMALL, *values, "--set", f"clusterId={'B' * 21}A", check=False)
+    if done.returncode:
+        assert original in done.stderr + release.runner.output("kafka-guard")
+    else:
+        release.wait_for(lambda: sum(original in str(pod["status"]) for pod in release.nodes().values()) == 2, "both nodes say why they stop")
+        release.uninstall()
+    release.upgrade("--install", *SMALL, *values)
+    release.wait_until_current()
+    invariants.check()
+
+
+@pytest.mark.parametrize("values", [[], ["--reuse-values"]], ids=["defaults", "reused"])
+def test_a_release_of_the_released_chart_upgrades_in_place(release, released_chart, values):
+    invariants = start(release, chart=released_chart)
+    before = release.uids()
+    release.upgrade(*values, "--wait")
+    assert release.running() == release.wanted()
+    assert not before.items() & release.uids().items()
+    invariants.check()
+    # Its revision has no hook that could refuse a rollback.
+    done = release.upgrade(*zones(*((name, first, 2) for name, first in ZONES.items())), check=False)
+    assert done.returncode == 1
+    assert "has no guard" in done.stderr + release.runner.output("kafka-guard")
+    release.helm("rollback", "1")
+    release.roll()
+    invariants.check()
