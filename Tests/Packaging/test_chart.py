@@ -1,4 +1,4 @@
-"""The chart, on the control plane of Kubernetes on the loopback interface. The tests play the part of the kubelet."""
+"""The templates and roll.sh without the keeper. No pod runs: the tests set the status of pods."""
 
 import json
 import re
@@ -15,17 +15,22 @@ PODS = ["kafka-broker-zone-a-100", "kafka-broker-zone-b-200", "kafka-broker-zone
         "kafka-controller-0", "kafka-controller-1", "kafka-controller-2"]
 
 
+@pytest.fixture
+def chart(chart):
+    return [*chart, "--set", "keeper.enabled=false"]
+
+
 def pods(kubernetes):
     items = json.loads(succeed("kubectl", "get", "pods", "--output", "json", env=kubernetes))["items"]
     return {item["metadata"]["name"]: item for item in items}
 
 
 def test_helm_accepts_it(chart, environment):
-    succeed("helm", "lint", "--strict", *chart, env=environment)
+    succeed("helm", "lint", "--strict", *chart, "--set", "keeper.enabled=true", env=environment)
 
 
 @pytest.mark.parametrize("values", [
-    "clusterDomain=cluster.local",
+    "keeper.enabled=true",
     ("zoneLabel=,controllers.replicas=1,filesSecret=files,environmentSecret=passwords,image.pullSecrets={login},"
      "brokers.storage.className=fast,podAnnotations.a=b,nodeSelector.a=b,tolerations[0].operator=Exists")])
 def test_the_api_server_accepts_it(chart, kubernetes, values):
@@ -45,7 +50,7 @@ def test_configs_become_variables(chart, environment):
         if item["kind"] == "StatefulSet":
             [container] = item["spec"]["template"]["spec"]["containers"]
             assert {entry["name"]: entry["value"] for entry in container["env"] if entry["name"] in expected} == expected
-    [headless] = [item["spec"] for item in items if item["metadata"]["name"] == "kafka-nodes"]
+    [headless] = [item["spec"] for item in items if (item["kind"], item["metadata"]["name"]) == ("Service", "kafka-nodes")]
     assert headless["publishNotReadyAddresses"]
 
 

@@ -1,6 +1,9 @@
 """Installing, changing and removing a release whose pods run."""
 
+import sys
+
 import pytest
+from hosts import GET
 from random_operator import ZONES, Invariants
 from releases import SMALL, zones
 
@@ -40,9 +43,8 @@ def test_after_a_rollback_a_controller_without_its_volume_starts_no_new_cluster(
     release.upgrade(*SMALL, "--wait")
     release.helm("rollback", "1", "--wait")
     release.kubectl("delete", "persistentvolumeclaim/data-kafka-controller-0", "pod/kafka-controller-0")
-    release.wait_for(lambda: "APUS_REPLACED_CONTROLLER" in release.runner.output("kafka-controller") or has_stopped_or_is_ready(),
-                     "the controller decides")
-    assert "APUS_REPLACED_CONTROLLER" in release.runner.output("kafka-controller")
+    release.wait_for(has_stopped_or_is_ready, "the controller decides")
+    assert "APUS_CLUSTER_EXISTS" in release.runner.output("kafka-controller")
     assert not release.running()["kafka-controller-0"]
 
 
@@ -51,7 +53,9 @@ def test_after_a_rollback_a_controller_without_its_volume_starts_no_new_cluster(
     r"config.apus\.management\.listeners=CLIENTS://:8080,config.apus\.management\.allow\.insecure=true"], ids=["value", "config"])
 def test_the_console_can_be_had(release, values):
     start(release, *SMALL, "--set", values)
-    assert "<html" in release.get(f"http://{release.nodes()[BROKER]['status']['podIP']}:8080/")
+    # kubectl port-forward also connects from inside the pod.
+    host = release.runner.pods[release.uids()[BROKER]].host
+    assert "<html" in release.run(*host.enter, sys.executable, "-c", GET, "http://127.0.0.1:8080/")
 
 
 def test_helm_does_not_succeed_while_a_node_is_not_ready(release):

@@ -13,6 +13,7 @@ import pytest
 import yaml
 from cluster import ROOT, wait_until
 from hosts import GET, Host, Network, make, succeed
+from pod_inputs import variables_of
 
 VOLUME = "/var/lib/kafka/data"
 
@@ -151,19 +152,6 @@ def test_the_services_of_a_compose_file_form_a_cluster(apus, bundle, network, en
     exercise(apus, probes, Container(bundle, network, "client", {}, is_client=True), f"-b {name}:19092")
 
 
-def pod_variables(container, name, index):
-    """The variables as the kubelet sets them."""
-    fields = {"metadata.name": name, "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}
-    variables = {}
-    for entry in container["env"]:
-        if "valueFrom" in entry:
-            variables[entry["name"]] = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
-        else:
-            variables[entry["name"]] = re.sub(r"\$\$|\$\((\w+)\)", lambda match: variables[match[1]] if match[1] else "$",
-                                              entry["value"])
-    return variables
-
-
 def test_the_pods_of_the_chart_form_a_cluster(apus, bundle, network, environment, chart):
     probes = {}
     for item in yaml.safe_load_all(succeed("helm", "template", "kafka", *chart, "--namespace", "shop", env=environment)):
@@ -177,7 +165,8 @@ def test_the_pods_of_the_chart_form_a_cluster(apus, bundle, network, environment
         for index in range(first, first + spec["replicas"]):
             name = f"{item['metadata']['name']}-{index}"
             domain = f"{name}.{spec['serviceName']}.shop.svc.cluster.local"
-            container = Container(bundle, network, name, pod_variables(template, name, index), domain)
+            pod = {"metadata": {"name": name, "labels": {"apps.kubernetes.io/pod-index": str(index)}}}
+            container = Container(bundle, network, name, variables_of(lambda *_: None, pod, template), domain)
             container.arguments[1:] = template["args"]
             probes[container] = ["apus", "health", "--ready", f"http://{name}:{port}"]
     client = Container(bundle, network, "client", {}, is_client=True)
