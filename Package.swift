@@ -51,11 +51,11 @@ let hot: Set = [
 
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
 let cold: Set = [
-    "Alerts", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration", "Console",
-    "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns", "KafkaAdmin",
-    "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient", "Scaling",
-    "SecurityConfigs", "ServiceAssembly",
-    "StorageFormat", "StoreAdministration", "StoreKeeping", "ThroughputAPI", "TimeZones",
+    "Alerts", "Applying", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration",
+    "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
+    "KafkaAdmin", "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient",
+    "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "StorageFormat", "StoreAdministration",
+    "StoreKeeping", "ThroughputAPI", "TimeZones", "YAML",
 ]
 
 /// All other targets are optimized for size, and without the slowest pass for loops. That saves a fifth of the time.
@@ -172,6 +172,7 @@ let targets: [Target] =
             target("KafkaProtocol", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("KafkaStoredMessages", ["ApusCore", "KafkaPrimitives"], exclude: ["Schemas"]),
             target("MessageSchemaTestSupport", ["ApusCore", "KafkaPrimitives", "MessageSchema"]),
+            target("YAML", ["CYAML"]),
             target("TimeZones", ["ApusCore"]),
             target("ConfigValues", ["ApusCore", "JavaPatterns", "TimeZones"]),
             target("Configuration", ["ApusCore", "ConfigValues", "JavaPatterns"]),
@@ -239,6 +240,7 @@ let targets: [Target] =
                 "Tiering", ["ApusCore", "Configuration", "Replication", "StoredObjects", "KafkaPrimitives"],
                 exclude: ["Schemas"]),
             target("Metering", ["ApusCore"]),
+            target("Rollout", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
             target("PageCaching", ["ApusCore"]),
@@ -515,6 +517,12 @@ let targets: [Target] =
                     "SchemaCatalog", "SchemaLanguage", "SchemaRegistry", "KafkaProtocol",
                 ]),
             target(
+                "Applying",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "KafkaAdmin", "KafkaClient",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Networking", "SASL", "YAML",
+                ]),
+            target(
                 "MirrorService",
                 [
                     "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "ApusCore", "Authorization", "ClientFiles",
@@ -522,7 +530,7 @@ let targets: [Target] =
                     "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "LogStorage",
                     "Mirroring", "Networking", "RegistryClient", "RegularExpressions", "Replicas", "Replication",
                     "RequestChannels", "SchemaCatalog", "ServiceContext", "Serving", "Telemetry",
-                    "CommandLineArguments", "SecurityConfigs",
+                    "CommandLineArguments", "SecurityConfigs", "Digests",
                 ]),
             target(
                 "MirrorAPI",
@@ -580,7 +588,7 @@ let targets: [Target] =
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "RegistryClient",
-                    "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering",
+                    "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering", "Applying",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["ApusCore", "Configuration", "CSystem"]),
@@ -601,7 +609,7 @@ let targets: [Target] =
             target(
                 "Chaos",
                 [
-                    "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "CYAML", "EventLoop", "History",
+                    "Balancing", "Scaling", "ApusCore", "KafkaPrimitives", "CSystem", "YAML", "EventLoop", "History",
                     "KafkaProtocol", "KafkaRecords", "KafkaAdmin", "KafkaClient", "LocalCluster", "Authorization",
                     "Networking", "SASL", "Inspection", "FaultTruth", "Shares",
                 ]),
@@ -624,11 +632,11 @@ let targets: [Target] =
                     "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
                     "KafkaRecords", "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering",
                     "Monitoring", "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling",
-                    "RecordsAPI",
+                    "RecordsAPI", "ByteSlices", "Digests", "Rollout",
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
-                    "ClientFiles", "RegistryClient", "SecurityConfigs",
+                    "ClientFiles", "RegistryClient", "SecurityConfigs", "Applying",
                 ]),
             program("apus", ["Commands"]),
         ])
@@ -738,6 +746,7 @@ let targets: [Target] =
                 ]),
             tests("ClientMetrics", ["ApusCore", "Configuration", "KafkaPrimitives", "TestSupport"]),
             tests("Metering", ["ApusCore"]),
+            tests("Rollout", ["ApusCore", "TestSupport"]),
             tests(
                 "SchemaRegistry",
                 [
@@ -824,6 +833,7 @@ let targets: [Target] =
                     "Inspector", "KafkaPrimitives", "Lag", "Liveness", "LossReports", "Mirroring", "SchemaRegistry",
                     "Shares", "Tiering",
                 ], swiftSettings: settings),
+            tests("Applying", ["ApusCore"]),
             tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
             tests(
                 "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),
