@@ -154,7 +154,10 @@ struct Strimzi {
         var isOptional: YAMLNode? = login.replaced(by: "true")
         var lack = "authentication.type scram-sha-512 generates no password"
         if let password = login["password"] {
-            let reference = try password.child("valueFrom").child("secretKeyRef")
+            try password.allowOnly(["valueFrom"])
+            let source = try password.child("valueFrom")
+            try source.allowOnly(["secretKeyRef"])
+            let reference = try source.child("secretKeyRef")
             try reference.allowOnly(["name", "key", "optional"])
             let secret = try reference.objectName(of: "name")
             let key = try reference.objectName(of: "key")

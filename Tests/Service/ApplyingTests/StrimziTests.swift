@@ -151,6 +151,7 @@ struct StrimziTests {
     func refusals() {
         let rule = "{resource: {type: cluster}, operations: [All], hosts: x}"
         let login = "{type: scram-sha-512, password: {valueFrom: {secretKeyRef: {name: '..', key: k}}}}"
+        let password = "authentication: {type: scram-sha-512, password:"
         let item =
             "- {apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: u, labels: {strimzi.io/cluster:"
         let cases: [(String, String)] = [
@@ -159,6 +160,8 @@ struct StrimziTests {
             (Self.object("KafkaTopic", "partitions: 0"), "f:4: 'partitions'"),
             (Self.object("KafkaUser", "authorization: {type: simple, acls: [\(rule)]}"), "f:4: unknown key 'hosts';"),
             (Self.object("KafkaUser", "authentication: \(login)"), "f:4: 'name' must be a name"),
+            (Self.object("KafkaUser", "\(password) {value: v}}"), "f:4: unknown key 'value';"),
+            (Self.object("KafkaUser", "\(password) {valueFrom: {env: e}}}"), "f:4: unknown key 'env';"),
             (Self.object("KafkaUser", "", metadata: "name: '*'"), "f:3: 'name' must be a name"),
             (
                 "apiVersion: v1\nkind: List\nitems:\n\(item) a}}}\n\(item) b}}}",
