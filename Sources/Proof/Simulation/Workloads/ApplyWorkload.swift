@@ -184,9 +184,11 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
     }
 
     private func tick() {
+        // A late declaration of a killed run blocks the other team until its own team runs again.
+        let needsRound = self.isWinding && self.isIdle && !self.isQuiet
         for team in self.teams.indices where !self.teams[team].isRunning {
             if self.isWinding {
-                if self.complaint(of: team) != nil { self.apply(Self.finalTopics[team], as: team) }
+                if needsRound { self.apply(Self.finalTopics[team], as: team) }
             } else if !self.isScripted, self.draw(3) == 0 {
                 let topics: [Int] = self.teams[team].topics.filter { _ in self.draw(3) > 0 }
                 let protections: [Bool?] = [nil, true, false, false]
