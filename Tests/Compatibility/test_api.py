@@ -107,6 +107,19 @@ def test_replicas_are_assigned_in_both_forms(api, assignment):
     api("DELETE", f"{api.v3}/topics/placed")
 
 
+def test_a_super_user_cannot_delete_a_protected_topic(api):
+    key, topic = "apus.deletion.protection", f"{api.v3}/topics/protected"
+    api("POST", f"{api.v3}/topics", {"topic_name": "protected"})
+    api("PUT", f"{topic}/configs/{key}", {"value": "true"})
+
+    for path in (topic, "topics/protected"):
+        status, answer = api.request("DELETE", path)
+        assert status == 400 and f"{key}=false" in answer["message"], answer
+
+    api("DELETE", f"{topic}/configs/{key}")
+    api("DELETE", topic)
+
+
 def test_every_link_of_rest_v3_leads_to_its_resource(empty_cluster):
     cluster, api = empty_cluster, Client(empty_cluster)
     api("POST", "topics", {"name": "-", "partitions": 1})

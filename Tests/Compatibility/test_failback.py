@@ -342,6 +342,25 @@ def test_a_topic_with_a_tail_in_the_store_is_copied_again(east, west, there, bac
     assert exported_values(east) == tail
 
 
+def test_a_protected_topic_is_not_copied_again_and_stays_writable(east, west, there, back):
+    topic = begin(there, apus_storage="cloud", apus_deletion_protection="true")
+    there.run("failover")
+    east.write(topic, [b"stranded"])
+    assert "apus.deletion.protection" not in west.shell.configs(f"--topic {topic}")
+
+    for options in (["--dry-run"], []):
+        assert "it must be copied anew, but the topic is protected" in back.refusal("failback", *options)
+
+    assert (east.shell.json("mirror list")["data"], aside_topics(east)) == ([], [])
+    east.write(topic, [b"later"])
+    east.shell.run(f"topics alter -t {topic} -c apus.deletion.protection=false")
+
+    assert actions(back.turn("failback")) == {topic: "recopy"}
+
+    back.assert_equal(topic)
+    assert exported_values(east) == [b"stranded", b"later"]
+
+
 def test_topics_that_were_created_deleted_or_grown_meanwhile(east, west, there, back):
     grown, deleted, again = topics = [there.topic(name) for name in ("grown", "deleted", "again")]
     there.create()
