@@ -520,7 +520,7 @@ let targets: [Target] =
                 "Applying",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "KafkaAdmin", "KafkaClient",
-                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Networking", "SASL", "YAML",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "SASL", "YAML",
                 ]),
             target(
                 "MirrorService",

@@ -6,6 +6,7 @@ import uuid
 
 import pytest
 from cluster import wait_until
+from confluent_kafka import Producer
 from mirrors import Broker, mirroring_broker
 from nodes import Nodes
 from tools import needs_kafka
@@ -84,8 +85,6 @@ def test_all_kinds_are_created_changed_exported_and_pruned(apus, broker, files, 
         files.write((COMMON + SERVICES).replace("2048", "4096").replace("partitions: 2", "partitions: 3").replace("full", "none"))
         files.write("second-secret", "password")
         assert files.steps() == [f"update {kind}" for kind in ["Topic", "User", "Quota", "Schema", "AlertRule", "Mirror"]]
-        assert files.steps("--reset-passwords") == ["update User"]
-        assert "-secret" not in str(broker.records("__apus_apply"))
 
         broker.shell.run("export", tmp_path / "export")
         assert len(list((tmp_path / "export").iterdir())) == 7
@@ -139,6 +138,42 @@ def test_a_refused_rule_keeps_the_old_one_and_prevents_deletions(files):
     files.run("--prune", "--yes", code=3)
     files.write(rule)
     assert files.steps("--check", "--prune", code=4) == ["delete Topic"]
+
+
+def test_a_password_that_another_tool_has_changed_is_drift(files):
+    files.write("{kind: User, name: NAME, password: {file: password}}")
+    files.run()
+    change = f"users set {files.name} --mechanism SCRAM-SHA-512 --password"
+    files.shell.run(change, "other-secret")
+    wait_until(lambda: files.run("--check", code=None).returncode == 4, 30, "the drift is seen")
+    assert (files.steps(), files.steps()) == (["update User"], [])
+    files.shell.run(change, "first-secret")
+    assert files.steps() == []
+
+
+def test_only_who_may_set_passwords_may_compare_them(apus, tmp_path):
+    with mirroring_broker(apus, tmp_path / "node", lambda port: [AUTHORIZER[0], "allow.everyone.if.no.acl.found=true"]) as broker:
+        files = Files(broker, tmp_path)
+        files.write("""
+- {kind: User, name: NAME, password: {file: password}}
+- {kind: ACL, principal: "User:ANONYMOUS", resource: cluster, operations: [describe, ClusterAction]}
+""")
+        files.run()
+        files.write("wrong-secret", "password")
+        assert "is not compared" in files.run("--check").stdout
+
+
+def test_an_interrupted_change_of_a_rule_does_not_make_the_set_its_creator(broker, files):
+    files.write("{kind: Topic, name: NAME}")
+    files.run()
+    # What a run leaves if it ends between the removal of the old rule and the addition of the new one.
+    producer = Producer({"bootstrap.servers": f"127.0.0.1:{broker.port}"})
+    producer.produce("__apus_apply", "true", json.dumps(["1", files.name, "AlertRule", files.name, "replacing", ""], separators=(",", ":")))
+    assert producer.flush(30) == 0
+    files.write("{kind: AlertRule, name: NAME, group: g, measure: stalled}")
+    assert files.steps() == ["create AlertRule"]
+    files.write("")
+    assert files.steps("--prune-all", "--yes") == ["delete Topic"]
 
 
 def test_a_killed_run_is_repeated(broker, files):

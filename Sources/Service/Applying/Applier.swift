@@ -1,7 +1,6 @@
 import ApusCore
 package import KafkaAdmin
 import KafkaClient
-import Networking
 
 /// Plans and makes the changes of one set.
 package struct Applier: Sendable {
@@ -16,14 +15,12 @@ package struct Applier: Sendable {
     }
 
     /// Compares the cluster with the resources. It only reads, and only the kinds that the set has.
-    ///
-    /// - Parameter earlier: a plan of this applier, whose passwords need not be hashed again.
-    package func plan(after earlier: ApplyPlan? = nil) async throws -> ApplyPlan {
+    package func plan() async throws -> ApplyPlan {
         var reader = ClusterReader(admin: self.admin)
         // The facts come first: the other order would take what another run has just created for deleted.
         let facts = try await FactLog(admin: self.admin).read()
-        let declared = Dictionary(self.resources.map { ($0.key, $0) }, uniquingKeysWith: { $1 })
-        let former = Set(facts.filter { $0.set == self.options.set && declared[$0.key] == nil }.map(\.key))
+        let declared = Set(self.resources.map(\.key))
+        let former = Set(facts.filter { $0.set == self.options.set && !declared.contains($0.key) }.map(\.key))
         let all: [Resource] = self.resources + former.sorted().map { Resource($0.kind, $0.name) }
         for kind in ResourceKind.allCases {
             let wanted = all.filter { $0.key.kind == kind }
@@ -34,13 +31,7 @@ package struct Applier: Sendable {
                 throw ApplyError("\(first.label): cannot read this kind from the cluster: \(error)")
             }
         }
-        let known = earlier?.state.matchingPasswords ?? []
-        let matches: [SetFact?] = await facts.filter { $0.verb == .password }.concurrentMap { fact in
-            guard let password = declared[fact.key]?.password else { return nil }
-            return known.contains(fact) || fact.matches(password) ? fact : nil
-        }
         reader.state.facts = facts
-        reader.state.matchingPasswords = Set(matches.compactMap { $0 })
         return ApplyPlan(self.resources, state: reader.state, options: self.options)
     }
 
@@ -69,11 +60,11 @@ package struct Applier: Sendable {
             plan = try await self.renewed(confirmed, deletionsOnly: true)
             failures = try await self.run([.delete], of: plan)
         }
-        return failures.isEmpty ? try await self.awaitEffect(of: plan) : failures
+        return failures.isEmpty ? try await self.awaitEffect() : failures
     }
 
     private func renewed(_ confirmed: ApplyPlan, deletionsOnly: Bool = false) async throws -> ApplyPlan {
-        let plan = try await self.plan(after: confirmed)
+        let plan = try await self.plan()
         if let problem = plan.problems.first { throw ApplyError(problem) }
         let allowed = Set(confirmed.steps)
         if let step = plan.steps.first(where: { !allowed.contains($0) && (!deletionsOnly || $0.action == .delete) }) {
@@ -83,15 +74,14 @@ package struct Applier: Sendable {
     }
 
     /// Waits until the broker shows the changes, so that a second run finds nothing to do.
-    private func awaitEffect(of executed: ApplyPlan) async throws -> [String] {
+    private func awaitEffect() async throws -> [String] {
         var observer = self
-        observer.options.resetsPasswords = false
+        observer.options.setsUnknownPasswords = false
         let deadline = self.admin.cluster.now + self.admin.timeout
-        var plan = executed
-        while true {
-            plan = try await observer.plan(after: plan)
-            if plan.steps.isEmpty || self.admin.cluster.now >= deadline { break }
+        var plan = try await observer.plan()
+        while !plan.steps.isEmpty, self.admin.cluster.now < deadline {
             try await self.admin.cluster.pause(for: .milliseconds(200))
+            plan = try await observer.plan()
         }
         return plan.steps.map { "\($0.resource.label) still differs; check whether another client changes it" }
     }
@@ -134,35 +124,40 @@ package struct Applier: Sendable {
         let log = FactLog(admin: self.admin)
         let set = self.options.set
         let steps = try await writer.withoutTaken(batch)
-        let attempts = steps.filter { $0.action == .create }.map { SetFact(set, .attempted, $0.key) }
-        let outdated: [SetFact] = steps.flatMap { plan.outdated(before: $0) }
-        try await log.write(attempts, withdrawing: outdated)
-        try await writer.perform(steps)
+        var intents: [SetFact] = []
+        var outdated: [SetFact] = []
+        for step in steps {
+            let facts = plan.facts[step.key, default: []]
+            let replacement = SetFact(set, .replacing, step.key)
+            if step.action == .create, !facts.contains(replacement) {
+                intents.append(SetFact(set, .attempted, step.key))
+                // Without an id, an earlier creation would be taken for this one.
+                if step.key.kind != .topic { outdated += facts.filter { $0.verb == .created } }
+            } else if step.action != .delete, step.key.kind == .alertRule {
+                intents.append(replacement)
+            }
+        }
+        try await log.write(intents, withdrawing: outdated)
+        // A creation that the cluster has confirmed is recorded even if a later request of its step gets no response.
+        var interruption: (any Error)?
+        do {
+            try await writer.perform(steps)
+        } catch {
+            interruption = error
+        }
         var added: [SetFact] = []
         var removed: [SetFact] = []
         for step in steps {
             let facts = plan.facts[step.key, default: []]
-            if let id = writer.createdIDs[step.key] {
+            if let id = writer.createdIDs[step.key], !facts.contains(SetFact(set, .replacing, step.key)) {
                 added.append(SetFact(set, .created, step.key, id))
                 removed += facts.filter { $0.verb == .created } + [SetFact(set, .attempted, step.key)]
             }
-            guard writer.failures[step.key] == nil else { continue }
+            guard interruption == nil, writer.failures[step.key] == nil else { continue }
+            removed += intents.filter { $0.verb == .replacing }
             if step.action == .delete { removed += facts.filter { $0.verb != .declares } }
         }
         try await log.write(added, withdrawing: removed)
-        // Hashing takes long, and must not delay the record of ownership.
-        for step in steps where writer.failures[step.key] == nil {
-            guard let password = step.resource.password else { continue }
-            try await log.write([SetFact(set, .password, step.key, SetFact.hash(of: password))], withdrawing: [])
-        }
-    }
-}
-
-extension ApplyPlan {
-    /// The facts that would be wrong if a run ended right after the step.
-    fileprivate func outdated(before step: ApplyStep) -> [SetFact] {
-        self.facts[step.key, default: []].filter {
-            $0.verb == .password || ($0.verb == .created && step.action == .create && step.key.kind != .topic)
-        }
+        if let interruption { throw interruption }
     }
 }

@@ -9,7 +9,8 @@ package struct ApplyOptions: Sendable {
     package var prunesAll = false
     /// Takes what an interrupted run may have created as created by the set.
     package var adopts = false
-    package var resetsPasswords = false
+    /// Sets the passwords that the cluster does not compare. Otherwise the plan only names them.
+    package var setsUnknownPasswords = true
 
     package init(set: String) { self.set = set }
 }
@@ -22,8 +23,8 @@ package struct ObservedCluster: Sendable {
     package var effectiveConfigs: [String: [String: String]] = [:]
     /// Those of all sets.
     package var facts: [SetFact] = []
-    /// The facts about passwords that match the files.
-    package var matchingPasswords: Set<SetFact> = []
+    /// Whether a user has the password of the files; nil if the cluster does not tell.
+    package var passwordMatches: [ResourceKey: Bool] = [:]
     /// The subjects whose latest version is not the last one of their file.
     var overtaken: Set<ResourceKey> = []
 
@@ -140,6 +141,7 @@ package struct ApplyPlan: Sendable {
     private mutating func settleOwnership(of old: Resource) -> Bool {
         let facts = self.facts[old.key, default: []]
         var creators = facts.filter { $0.verb == .created && $0.detail == old.id }.map(\.set)
+        self.withdrawn += facts.filter { $0 == SetFact(self.options.set, .replacing, old.key) }
         let attempt = SetFact(self.options.set, .attempted, old.key)
         if facts.contains(attempt) {
             if creators.isEmpty, self.options.adopts {
@@ -209,11 +211,14 @@ package struct ApplyPlan: Sendable {
             }
             return
         }
-        // Two runs at the same time leave two hashes, and the cluster has either password.
-        let hashes = self.facts[step.key, default: []].filter { $0.verb == .password }
-        let isCurrent = !hashes.isEmpty && self.state.matchingPasswords.isSuperset(of: hashes)
-        if !isCurrent || !step.details.isEmpty || self.options.resetsPasswords {
+        let matches = self.state.passwordMatches[step.key]
+        if matches == false || !step.details.isEmpty {
             step.details.append("password: (hidden)")
+        } else if matches == nil, self.options.setsUnknownPasswords, self.otherSet(declaring: step.key) == nil {
+            step.details.append("password: (cannot be compared, so it is set again)")
+        } else if matches == nil {
+            self.notes.append(
+                "the password of \(step.key) is not compared: that needs a current Apus, and Alter on the cluster")
         }
         let kept = step.resource.strings("mechanisms")
         step.losses = (step.old?.strings("mechanisms") ?? []).filter { !kept.contains($0) }.map {

@@ -4,7 +4,6 @@ import KafkaClient
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
-import SASL
 
 /// Something that the cluster remembers about a set and a resource.
 ///
@@ -18,17 +17,14 @@ package struct SetFact: Hashable, Sendable {
         case attempted
         /// The cluster has confirmed the creation. For a topic, the detail is its id.
         case created
-        /// The detail is a salt and a slow hash of the password that was set.
-        case password
+        /// A run was about to remove it and add it again, which does not make the set its creator.
+        case replacing
     }
 
     let set: String
     let verb: Verb
     let key: ResourceKey
     let detail: String
-
-    /// Fifty times SCRAM's default, because more users may read a topic than the credentials.
-    private static let hashIterations: Int32 = 210_000
 
     package init(_ set: String, _ verb: Verb, _ key: ResourceKey, _ detail: String = "") {
         self.set = set
@@ -50,15 +46,6 @@ package struct SetFact: Hashable, Sendable {
         Array(
             JSONValue(words: ["1", self.set, self.key.kind.rawValue, self.key.name, self.verb.rawValue, self.detail])
                 .text.utf8)
-    }
-
-    static func hash(of password: Password, salt: [UInt8] = ScramNonce.random()) -> String {
-        let hash = ScramFunction.sha512.saltedPassword(password.text, salt: salt, iterations: Self.hashIterations)
-        return String(decoding: salt, as: UTF8.self) + " " + String(decoding: Base64.encode(hash), as: UTF8.self)
-    }
-
-    func matches(_ password: Password) -> Bool {
-        self.detail == Self.hash(of: password, salt: Array(self.detail.prefix { $0 != " " }.utf8))
     }
 }
 

@@ -75,6 +75,7 @@ package struct ServiceAssembly {
                 metrics: self.host.metrics))
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
+        ScramCredentials(metadata: self.host.metadata).serveComparisons(on: self.host.calls)
         let takesCommands =
             inspector != nil || self.host.coordinators.schemas.isEnabled
             || self.host.configuration.mirrorDirectory != nil

@@ -97,17 +97,21 @@ struct ApplyPlanTests {
         #expect(self.plan("{kind: Topic, name: t, partitions: 3}", shared).problems.count == 1)
     }
 
-    @Test("a password is set unless all of its hashes match") func passwords() {
+    @Test("a password is set unless the cluster confirms it") func passwords() {
         let text = "{kind: User, name: u, password: {env: P}}"
         let user = ResourceKey(.user, "u")
         var state = ObservedCluster()
         state.resources[user] = self.read("{kind: User, name: u}").first
-        #expect(self.plan(text, state).steps.map(\.details) == [["password: (hidden)"]])
-        state.facts = [SetFact("a", .password, user, "x")]
-        state.matchingPasswords = Set(state.facts)
-        #expect(self.plan(text, state).steps == [])
-        state.facts.append(SetFact("a", .password, user, "y"))
         #expect(self.plan(text, state).steps.count == 1)
+        var options = ApplyOptions(set: "a")
+        options.setsUnknownPasswords = false
+        let check = ApplyPlan(self.read(text), state: state, options: options)
+        #expect(check.steps == [])
+        #expect(check.notes.count == 1)
+        state.passwordMatches[user] = false
+        #expect(self.plan(text, state).steps.map(\.details) == [["password: (hidden)"]])
+        state.passwordMatches[user] = true
+        #expect(self.plan(text, state).steps == [])
     }
 
     @Test("facts keep their stored format, and other versions are not read") func storedFormat() {

@@ -78,6 +78,7 @@ package final class NodeCalls: NodeComponent {
     private struct State {
         var handlers: [Int16: Handler] = [:]
         var commands: CommandHandler?
+        var commandsByPath: [String: CommandHandler] = [:]
         var links: [Route: BrokerLinks] = [:]
         var pendingCounts: [Line: Int] = [:]
         var isStopped = false
@@ -112,6 +113,11 @@ package final class NodeCalls: NodeComponent {
 
     /// Registers the handler of commands.
     package func serveCommands(_ handler: @escaping CommandHandler) { self.state.withLock { $0.commands = handler } }
+
+    /// Registers a command that is not a route of the management API, and so works without it.
+    package func serveCommand(at path: String, _ handler: @escaping CommandHandler) {
+        self.state.withLock { $0.commandsByPath[path] = handler }
+    }
 
     /// Calls a broker once. `completion` is called once, on any thread, at the latest after `timeout`. A call of this
     /// broker uses no connection.
@@ -198,10 +204,11 @@ package final class NodeCalls: NodeComponent {
     }
 
     private func handle(command received: Request) throws(DecodeError) {
-        guard let handler = self.state.withLock({ $0.commands }) else {
+        let (command, request) = (try received.decode(CommandRequest.self), received.withoutBytes())
+        let (special, general) = self.state.withLock { ($0.commandsByPath[command.path], $0.commands) }
+        guard let handler = special ?? general else {
             return received.respond(NodeCallResponse(errorCode: .unsupportedVersion))
         }
-        let (command, request) = (try received.decode(CommandRequest.self), received.withoutBytes())
         handler(command, request.caller) { request.respond($0) }
     }
 

@@ -19,7 +19,6 @@ enum ApplyCommand {
         .flag("--prune-all", "Like --prune, even if the files are empty or have nothing of the set."),
         .flag("--yes", "Confirm deletions, and changes that can lose records."),
         .flag("--adopt", "Take what an interrupted run may have created as created by this set."),
-        .flag("--reset-passwords", "Set all passwords, also those that have not changed in the files."),
     ]
 
     private static let declaration = CommandDeclaration(
@@ -79,7 +78,7 @@ enum ApplyCommand {
         options.prunes = parsed.has("--prune")
         options.prunesAll = parsed.has("--prune-all")
         options.adopts = parsed.has("--adopt")
-        options.resetsPasswords = parsed.has("--reset-passwords")
+        options.setsUnknownPasswords = !parsed.has("--check")
         if options.prunes || options.prunesAll, !parsed.isGiven("--set") {
             throw parsed.misuse("pruning needs --set, because other folders may share the set 'default'")
         }
