@@ -45,8 +45,14 @@ secrets=$("${kubectl[@]}" get statefulsets -l "$labels" \
     -o jsonpath='{range .items[*]}{.metadata.name} {.spec.template.spec.containers[0].envFrom[0].secretRef.name}{"\n"}{end}')
 sha256=(sha256sum)
 command -v sha256sum >/dev/null || sha256=(shasum -a 256)
+may() { [[ $("${kubectl[@]}" auth can-i "$@") != no* ]]; }
+result="all nodes have the current values"
 while read -r name secret; do
     [ -n "$secret" ] || continue
+    if ! may get "secrets/$secret" || ! may patch "statefulsets/$name"; then
+        result="the roll has ended, but nodes may lack changes of the Secret $secret; that takes the permissions to read it and to patch StatefulSets"
+        continue
+    fi
     stamp=$("${kubectl[@]}" get secret "$secret" \
         -o go-template="{{.metadata.uid}}{{range \$key, \$value := .data}} {{\$key}}={{\$value}}{{end}}" | "${sha256[@]}")
     "${kubectl[@]}" patch statefulset "$name" \
@@ -80,10 +86,22 @@ while true; do
     if response=$("${kubectl[@]}" create --raw "/api/v1/namespaces/$namespace/pods/$name/eviction" -f - <<<"$eviction" 2>&1); then
         echo "restarting $name"
         settle
+    elif [[ $response == *'cannot create resource "pods/eviction"'* ]]; then
+        # A deletion ignores the budget, so it is not safe beside the keeper.
+        keeper=$("${kubectl[@]}" get pods -o name \
+            -l "app.kubernetes.io/name=apus-tools,app.kubernetes.io/instance=$release,app.kubernetes.io/component=keeper")
+        if [ -n "$keeper" ]; then
+            echo "waiting until the keeper restarts $name"
+            sleep 2
+        else
+            echo "roll: you may not evict pods, so $name is deleted; do not drain a machine during this roll" >&2
+            "${kubectl[@]}" delete pod "$name"
+        fi
+        settle
     else
         echo "roll: $name: $response" >&2
         [[ $response =~ TooManyRequests|Conflict|NotFound ]] || exit 1
         sleep 2
     fi
 done
-echo "all nodes have the current values"
+echo "$result"

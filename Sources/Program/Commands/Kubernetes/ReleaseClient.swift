@@ -38,7 +38,7 @@ struct ReleaseClient {
         }
         let directory = parsed.value("--account-dir") ?? Self.usualDirectory
         self.name = name
-        self.origin = "https://\(Self.inURL(host)):\(port)"
+        self.origin = "https://\(host.bracketedIfIPv6):\(port)"
         self.directory = directory
         self.namespace = try String(contentsOfFile: "\(directory)/namespace", encoding: .utf8).trimmed
     }
@@ -132,7 +132,7 @@ struct ReleaseClient {
 
     /// The number of replicas in the metrics of a broker; nil if they lack it.
     static func replicaCount(at address: String) throws -> Int? {
-        var request = WebRequest(url: "http://\(Self.inURL(address)):9404/metrics")
+        var request = WebRequest(url: "http://\(address.bracketedIfIPv6):9404/metrics")
         request.timeout = .seconds(10)
         request.responseBytesMax = Self.responseBytesMax
         let prefix = "apus_partitions_replicas "
@@ -140,8 +140,6 @@ struct ReleaseClient {
         guard let line = lines.first(where: { $0.hasPrefix(prefix) }) else { return nil }
         return Double(line.dropFirst(prefix.count)).flatMap { Int(exactly: $0) }
     }
-
-    private static func inURL(_ host: String) -> String { host.unicodeScalars.contains(":") ? "[\(host)]" : host }
 
     private static func quoted(_ text: String) -> String { JSONValue.string(text).text }
 

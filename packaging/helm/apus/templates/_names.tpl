@@ -31,9 +31,10 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- if not (or $isOld (eq (toString (.Values.keeper).enabled) "false")) }}true{{ end }}
 {{- end }}
 
-{{/* Tells the keeper which StatefulSets an upgrade has reached. */}}
+{{/* Tells the keeper which StatefulSets an upgrade has reached. It omits the values that may hold passwords
+which pods do not show, because a reader of pods could test guesses against it. */}}
 {{- define "apus.valuesDigest" -}}
-{{ list .Chart.Version .Chart.AppVersion .Values | toJson | sha256sum | trunc 16 }}
+{{ list .Chart.Version .Chart.AppVersion (omit .Values "global" "resources") | toJson | sha256sum | trunc 16 }}
 {{- end }}
 
 {{/* The variable that forbids a controller to start a new cluster. No rollback changes the ConfigMap, which is not Helm's. */}}

@@ -70,7 +70,12 @@
 {{- /* A rollback runs the hooks of the revision that it returns to. */}}
 {{- range $id, $zone := $zoneOf }}
 {{- with and (ne (get $zoneBefore $id) $zone) (include "apus.unguardedRevisions" $) }}
-{{- fail (printf "these values add broker %s, and a rollback to a revision that has no guard would remove it; upgrade without new brokers first, then run 'kubectl delete secret --namespace %s %s'" $id $.Release.Namespace .) }}
+{{- $remedy := printf "first run 'kubectl delete secret --namespace %s %s'" $.Release.Namespace . }}
+{{- /* That command would now delete the present revision too, and Helm would forget the release. */}}
+{{- if eq (include "apus.guardedSince" $ | int) $.Release.Revision }}
+{{- $remedy = "first upgrade without new brokers, and follow the notes of that upgrade" }}
+{{- end }}
+{{- fail (printf "these values add broker %s, and a rollback to a revision that has no guard would remove it; %s" $id $remedy) }}
 {{- end }}
 {{- end }}
 {{- if and (not (kindIs "invalid" .Values.controllers.replaced)) (ge (int .Values.controllers.replaced) (int .Values.controllers.replicas)) }}
