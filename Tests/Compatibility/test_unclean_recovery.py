@@ -25,20 +25,27 @@ def test_an_unclean_election_reports_what_is_lost(own_cluster: Cluster) -> None:
     own_cluster.kill(1)
     own_cluster.start(2)
 
+    def counted(node: int) -> float:
+        [count] = re.findall(r"^apus_unclean_leader_elections_total (\S+)", own_cluster.scrape(node), re.MULTILINE)
+        return float(count)
+
     wait_until(lambda: shell.run(ELECT, "--dry-run", code=None).returncode == 0, 30, "broker 2 can be elected")
     tried = shell.run(ELECT, "--dry-run").stdout
     assert "Would elect broker 2" in tried and "Broker 1: no answer." in tried, tried
     assert "Possibly lost: offsets from 2 on." in tried, tried
     assert "broker 1 has no running replica" in shell.error(ELECT, "--leader", 1)
     assert "need --election-type unclean" in shell.error("leaders elect --dry-run", code=2)
+    assert (counted(0), counted(2)) == (0, 0), "a dry run and a refusal are no elections"
     [election] = shell.json(ELECT)
     assert (election["elected"], election["leader"], election["report"]["waiting_for"]) == (True, 2, [1])
+    wait_until(lambda: counted(2) == 1, 30, "the new leader counts the election")
 
     def certain() -> list[Any]:
         return [report["certainly_lost"] for report in shell.json("leaders losses -t orders")["data"]]
 
     own_cluster.start(1)
     wait_until(lambda: certain() == [{"first_offset": "2", "end_offset": "5"}], 30, "broker 1 completes the report")
+    assert (counted(1), counted(2)) == (0, 1), "neither the replay nor the recovery counts again"
     assert "Certainly lost: offsets 2 to 4." in shell.run("leaders losses -t orders").stdout
     [tail] = (own_cluster.folder / "1" / "data" / "orders-0").glob("*.log.tail_*.set-aside")
     dump = subprocess.run([own_cluster.program, "dump-log", "--records", tail], capture_output=True,

@@ -104,7 +104,8 @@ package final class NodeServer: Sendable {
             ThreadSizing(
                 configuration, counts: counts, loops: self.dataLoops, pool: pool, disks: self.diskPools, log: self.log))
         self.registerMetrics(sizing)
-        SampledMetrics(configuration, quorum: self.node.parts.quorum, platform: platform).register(in: self.metrics)
+        let sampled = components.add(SampledMetrics(configuration, quorum: self.node.parts.quorum, platform: platform))
+        sampled.register(in: self.metrics)
     }
 
     private func registerMetrics(_ sizing: ThreadSizing) {

@@ -8,9 +8,9 @@ import Serving
 import Synchronization
 import Telemetry
 
-/// The metrics of the quorum and of disk space, which other threads measure when the metrics are read. What does not
-/// answer in time has no series, so a disk that hangs cannot stop a scrape.
-final class SampledMetrics: Sendable {
+/// The metrics of the quorum and of disk space. A scrape asks the control loop for the quorum. Disks are measured in the
+/// background, so that no scrape waits for one.
+final class SampledMetrics: NodeComponent {
     private typealias Space = (path: String, volume: FileSystemPort.Volume)
 
     private let runtime: QuorumRuntime
@@ -19,9 +19,10 @@ final class SampledMetrics: Sendable {
     /// The directories that are being measured. One that hangs occupies only one thread.
     private let busyPaths = Mutex<Set<String>>([])
     private let recentQuorum = RecentValue<QuorumSample?>(age: .seconds(1))
-    private let recentSpaces = RecentValue<[Space]>(age: .seconds(1))
+    private let volumes = Mutex<[String: FileSystemPort.Volume]>([:])
 
-    /// Less than the age of the kept values, so that a scrape waits only once for each.
+    private static let diskInterval = Interval.seconds(5)
+    /// Less than the age of `recentQuorum`, so that a scrape waits only once.
     private static let patience = Interval.milliseconds(500)
 
     init(_ configuration: BrokerConfiguration, quorum: QuorumRuntime, platform: NodePlatform) {
@@ -30,6 +31,17 @@ final class SampledMetrics: Sendable {
         self.paths =
             configuration.roles.contains(.broker)
             ? Set(configuration.allDirectories) : [configuration.metadataLog.directory]
+    }
+
+    func start() {
+        for path in self.paths {
+            if self.busyPaths.withLock({ $0.insert(path).inserted }) {
+                self.platform.diskProbes.enqueue { self.measure(path) }
+            } else {
+                self.show(nil, of: path)
+            }
+        }
+        _ = self.platform.control.schedule(after: Self.diskInterval) { [weak self] in self?.start() }
     }
 
     func register(in registry: MetricRegistry) {
@@ -60,9 +72,9 @@ final class SampledMetrics: Sendable {
         }
     }
 
-    private static func series<Value: BinaryInteger>(_ value: Value?, _ labels: MetricLabels = [:]) -> [MetricRegistry
-        .Sample]
-    {
+    private static func series<Value: BinaryInteger>(
+        _ value: Value?, _ labels: MetricLabels = [:]
+    ) -> [MetricRegistry.Sample] {
         guard let value else { return [] }
         return [(labels: labels, value: Double(value))]
     }
@@ -75,23 +87,22 @@ final class SampledMetrics: Sendable {
         }
     }
 
-    private var spaces: [Space] { self.recentSpaces.value(now: MonotonicClock.now()) { self.measureSpaces() } }
-
-    private func measureSpaces() -> [Space] {
-        let idle = self.paths.filter { path in self.busyPaths.withLock { $0.insert(path).inserted } }
-        let awaited = AwaitedValues<Space?>(count: idle.count)
-        for path in idle { self.platform.diskProbes.enqueue { awaited.add(self.measure(path)) } }
-        let spaces: [Space] = awaited.wait(atMost: Self.patience).compactMap { $0 }
-        return spaces.sorted { $0.path < $1.path }
+    private var spaces: [Space] {
+        let volumes = self.volumes.withLock { $0 }
+        return volumes.sorted { $0.key < $1.key }.map { (path: $0.key, volume: $0.value) }
     }
 
-    private func measure(_ path: String) -> Space? {
+    private func show(_ volume: FileSystemPort.Volume?, of path: String) {
+        self.volumes.withLock { $0[path] = volume }
+    }
+
+    private func measure(_ path: String) {
         defer { self.busyPaths.withLock { _ = $0.remove(path) } }
         do {
-            return (path: path, volume: try self.platform.fileSystem.volume(of: path))
+            self.show(try self.platform.fileSystem.volume(of: path), of: path)
         } catch {
             // The logs report a directory that has failed.
-            return nil
+            self.show(nil, of: path)
         }
     }
 }
