@@ -9,11 +9,11 @@ import pytest
 from browser import Console, chromium, expect
 from cluster import Cluster, free_port, wait_until
 from command_line import Shell
-from confluent_kafka import AcknowledgeType, ShareConsumer
+from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from messages import Connection
 from mirrors import Mirror, mirroring_broker
 from proxy import browser_configs, url_of
-from records import produce, read_to_end
+from records import deliver, produce, read_to_end
 from share_groups import QUICK, new_group
 from topics import new_topic
 from wire import Wire, batch
@@ -127,6 +127,20 @@ def test_letters_of_one_job_in_different_batches_yield_one_record(cluster):
     produce(queue.settings, f"dlq.{queue.topic}", [{"headers": letter.headers()} for letter in letters])
     assert queue.redrive("--all").stdout == "Sent back 600 letters.\n"
     assert (queue.letters(), sorted(queue.sent_back())) == ([], sorted(queue.jobs))
+
+
+@pytest.mark.parametrize(("first", "second"), [("0:0", "--all"), ("1:0", "--letter 0:0")])
+def test_a_later_redrive_refuses_the_second_letter_of_a_job_in_another_partition(cluster, first, second):
+    queue = Queue(cluster, 1)
+    dead = f"dlq.{queue.topic}"
+    [letter] = read_to_end(queue.settings, dead, offset=0)[0]
+    queue.shell.run(f"topics alter --topic {dead} --partitions 2 --yes")
+    wait_until(lambda: deliver(Producer(queue.settings), dead, [{"headers": letter.headers(), "partition": 1}]) == [None],
+               30, "the new partition takes the letter")
+    queue.await_letters(2)
+    queue.redrive(f"--letter {first}")
+    assert f"letter {first} names the same job" in queue.redrive(second, code=1).stderr
+    assert queue.sent_back() == queue.jobs
 
 
 # A redrive keeps 100,000 letters in memory.

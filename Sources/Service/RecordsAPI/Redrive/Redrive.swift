@@ -73,8 +73,9 @@ extension DeadLetterQueue {
         }
         let sources = try await self.client.admin.shareOffsets(of: self.group, mayBePartial: true)
         let identity = try await self.client.takeOver()
-        var redrive = Redrive(queue: self, order: order, sources: Set(sources.keys), identity: identity)
         var logs = try await self.logs(of: topic)
+        var redrive = Redrive(
+            queue: self, order: order, sources: Set(sources.keys), identity: identity, committed: logs)
         for index in logs.indices { try await redrive.finishAttempt(in: &logs[index]) }
         if let letters = order.letters {
             try await redrive.settle(chosen: Set(letters), in: logs)
@@ -101,12 +102,13 @@ private struct Redrive {
     /// The partitions that the group reads. A forged letter cannot direct a job to any other.
     let sources: Set<TopicPartition>
     var identity: RedriveClient.Identity
+    /// All partitions by index, as of their last commit.
+    var committed: [Log]
     var result = RedriveResult()
     /// The letters that `finishAttempt` has counted.
     var resumed: Set<LetterID> = []
     /// The jobs that this pass has stored. Their further letters need no record.
     var sent: Set<JobOrigin> = []
-    /// Those of the current partition.
     var settledLetters = SettledLetters()
 
     private static let sentMax = 100_000
@@ -119,13 +121,11 @@ private struct Redrive {
         var deadline: Instant = self.queue.now + DeadLetterQueue.callTimeMax
         var hasSearched = false
         self.sent = self.order.cursor?.sent ?? []
+        if let cursor = self.order.cursor, !self.order.allowsDuplicates {
+            self.settledLetters = cursor.settled
+            self.settledLetters.isCurrent = false
+        }
         for var log in logs {
-            self.settledLetters = SettledLetters()
-            if let cursor = self.order.cursor, cursor.partition == log.partition.partition, !self.order.allowsDuplicates
-            {
-                self.settledLetters = cursor.settled
-                self.settledLetters.isCurrent = false
-            }
             let range = log.range(from: self.order.cursor)
             var wanted = log.progress.settled.gaps(in: range)
             while let start = wanted.ranges.first?.lowerBound {
@@ -159,7 +159,6 @@ private struct Redrive {
     mutating func settle(chosen: Set<LetterID>, in logs: [Log]) async throws {
         var missing = chosen.subtracting(self.resumed)
         for var log in logs {
-            self.settledLetters = SettledLetters()
             let before = log
             var left: [LetterID] = Array(chosen).filter {
                 $0.partition == before.partition.partition && before.bounds.contains($0.offset)
@@ -311,7 +310,9 @@ private struct Redrive {
     private mutating func unsent(among entries: [Entry], in log: inout Log) async throws -> [Entry] {
         if !self.order.allowsDuplicates {
             let letters: [ListedLetter] = entries.map { $0.letter }
-            try await self.settledLetters.search(for: letters, sources: self.sources, in: log, of: self.queue)
+            let current: Log = log
+            let logs: [Log] = self.committed.map { $0.partition == current.partition ? current : $0 }
+            try await self.settledLetters.search(for: letters, sources: self.sources, in: logs, of: self.queue)
         }
         var rest: [Entry] = []
         for entry in entries {
@@ -379,6 +380,7 @@ private struct Redrive {
 
     private mutating func commit(_ log: Log) async throws {
         self.identity = try await self.queue.client.commit(log.progress, of: log.partition, as: self.identity)
+        self.committed[Int(log.partition.partition.rawValue)] = log
     }
 
     private func read(_ wanted: OffsetRanges, in log: Log, until deadline: Instant) async throws

@@ -2,12 +2,20 @@ import ApusCore
 import KafkaAdmin
 import ManagementAPI
 
-/// What a pass knows of the letters that have left the list of a partition. It is derived from the stored progress and
+/// What a pass knows of the letters that have left the list. It is derived from the stored progress and
 /// the log, so it also covers earlier calls and killed ones. The progress does not tell sent letters from discarded ones.
+///
+/// It spans all partitions, because the letters of a job can go to another one when the topic gains partitions.
 struct SettledLetters: Hashable, Sendable {
     struct Letter: Hashable, Sendable {
         let id: LetterID
         let time: Timestamp
+
+        func isOlder(than other: Letter) -> Bool {
+            if self.time != other.time { return self.time < other.time }
+            if self.id.offset != other.id.offset { return self.id.offset < other.id.offset }
+            return self.id.partition < other.id.partition
+        }
     }
 
     private struct Place: Hashable, Sendable {
@@ -23,7 +31,7 @@ struct SettledLetters: Hashable, Sendable {
     private var latest: [Place: Letter] = [:]
     /// The highest source offsets that were dropped from `latest`. Jobs die roughly in order, so few letters need them.
     private var forgotten: [TopicPartition: Offset] = [:]
-    private var searched = OffsetRanges()
+    private var searched: [TopicPartition: OffsetRanges] = [:]
     /// False at the start of a call, because another redrive may have run since the last one.
     var isCurrent = false
 
@@ -35,16 +43,17 @@ struct SettledLetters: Hashable, Sendable {
     /// Must be called for each letter that is sent after a search.
     mutating func insert(_ letter: ListedLetter) {
         let place = Place(of: letter)
-        if let known = self.latest[place], known.id.offset > letter.id.offset { return }
-        self.latest[place] = Letter(id: letter.id, time: letter.time)
+        let new = Letter(id: letter.id, time: letter.time)
+        if let known = self.latest[place], new.isOlder(than: known) { return }
+        self.latest[place] = new
     }
 
     /// The latest settled letter with the same source offset as `letter`, which must be one of the last search.
     func find(like letter: ListedLetter) -> Letter? { self.latest[Place(of: letter)] }
 
-    /// Reads as much of the log as `find` needs for these letters. It ignores letters of partitions other than `sources`.
+    /// Reads as much of the logs as `find` needs for these letters. It ignores letters of partitions other than `sources`.
     mutating func search(
-        for letters: [ListedLetter], sources: Set<TopicPartition>, in log: DeadLetterQueue.Log,
+        for letters: [ListedLetter], sources: Set<TopicPartition>, in logs: [DeadLetterQueue.Log],
         of queue: DeadLetterQueue
     ) async throws {
         guard !letters.isEmpty else { return }
@@ -54,8 +63,10 @@ struct SettledLetters: Hashable, Sendable {
         }
         self.trim(keeping: places)
         let deadline: Instant = queue.now + queue.client.admin.timeout
-        while !self.isCurrent {
-            let searched: OffsetRanges = self.searched
+        guard !self.isCurrent else { return }
+        var left: ArraySlice<DeadLetterQueue.Log> = logs[...]
+        while let log = left.first {
+            var searched: OffsetRanges = self.searched[log.partition] ?? OffsetRanges()
             let settled: [Range<Offset>] = log.progress.settled.ranges.map { $0.clamped(to: log.bounds) }
             let wanted = OffsetRanges(settled.flatMap { searched.gaps(in: $0).ranges })
             guard queue.now < deadline else {
@@ -66,17 +77,19 @@ struct SettledLetters: Hashable, Sendable {
             let window = try await queue.read(
                 wanted, of: log.partition, limit: Self.readCountMax, loadsCopies: false, until: deadline)
             for other in window.letters where sources.contains(other.source) { self.insert(other) }
-            for range in wanted.ranges { self.searched.insert(range.clamped(to: Offset(0)..<window.end)) }
+            for range in wanted.ranges { searched.insert(range.clamped(to: Offset(0)..<window.end)) }
+            self.searched[log.partition] = searched
             self.trim(keeping: places)
-            self.isCurrent = window.end >= wanted.end
+            if window.end >= wanted.end { left.removeFirst() }
         }
+        self.isCurrent = true
     }
 
     private mutating func trim(keeping places: Set<Place>) {
         guard self.latest.count > Self.countMax else { return }
-        let offsets: [Offset] = self.latest.values.map { $0.id.offset }.sorted()
-        let middle: Offset = offsets[offsets.count / 2]
-        for (place, letter) in self.latest where letter.id.offset < middle && !places.contains(place) {
+        let letters: [Letter] = self.latest.values.sorted { $0.isOlder(than: $1) }
+        let middle: Letter = letters[letters.count / 2]
+        for (place, letter) in self.latest where letter.isOlder(than: middle) && !places.contains(place) {
             let highest: Offset = self.forgotten[place.source] ?? place.offset
             self.forgotten[place.source] = max(highest, place.offset)
             self.latest[place] = nil
