@@ -82,6 +82,7 @@ private final class Driver: CopyView {
         case .readTail: return "read tail"
         case .copySchemas: return "import"
         case .disconnect: return "disconnect"
+        case .log(.untrimmed(_, let first, let last)): return "untrimmed \(first)...\(last)"
         case .log: return "log"
         case .wake(let instant): return "wake in \((instant - self.now).milliseconds)"
         default: return "\(effect)"
@@ -119,6 +120,22 @@ struct LinkCopyTests {
         answer.logStartOffset = 2
         let effects: [String] = Array(driver.receive(fetched(answer)).prefix(2))
         #expect(effects == ["start at 2", "append 0..<3"])
+    }
+
+    @Test("a batch that keeps records below the source's start is copied and reported", arguments: [true, false])
+    func untrimmedBatch(isValid: Bool) throws {
+        let whole = try RecordBatchView(at: ByteSlice(try batch(0, "abc")))
+        let content: [UInt8] = isValid ? whole.records.array : [UInt8](repeating: 0, count: 30)
+        var remaining = RemainingBatch(capacity: content.count)
+        content.withUnsafeBytes { remaining.append($0) }
+        let bytes: ByteSlice = try remaining.finish(whole.header, scratch: CompressionScratch())
+        var answer = sourceAnswer(bytes.array, end: 3)
+        answer.logStartOffset = 2
+        let driver = Driver()
+        driver.findLeader()
+        let effects: [String] = driver.receive(fetched(answer))
+        #expect(effects.contains("append 0..<3"))
+        #expect(effects.contains("untrimmed 0...1") != isValid)
     }
 
     @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")

@@ -31,6 +31,8 @@ package struct MirroredBatches: Equatable, Sendable {
     package private(set) var recordCount = 0
     /// Whether the source lacks a record among these offsets.
     private(set) var hasHoles = false
+    /// The offsets below the source's start that a batch keeps, because it cannot be rebuilt.
+    private(set) var untrimmed: Range<Offset>?
     private var pieces: [ByteSlice] = []
 
     /// Below the most that the object store takes as one batch.
@@ -74,7 +76,15 @@ package struct MirroredBatches: Equatable, Sendable {
             }
             let place = scanner.position - entry.sizeInBytes..<scanner.position
             let header = batch.header
-            let trimmed = Self.trim(batch, below: start, scratch: scratch)
+            var trimmed: RecordBatchView?
+            if header.baseOffset < start, start < header.nextOffset, !header.isControl {
+                do throws(RecordError) {
+                    trimmed = try Self.trim(batch, below: start, scratch: scratch)
+                } catch {
+                    // This must not stop the copy. Our log start follows the source's in any case.
+                    self.untrimmed = header.baseOffset..<start
+                }
+            }
             let kept = trimmed ?? batch
             let isInPlace = if case .batch = entry { trimmed == nil } else { false }
             let needsFiller = rules.fillsGaps && header.baseOffset > self.endOffset
@@ -141,38 +151,34 @@ package struct MirroredBatches: Equatable, Sendable {
         return try self.rest(ofConverted: batch, scratch: scratch)
     }
 
-    /// The batch without its records below `start`. It keeps its offsets, as in a compaction. Nil if it stays whole.
+    /// The batch without its records below `start`. It keeps its offsets, as in a compaction.
     private static func trim(_ batch: RecordBatchView, below start: Offset, scratch: CompressionScratch)
-        -> RecordBatchView?
+        throws(RecordError) -> RecordBatchView
     {
         var header = batch.header
-        guard header.baseOffset < start, start < header.nextOffset, !header.isControl, let codec = header.compression
-        else { return nil }
-        do throws(RecordError) {
-            var plain: ByteSlice = batch.records
-            if codec != CompressionCodec.none {
-                plain = try scratch.decompress(plain, codec: codec, limit: RecordIterator.decompressedBytesMax)
-            }
-            let bytes = UnsafeRawBufferPointer(start: plain.pointer, count: plain.count)
-            let firstDelta: Int64 = start - header.baseOffset
-            var scanner = RecordScanner(bytes)
-            var position = 0
-            while header.recordCount > 0, let record = scanner.next(), Int64(record.offsetDelta) < firstDelta {
-                position = record.range.upperBound
-                header.recordCount -= 1
-            }
-            var remaining = RemainingBatch(capacity: bytes.count - position)
-            remaining.append(UnsafeRawBufferPointer(rebasing: bytes[position...]))
-            withExtendedLifetime(plain) {}
-            guard position > 0 else { return nil }
-            guard header.recordCount > 0 else { return try RecordBatchView(at: header.withoutRecords) }
-            let rest: ByteSlice = try remaining.finish(header, scratch: scratch)
-            guard rest.count <= Self.batchBytesMax else { return nil }
-            return try RecordBatchView(at: rest)
-        } catch {
-            // A batch that cannot be rebuilt must not stop the copy. Our log start follows the source's in any case.
-            return nil
+        var plain: ByteSlice = batch.records
+        guard header.recordCount > 0 else { return batch }
+        if let codec = header.compression, codec != CompressionCodec.none {
+            plain = try scratch.decompress(plain, codec: codec, limit: RecordIterator.decompressedBytesMax)
         }
+        defer { withExtendedLifetime(plain) {} }
+        let bytes = UnsafeRawBufferPointer(start: plain.pointer, count: plain.count)
+        let firstDelta: Int64 = start - header.baseOffset
+        var scanner = RecordScanner(bytes)
+        var position = 0
+        while header.recordCount > 0 {
+            guard let record = scanner.next() else { throw RecordError(.invalidRecord, "a record is invalid") }
+            guard Int64(record.offsetDelta) < firstDelta else { break }
+            position = record.range.upperBound
+            header.recordCount -= 1
+        }
+        guard position > 0 else { return batch }
+        guard header.recordCount > 0 else { return try RecordBatchView(at: header.withoutRecords) }
+        var remaining = RemainingBatch(capacity: bytes.count - position)
+        remaining.append(UnsafeRawBufferPointer(rebasing: bytes[position...]))
+        let rest: ByteSlice = try remaining.finish(header, scratch: scratch)
+        guard rest.count <= Self.batchBytesMax else { throw RecordError(.messageTooLarge, "the rest is too large") }
+        return try RecordBatchView(at: rest)
     }
 
     /// An old compressed message may begin before the offset that was asked for.

@@ -145,6 +145,9 @@ extension LinkCopy {
             self.lookup.backoff.reset()
             self.copied.bytes += Int64(batches.bytes.count)
             self.copied.records += Int64(batches.recordCount)
+            if let kept = batches.untrimmed {
+                self.effects.append(.log(.untrimmed(id.name, first: kept.lowerBound, last: kept.upperBound - 1)))
+            }
         }
         self.resume(id.name, view)
     }

@@ -39,11 +39,12 @@ final class MirrorCheck: Check {
         }
         for batch in ours.batches[ours.index(after: from)...] where batch.size > RecordBatchHeader.size {
             let original = theirs.batch(at: batch.baseOffset)
-            let mayLackRecords: Bool = isCompacted || (batch.hasHoles && batch.baseOffset < start)
-            let isSame = original.map {
-                $0.endOffset == batch.endOffset && $0.isAbort == batch.isAbort
-                    && hasProducer(batch, of: $0)
-                    && (mayLackRecords || $0.records == batch.records && $0.timestamp == batch.timestamp)
+            let isTrimmed: Bool = batch.hasHoles && batch.baseOffset < start
+            let isSame: Bool? = original.map { (whole: BatchDigest) -> Bool in
+                let hasRecords: Bool = isTrimmed || whole.records == batch.records
+                let hasContent: Bool = isCompacted || hasRecords && whole.timestamp == batch.timestamp
+                return whole.endOffset == batch.endOffset && whole.isAbort == batch.isAbort
+                    && hasProducer(batch, of: whole) && hasContent
             }
             // Records on a failing disk are served from memory, but cannot be observed.
             guard
