@@ -21,7 +21,6 @@ ELSEWHERE = {
     ("installing.md", "Source"): "Compatibility/test_installation.py",
     ("installing.md", "Image"): "Packaging/test_image.py",
     ("installing.md", "Compose"): "Packaging/test_image.py",
-    ("installing.md", "Helm"): "Packaging/test_chart.py",
     ("migrating.md", "With a mirror"): "Compatibility/test_mirror_sources.py",
     ("migrating.md", "With MirrorMaker 2"): "Compatibility/test_connect.py",
     ("migrating.md", "Kafka Connect"): "Compatibility/test_connect.py",

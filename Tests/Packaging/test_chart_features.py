@@ -94,7 +94,7 @@ def test_the_password_of_the_nodes_changes_in_three_rolls(secured, tmp_path):
 def test_the_job_applies_the_resources(secured, tmp_path):
     secured.secret("users", {"shop": "secret"})
     resources = [{"kind": "Topic", "name": "orders", "config": {"retention.ms": 1209600000}},
-                 {"kind": "User", "name": "shop", "password": {"file": "secrets/users/shop"}},
+                 {"kind": "User", "name": "shop", "password": {"file": ".secrets/users/shop"}},
                  {"kind": "ACL", "principal": "User:shop", "resource": "topic", "name": "orders", "operations": ["write"]}]
     secured.upgrade(*SECURE, "--set", "apply.secrets={users}", "--set-json", f"resources={json.dumps(resources)}")
     secured.apus("produce", "-t", "orders", *login(tmp_path, "shop", "secret", "SCRAM-SHA-512"), input="hello\n")

@@ -41,12 +41,13 @@ def variables(objects, name="broker-zone-a"):
     "podAnnotations: {a/port: 9404, b: true, c: null}, nodeSelector: {a: 1}, commonLabels: {b: 2}, podLabels: {c: true}",
     "brokers: {storage: {size: 107374182400, className: '-'}, resources: {limits: {cpu: 0.5, memory: 1024Mi}}}",
     "brokers: {storage: {size: 1.5Ti}, resources: {limits: {cpu: null}}}, controllers: {replaced: null}",
-    "zones: [{name: a, labelValue: US_AD.1, firstId: 100, replicas: 1}], userId: auto, priorityClassName: high",
+    "zones: [{name: a, labelValue: US_AD.1, firstId: 100, replicas: 1}], userId: auto, priorityClassName: system-cluster-critical",
     "tolerations: [{operator: Exists}, {key: a, value: b, effect: NoExecute, tolerationSeconds: 0}]",
     "objectStore: {url: 's3://a/b', secretName: keys}, serviceAccount: {create: true, annotations: {a/role: 'arn:a'}}",
     SECURE + "console: {enabled: true, ingress: {host: a.example.com}}, external: {type: NodePort}",
     SECURE + f"external: {{type: LoadBalancer, {NAMES}, loadBalancerSourceRanges: [192.0.2.0/24], overrides: {{100: {{host: '::1'}}}}}}",
-    "resources: [{kind: Topic, name: a}], clientSecret: a, metrics: {dashboard: {enabled: true}, kafkaExporter: {enabled: true}}"])
+    "resources: [{kind: Topic, name: a}], clientSecret: a, apply: {secrets: [a.b]}",
+    "metrics: {dashboard: {enabled: true}, kafkaExporter: {enabled: true}}"])
 def test_the_api_server_accepts_what_the_chart_accepts(render, kubernetes, values):
     done = attempt("kubectl", "create", "--dry-run=server", "--filename", "-", input=yaml.dump_all(render(values).values()), env=kubernetes)
     assert (done.returncode, done.stderr) == (0, "")

@@ -140,8 +140,8 @@ resources: []
 apply:
   # More arguments, such as [--prune].
   args: []
-  # A Secret whose files appear in /etc/apus/passwords.
-  secretName: ""
+  # Secrets with passwords. A resource names one of their keys as the file .secrets/NAME/KEY.
+  secrets: []
   resources:
     requests: {cpu: 10m, memory: 64Mi}
 

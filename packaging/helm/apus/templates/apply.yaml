@@ -1,9 +1,6 @@
 {{- $apply := .Values.apply | default dict }}
 {{- $arguments := $apply.args | default list }}
 {{- if or .Values.resources (has "--prune-all" $arguments) }}
-{{- $volumes := concat (include "apus.clientVolumes" . | fromJsonArray)
-  (include "apus.secretVolumes" (dict "passwords" $apply.secretName) | fromJsonArray)
-  (list (dict "name" "resources" "configMap" (dict "name" (print .Release.Name "-resources")))) }}
 {{- $text := .Values.resources | default list | toYaml }}
 {{- if gt (len $text) 1000000 }}
 {{- fail "resources exceeds the size of a ConfigMap; keep them in files, and run 'apus apply' yourself" }}
@@ -43,10 +40,25 @@ spec:
       containers:
         - name: apply
           {{- include "apus.containerSettings" . | nindent 10 }}
-          args: {{ concat (list "apply" "/etc/apus/resources/resources.yaml" "--set" "helm" "--bootstrap-server" (include "apus.bootstrap" .)
+          args: {{ concat (list "apply" "/etc/apus/resources.yaml" "--set" "helm" "--bootstrap-server" (include "apus.bootstrap" .)
             "--command-config" "/etc/apus/client/client.properties") $arguments | toJson }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources: {{ include "apus.resources" $apply.resources }}
-          volumeMounts: {{ include "apus.mounts" (toJson $volumes) }}
-      volumes: {{ toJson $volumes }}
+          volumeMounts:
+            {{- range include "apus.clientMounts" . | fromJsonArray }}
+            - {{ toJson . }}
+            {{- end }}
+            # The folder .secrets must be beside the file.
+            - {name: resources, mountPath: /etc/apus/resources.yaml, subPath: resources.yaml, readOnly: true}
+            {{- range $index, $name := $apply.secrets }}
+            - {name: secret-{{ $index }}, mountPath: /etc/apus/.secrets/{{ $name }}, readOnly: true}
+            {{- end }}
+      volumes:
+        {{- range include "apus.clientVolumes" . | fromJsonArray }}
+        - {{ toJson . }}
+        {{- end }}
+        - {name: resources, configMap: {name: {{ .Release.Name }}-resources}}
+        {{- range $index, $name := $apply.secrets }}
+        - {name: secret-{{ $index }}, secret: {secretName: {{ quote $name }}, defaultMode: 288}}
+        {{- end }}
 {{- end }}
