@@ -108,6 +108,7 @@ class RandomOperator:
         if self.release.api.list("deployments") and values["tag"] == "missing":
             # Otherwise the guard would not start, and the image would never reach a node.
             words += ["--set", "keeper.image=apus:first"]
+        earlier = self.release.runner.output("kafka-guard")
         if self.tool == "render":
             done = self.release.apply(*words, check=False)
         elif revision:
@@ -115,7 +116,9 @@ class RandomOperator:
         else:
             done = self.release.upgrade("--install", "--history-max=0", *words, check=False)
         self.invariants.check_nodes()
-        assert (done.returncode == 0) == (self.invariants.holders <= values["brokers"]), done.stderr
+        reason = done.stderr + self.release.runner.output("kafka-guard").removeprefix(earlier)
+        assert (done.returncode == 0) == (self.invariants.holders <= values["brokers"]), reason
+        assert done.returncode == 0 or "remove broker" in reason, reason
         if done.returncode == 0:
             self.values = values
             if values["tag"] != "missing":

@@ -7,6 +7,7 @@ from random_operator import Invariants, RandomOperator
 from releases import SMALL
 
 
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("tool", ["helm", "render"])
 @pytest.mark.parametrize("seed", os.environ.get("OPERATOR_SEEDS", "1").split())
 def test_no_step_removes_replicas_or_stops_two_nodes(release, tool, seed):
