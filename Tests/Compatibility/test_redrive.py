@@ -143,9 +143,11 @@ def test_a_later_redrive_refuses_the_second_letter_of_a_job_in_another_partition
     assert queue.sent_back() == queue.jobs
 
 
-# A redrive keeps 100,000 letters in memory.
-@pytest.mark.parametrize("distance", [11_000, pytest.param(110_000, marks=pytest.mark.long)])
-def test_a_later_redrive_refuses_the_second_letter_of_a_job_at_any_distance(cluster, distance):
+@pytest.mark.parametrize(("distance", "refusal"), [
+    (11_000, "letter 0:0 names the same job"),
+    pytest.param(506_000, "at most 500000 jobs", marks=pytest.mark.long),
+])
+def test_a_later_redrive_refuses_the_second_letter_of_a_job_at_any_distance(cluster, distance, refusal):
     queue = Queue(cluster, 300)
     dead = f"dlq.{queue.topic}"
     letters = [dict(letter.headers()) for letter in read_to_end(queue.settings, dead, offset=0)[0]]
@@ -154,7 +156,7 @@ def test_a_later_redrive_refuses_the_second_letter_of_a_job_at_any_distance(clus
         produce(queue.settings, dead, [{"headers": letters[0] | {"__dlq.errors.offset": str(start + index)}} for index in range(11_000)])
         queue.redrive("--all --discard")
     produce(queue.settings, dead, [{"headers": letter} for letter in letters])
-    assert "letter 0:0 names the same job" in queue.redrive("--all", code=1).stderr
+    assert refusal in queue.redrive("--all", code=1).stderr
     assert sorted(queue.sent_back()) == sorted(queue.jobs)
 
 

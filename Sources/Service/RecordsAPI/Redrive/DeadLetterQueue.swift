@@ -170,7 +170,7 @@ package struct LetterCursor: Hashable, Sendable {
     let rest: Range<Offset>
     /// The jobs that the pass has sent back. `text` omits them, so each HTTP request begins with none.
     var sent: Set<JobOrigin> = []
-    /// `text` omits these too, so each HTTP request reads them again.
+    /// `text` omits these too. `KeptSearches` has them between HTTP requests.
     var settled = SettledLetters()
 
     var text: String { "\(self.partition):\(self.rest.lowerBound)-\(self.rest.upperBound)" }

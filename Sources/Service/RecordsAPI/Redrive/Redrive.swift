@@ -308,11 +308,10 @@ private struct Redrive {
 
     /// Settles the letters whose job this pass has sent, fails those whose job may have been sent, and returns the rest.
     private mutating func unsent(among entries: [Entry], in log: inout Log) async throws -> [Entry] {
-        if !self.order.allowsDuplicates {
-            let letters: [ListedLetter] = entries.map { $0.letter }
+        if !self.order.allowsDuplicates, !entries.isEmpty {
             let current: Log = log
             let logs: [Log] = self.committed.map { $0.partition == current.partition ? current : $0 }
-            try await self.settledLetters.search(for: letters, sources: self.sources, in: logs, of: self.queue)
+            try await self.settledLetters.search(sources: self.sources, in: logs, of: self.queue)
         }
         var rest: [Entry] = []
         for entry in entries {

@@ -3,12 +3,58 @@ import Authorization
 import KafkaAdmin
 package import ManagementAPI
 import Serving
+import Synchronization
+
+/// Carries the settled letters of a pass from one HTTP request to the next. A request that finds none reads them again.
+final class KeptSearches: Sendable {
+    private struct Entry: Sendable {
+        let account: Account
+        let group: String
+        let cursor: String
+        let expiry: Instant
+        let settled: SettledLetters
+    }
+
+    /// The oldest comes first.
+    private let entries = Mutex<[Entry]>([])
+
+    private static let countMax = 4
+    /// Short, because an entry is wrong once the topic is cut or created again.
+    private static let lifetime = Interval.seconds(10)
+
+    func redrive(_ order: RedriveOrder, of queue: DeadLetterQueue, for account: Account) async throws -> RedriveResult {
+        var step = order
+        if let kept = self.take(order.cursor?.text, of: queue, for: account) { step.cursor?.settled = kept }
+        let result = try await queue.redrive(step)
+        guard let next = result.next else { return result }
+        let expiry: Instant = queue.now + Self.lifetime
+        let new = Entry(account: account, group: queue.group, cursor: next.text, expiry: expiry, settled: next.settled)
+        self.entries.withLock { entries in
+            if entries.count == Self.countMax { entries.removeFirst() }
+            entries.append(new)
+        }
+        return result
+    }
+
+    private func take(_ cursor: String?, of queue: DeadLetterQueue, for account: Account) -> SettledLetters? {
+        let now: Instant = queue.now
+        return self.entries.withLock { entries -> SettledLetters? in
+            entries.removeAll { $0.expiry < now }
+            let index: Int? = entries.lastIndex { (entry: Entry) -> Bool in
+                entry.account == account && entry.group == queue.group && entry.cursor == cursor
+            }
+            guard let index else { return nil }
+            return entries.remove(at: index).settled
+        }
+    }
+}
 
 /// Lists the dead letters of a share group, and sends them back.
 struct RedriveRoutes: Sendable {
     let threads: SearchThreads
     /// Each running call holds a window of letters and a batch of jobs, so the turns limit the memory of an account.
     let turns = AccountTurns()
+    let searches = KeptSearches()
 
     var all: [Route] { [self.list, self.redrive] }
 
@@ -57,7 +103,7 @@ struct RedriveRoutes: Sendable {
                 }
                 guard call[isAll] || order.cursor == nil else { throw APIError.invalid("needs all", field: "cursor") }
                 return try await self.turns.run(for: call.caller.account) { [order] in
-                    try await self.queue(call[id], call).redrive(order)
+                    try await self.searches.redrive(order, of: self.queue(call[id], call), for: call.caller.account)
                 }
             }
         }

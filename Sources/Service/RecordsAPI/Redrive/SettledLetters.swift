@@ -18,52 +18,41 @@ struct SettledLetters: Hashable, Sendable {
         }
     }
 
-    private struct Place: Hashable, Sendable {
-        let source: TopicPartition
-        let offset: Offset
-
-        init(of letter: ListedLetter) {
-            self.source = letter.source
-            self.offset = letter.sourceOffset
-        }
-    }
-
-    private var latest: [Place: Letter] = [:]
-    /// The highest source offsets that were dropped from `latest`. Jobs die roughly in order, so few letters need them.
-    private var forgotten: [TopicPartition: Offset] = [:]
+    /// By the partition and offset of the job.
+    private var latest: [TopicPartition: [Offset: Letter]] = [:]
+    private var jobCount = 0
+    /// The partitions whose jobs are complete within `searched`.
+    private var sources: Set<TopicPartition> = []
     private var searched: [TopicPartition: OffsetRanges] = [:]
     /// False at the start of a call, because another redrive may have run since the last one.
     var isCurrent = false
 
-    /// With more letters than this, the older ones are forgotten and read again when needed.
-    private static let countMax = 100_000
+    /// Each takes about 70 bytes.
+    private static let jobCountMax = 500_000
     /// Limits the memory of one read.
     private static let readCountMax = 10_000
 
     /// Must be called for each letter that is sent after a search.
     mutating func insert(_ letter: ListedLetter) {
-        let place = Place(of: letter)
         let new = Letter(id: letter.id, time: letter.time)
-        if let known = self.latest[place], new.isOlder(than: known) { return }
-        self.latest[place] = new
+        let known: Letter? = self.find(like: letter)
+        if let known, new.isOlder(than: known) { return }
+        if known == nil { self.jobCount += 1 }
+        self.latest[letter.source, default: [:]][letter.sourceOffset] = new
     }
 
-    /// The latest settled letter with the same source offset as `letter`, which must be one of the last search.
-    func find(like letter: ListedLetter) -> Letter? { self.latest[Place(of: letter)] }
+    /// The latest settled letter with the same source offset as `letter`.
+    func find(like letter: ListedLetter) -> Letter? { self.latest[letter.source]?[letter.sourceOffset] }
 
-    /// Reads as much of the logs as `find` needs for these letters. It ignores letters of partitions other than `sources`.
+    /// Reads the settled letters that no earlier search has read. It ignores those of partitions other than `sources`.
     mutating func search(
-        for letters: [ListedLetter], sources: Set<TopicPartition>, in logs: [DeadLetterQueue.Log],
-        of queue: DeadLetterQueue
+        sources: Set<TopicPartition>, in logs: [DeadLetterQueue.Log], of queue: DeadLetterQueue
     ) async throws {
-        guard !letters.isEmpty else { return }
-        let places: Set<Place> = Set(letters.map { Place(of: $0) })
-        for place in places {
-            if let highest = self.forgotten[place.source], place.offset <= highest { self = SettledLetters() }
-        }
-        self.trim(keeping: places)
-        let deadline: Instant = queue.now + queue.client.admin.timeout
+        try self.checkCount()
         guard !self.isCurrent else { return }
+        if !sources.isSubset(of: self.sources) { self.searched = [:] }
+        self.sources = sources
+        let deadline: Instant = queue.now + queue.client.admin.timeout
         var left: ArraySlice<DeadLetterQueue.Log> = logs[...]
         while let log = left.first {
             var searched: OffsetRanges = self.searched[log.partition] ?? OffsetRanges()
@@ -79,20 +68,17 @@ struct SettledLetters: Hashable, Sendable {
             for other in window.letters where sources.contains(other.source) { self.insert(other) }
             for range in wanted.ranges { searched.insert(range.clamped(to: Offset(0)..<window.end)) }
             self.searched[log.partition] = searched
-            self.trim(keeping: places)
+            try self.checkCount()
             if window.end >= wanted.end { left.removeFirst() }
         }
         self.isCurrent = true
     }
 
-    private mutating func trim(keeping places: Set<Place>) {
-        guard self.latest.count > Self.countMax else { return }
-        let letters: [Letter] = self.latest.values.sorted { $0.isOlder(than: $1) }
-        let middle: Letter = letters[letters.count / 2]
-        for (place, letter) in self.latest where letter.isOlder(than: middle) && !places.contains(place) {
-            let highest: Offset = self.forgotten[place.source] ?? place.offset
-            self.forgotten[place.source] = max(highest, place.offset)
-            self.latest[place] = nil
-        }
+    private func checkCount() throws {
+        guard self.jobCount > Self.jobCountMax else { return }
+        throw APIError.conflict(
+            "the redrive has stopped, because it can check for duplicates among at most \(Self.jobCountMax) jobs that were "
+                + "sent back or discarded; remove their letters from the dead-letter topic with "
+                + "'apus topics delete-records', or allow duplicates")
     }
 }
