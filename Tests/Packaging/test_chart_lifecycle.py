@@ -24,7 +24,7 @@ def test_a_rollback_removes_no_broker(release):
     invariants = start(release)
     large = zones(*((name, first, 2) for name, first in ZONES.items()))
     release.upgrade(*large)
-    release.wait_until_current()
+    release.wait_until_ready()
     invariants.write()
     before = release.uids()
     assert release.rollback(1).returncode == 1

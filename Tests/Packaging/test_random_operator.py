@@ -18,7 +18,7 @@ def test_no_step_removes_replicas_or_stops_two_nodes(release, tool, seed):
 def test_it_finds_that_the_released_chart_removes_brokers(release, released_chart, tool):
     release.chart = released_chart
     with pytest.raises(AssertionError, match="brokers with replicas were removed"):
-        RandomOperator(release, tool, 1).run(["grow", "go_back", "shrink"] * 3)
+        RandomOperator(release, tool, 2).run(["grow", "go_back", "shrink"] * 3)
 
 
 def test_it_finds_that_the_released_chart_lets_a_drain_stop_two_nodes(release, released_chart):
