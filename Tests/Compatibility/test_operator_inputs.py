@@ -1,9 +1,11 @@
 """Plans, configs and lines in their less usual forms."""
 
 import json
+import os
 import signal
 import ssl
 import subprocess
+import threading
 
 import pytest
 from cluster import alter_broker, free_port, wait_until
@@ -87,6 +89,26 @@ def test_a_hang_up_reads_the_certificate_of_a_config_provider(apus, tmp_path):
         assert shown_after("reloaded keys and certificates") == renewed
         (tmp_path / "key").unlink()
         assert shown_after("cannot read a TLS config from its provider") == renewed
+
+
+def test_a_certificate_is_renewed_although_its_key_came_from_a_pipe(apus, tmp_path):
+    def renew():
+        subprocess.run(["openssl", "req", "-x509", "-key", "kept", "-out", "chain", "-subj", "/CN=localhost"], check=True, cwd=tmp_path)
+        return (tmp_path / "chain").read_text()
+
+    key = tmp_path / "key"
+    subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True)
+    (tmp_path / "kept").write_text(text := key.read_text())
+    renew()
+    node = secured_node(apus, tmp_path, "SSL", [
+        "config.providers=dir", "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+        "ssl.keystore.type=PEM", f"ssl.keystore.key=${{dir:{tmp_path}:key}}", f"ssl.keystore.certificate.chain=${{dir:{tmp_path}:chain}}"])
+    key.unlink()
+    os.mkfifo(key)
+    threading.Thread(target=key.write_text, args=[text], daemon=True).start()
+    with serving(node):
+        renewed = renew()
+        wait_until(lambda: ssl.get_server_certificate(("127.0.0.1", node.port + 2)) == renewed, 30, "the new certificate is in use")
 
 
 @pytest.mark.parametrize("line", ["listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",

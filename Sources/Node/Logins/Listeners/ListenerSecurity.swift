@@ -94,11 +94,11 @@ extension ListenerSecurity {
     }
 
     /// Returns false if a TLS config keeps its value, because its provider fails.
-    private func resolveVariables() -> Bool {
+    private func resolveVariables(where isWanted: (Property) -> Bool = { _ in true }) -> Bool {
         let providers = ConfigProviders(file: PropertyFile.bytes)
         var entries = self.state.withLock { $0.layers.properties.entries }
         var isComplete = true
-        for index in entries.indices where self.reads(entries[index].key) {
+        for index in entries.indices where self.reads(entries[index].key) && isWanted(entries[index]) {
             do throws(ConfigurationError) {
                 entries[index] = try providers.refreshed(entries[index])
             } catch {
@@ -205,8 +205,12 @@ extension ListenerSecurity {
             return files?.takeChange() == true
         }
         guard hasChanged else { return }
+        let watched = self.providerFiles.withLock { files -> [String] in files?.paths ?? [] }
         self.reloading.withLock { _ in
-            let isComplete = self.resolveVariables()
+            // Opening a pipe again would block with the lock held.
+            let isComplete = self.resolveVariables { (property: Property) -> Bool in
+                ConfigProviders.paths(of: property).allSatisfy { watched.contains($0) }
+            }
             if !isComplete { self.providerFiles.withLock { files -> Void in files?.retryLater() } }
             let after: [Property] = self.state.withLock { $0.layers.properties.entries }
             guard after.map(\.value) != before.map(\.value) else { return }

@@ -20,7 +20,7 @@ struct StoreFiles: Sendable {
         }
     }
 
-    private let paths: [String]
+    let paths: [String]
     private var read: [Stamp?]
     private var lastSeen: [Stamp?]
     /// The number of calls of `takeChange` until the files are reported again; nil unless reading them has failed.
