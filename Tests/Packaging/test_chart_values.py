@@ -79,6 +79,8 @@ def test_null_removes_any_value_that_is_not_required(template):
     ("filesSecret: My_Files", "filesSecret"),
     ("podLabels: {a: b c}", "podLabels"),
     ("podLabels: {apus/zone: a}", "selects its pods"),
+    ("resources: [{apiVersion: v1, kind: Secret}]", "create the Secret separately"),
+    ("resources: [{kind: User, name: a, password: b}]", "create the Secret separately"),
     ("userId: 0", "userId"),
     ("tolerations: [{operator: Exists, value: a}]", "no value"),
     ("tolerations: [{key: a, tolerationSeconds: 1}]", "NoExecute"),
@@ -152,8 +154,44 @@ def test_queries_are_valid_and_see_only_their_release(render, tmp_path):
     groups.append({"name": "panels", "rules": [{"record": "panel", "expr": re.sub(r"\$__\w+", "5m", target["expr"])}
                                                for panel in json.loads(dashboard)["panels"] for target in panel.get("targets", [])]})
     assert all('service="kafka-nodes"' in rule["expr"] for group in groups for rule in group["rules"])
+    assert re.findall(r"\b(?:apus|process)_\w+\b(?!{namespace)", str([rule["expr"] for group in groups for rule in group["rules"]])) == []
     (tmp_path / "rules.yml").write_text(yaml.dump({"groups": groups}))
     succeed("promtool", "check", "rules", "--lint=none", tmp_path / "rules.yml")
+
+
+@pytest.mark.parametrize("name", ["prometheus-rules.yml", "grafana-dashboard.json"])
+def test_the_chart_has_its_own_copy_of_the_monitoring_files(name):
+    """A link would break where the chart or the other folder is copied or mounted alone."""
+    original, copy = (ROOT.resolve() / folder / "monitoring" / name for folder in ("cluster-configs", "packaging/helm/apus"))
+    assert copy.resolve() == copy
+    assert copy.read_text() == original.read_text(), f"run: cp {original} {copy}"
+
+
+def test_the_exporter_is_one_target_that_the_rules_see(render):
+    objects = render("metrics: {rules: {enabled: true}, kafkaExporter: {enabled: true}, serviceMonitor: {enabled: true}}")
+    targets = objects["Probe/kafka-kafka-exporter"]["spec"]["targets"]["staticConfig"]
+    assert len(targets["static"]) == 1
+    selector = ",".join(f'{name}="{value}"' for name, value in targets["labels"].items())
+    assert f"apus_exporter_omitted{{{selector}}}" in str(objects["PrometheusRule/kafka-rules"])
+
+
+def test_the_job_mounts_the_secrets_of_strimzi_users(render):
+    def user(name, login="scram-sha-512"):
+        return f"{{kind: KafkaUser, metadata: {{name: {name}}}, spec: {{authentication: {{type: {login}}}}}}}"
+
+    users = [user("a"), user("b", "scram-sha-512, password: {valueFrom: {secretKeyRef: {name: shared, key: b}}}"), user("c", "tls"),
+             f"{{kind: List, items: [{user('d')}]}}", "{kind: KafkaUser, metadata: {name: e}}"]
+    spec = render(f"resources: [{', '.join(users)}], apply: {{secrets: [a]}}")["Job/kafka-apply"]["spec"]["template"]["spec"]
+    paths = {mount["name"]: mount["mountPath"] for mount in spec["containers"][0]["volumeMounts"]}
+    found = [(paths[item["name"]], item["secret"]["secretName"], item["secret"]["optional"]) for item in spec["volumes"] if "secret" in item]
+    assert found == [(f"/etc/apus/.secrets/{name}", name, name != "a") for name in ("a", "d", "shared")]
+
+
+def test_the_largest_long_is_not_rounded(render):
+    never = 2**63 - 1
+    objects = render(f"config: {{a: {never}}}, resources: [{{kind: Topic, name: a, config: {{flush.ms: {never}}}}}]")
+    assert variables(objects)["KAFKA_A"] == str(never)
+    assert f"flush.ms: {never}\n" in objects["ConfigMap/kafka-resources"]["data"]["resources.yaml"]
 
 
 def test_the_examples_of_the_manual_work_together(render):

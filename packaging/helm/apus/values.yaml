@@ -140,7 +140,7 @@ resources: []
 apply:
   # More arguments, such as [--prune].
   args: []
-  # Secrets with passwords. A resource names one of their keys as the file .secrets/NAME/KEY.
+  # Secrets with passwords. A resource names one of their keys as the file .secrets/NAME/KEY. A KafkaUser needs no entry.
   secrets: []
   resources:
     requests: {cpu: 10m, memory: 64Mi}

@@ -2,7 +2,12 @@
 
 {{/* A scalar as text. toString would print a large number with an exponent. */}}
 {{- define "apus.text" -}}
-{{ kindIs "string" . | ternary . (toJson .) }}
+{{ kindIs "string" . | ternary . (include "apus.restoreLongMax" (toJson .)) }}
+{{- end }}
+
+{{/* Helm reads numbers as floats, which rounds Kafka's "never" to a number that no config accepts. */}}
+{{- define "apus.restoreLongMax" -}}
+{{ regexReplaceAll "(?m)(^|: )9223372036854776000$" . "${1}9223372036854775807" }}
 {{- end }}
 
 {{/* A list of maps as one JSON object of strings. Later maps take precedence, and null removes a key. */}}

@@ -1,9 +1,28 @@
 {{- $apply := .Values.apply | default dict }}
 {{- $arguments := $apply.args | default list }}
 {{- if or .Values.resources (has "--prune-all" $arguments) }}
-{{- $text := .Values.resources | default list | toYaml }}
+{{- $text := .Values.resources | default list | toYaml | include "apus.restoreLongMax" }}
 {{- if gt (len $text) 1000000 }}
 {{- fail "resources exceeds the size of a ConfigMap; keep them in files, and run 'apus apply' yourself" }}
+{{- end }}
+{{- /* Whether each Secret is optional. Those of KafkaUsers are, because `apus apply` decides whether it needs the password. */}}
+{{- $secrets := dict }}
+{{- range .Values.resources }}
+{{- range .items | default (list .) }}
+{{- $login := (.spec).authentication | default dict }}
+{{- $password := or .password $login.password dict }}
+{{- if or (eq (toString .kind) "Secret") (not (kindIs "map" $password)) }}
+{{- fail "resources go into a ConfigMap, so they must not contain a Secret or a password; create the Secret separately, and refer to it" }}
+{{- end }}
+{{- if and (eq (toString .kind) "KafkaUser") (eq (toString $login.type) "scram-sha-512") }}
+{{- with or (($password.valueFrom).secretKeyRef).name (.metadata).name }}
+{{- $_ := set $secrets (include "apus.text" .) true }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range $apply.secrets }}
+{{- $_ := set $secrets . false }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap
@@ -19,8 +38,7 @@ spec:
   backoffLimit: {{ .Release.IsInstall | ternary 6 2 }}
   template:
     metadata:
-      labels: {{ include "apus.podLabels" (list . (dict "app.kubernetes.io/name" "apus-tools"
-        "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" "apply")) }}
+      labels: {{ include "apus.toolPodLabels" (dict "root" . "name" "apply") }}
     spec:
       {{- include "apus.podSettings" . | nindent 6 }}
       automountServiceAccountToken: false
@@ -50,15 +68,15 @@ spec:
             {{- end }}
             # The folder .secrets must be beside the file.
             - {name: resources, mountPath: /etc/apus/resources.yaml, subPath: resources.yaml, readOnly: true}
-            {{- range $index, $name := $apply.secrets }}
-            - {name: secret-{{ $index }}, mountPath: /etc/apus/.secrets/{{ $name }}, readOnly: true}
+            {{- range $index, $name := keys $secrets | sortAlpha }}
+            - {name: secret-{{ $index }}, mountPath: {{ print "/etc/apus/.secrets/" $name | quote }}, readOnly: true}
             {{- end }}
       volumes:
         {{- range include "apus.clientVolumes" . | fromJsonArray }}
         - {{ toJson . }}
         {{- end }}
         - {name: resources, configMap: {name: {{ .Release.Name }}-resources}}
-        {{- range $index, $name := $apply.secrets }}
-        - {name: secret-{{ $index }}, secret: {secretName: {{ quote $name }}, defaultMode: 288}}
+        {{- range $index, $name := keys $secrets | sortAlpha }}
+        - {name: secret-{{ $index }}, secret: {secretName: {{ quote $name }}, optional: {{ get $secrets $name }}, defaultMode: 288}}
         {{- end }}
 {{- end }}

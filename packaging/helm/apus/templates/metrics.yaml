@@ -6,7 +6,7 @@
 {{- range $key, $value := $tree }}
 {{- if eq (toString $key) "expr" }}
 {{- $labels := printf `namespace="%s",service="%s-nodes"` $root.Release.Namespace $root.Release.Name }}
-{{- $_ := set $tree "expr" (regexReplaceAll `\b(apus_\w+|up)\b` $value (print "${1}{" $labels "}") | replace "}{" ",") }}
+{{- $_ := set $tree "expr" (regexReplaceAll `\b(apus_\w+|process_\w+|up)\b` $value (print "${1}{" $labels "}") | replace "}{" ",") }}
 {{- else }}
 {{- include "apus.restrictQueries" (list $root $value) }}
 {{- end }}
@@ -15,7 +15,7 @@
 {{- end }}
 
 {{- $metrics := .Values.metrics | default dict }}
-{{- $missing := "this copy of the chart lacks the files in monitoring/; copy the chart with 'helm package'" }}
+{{- $labels := dict "namespace" .Release.Namespace "service" (print .Release.Name "-nodes") }}
 {{- if ($metrics.serviceMonitor).enabled }}
 {{- $interval := $metrics.serviceMonitor.interval | default "30s" }}
 ---
@@ -43,15 +43,19 @@ spec:
   jobName: kafka-exporter
   interval: {{ $interval }}
   prober: {url: "{{ .Release.Name }}.{{ .Release.Namespace }}.svc:9404", path: /metrics/kafka-exporter}
-  targets: {staticConfig: {static: ["{{ .Release.Name }}.{{ .Release.Namespace }}"]}}
+  targets:
+    staticConfig:
+      static: ["{{ .Release.Name }}.{{ .Release.Namespace }}"]
+      # The rules select the release by these.
+      labels: {{ toJson $labels }}
 {{- end }}
 {{- end }}
 {{- if ($metrics.rules).enabled }}
-{{- $rules := .Files.Get "monitoring/prometheus-rules.yml" | required $missing | fromYaml }}
+{{- $rules := .Files.Get "monitoring/prometheus-rules.yml" | fromYaml }}
 {{- include "apus.restrictQueries" (list . $rules) }}
 {{- range $rules.groups }}
 {{- range .rules }}
-{{- $_ := merge . (dict "labels" (dict "namespace" $.Release.Namespace "service" (print $.Release.Name "-nodes"))) }}
+{{- $_ := merge . (dict "labels" $labels) }}
 {{- end }}
 {{- end }}
 ---
@@ -62,7 +66,7 @@ spec:
   {{- toYaml $rules | nindent 2 }}
 {{- end }}
 {{- if ($metrics.dashboard).enabled }}
-{{- $dashboard := .Files.Get "monitoring/grafana-dashboard.json" | required $missing | mustFromJson }}
+{{- $dashboard := .Files.Get "monitoring/grafana-dashboard.json" | mustFromJson }}
 {{- include "apus.restrictQueries" (list . $dashboard) }}
 {{- $name := print .Release.Name "." .Release.Namespace }}
 {{- $_ := set $dashboard "uid" (print "apus-" (sha256sum $name | trunc 16)) }}
