@@ -9,20 +9,13 @@ import pytest
 import yaml
 from cluster import ROOT, wait_until
 from hosts import attempt, succeed
+from pod_status import PODS, pods, set_ready
 from releases import zones
-
-PODS = ["kafka-broker-zone-a-100", "kafka-broker-zone-b-200", "kafka-broker-zone-c-300",
-        "kafka-controller-0", "kafka-controller-1", "kafka-controller-2"]
 
 
 @pytest.fixture
 def chart(chart):
     return [*chart, "--set", "keeper.enabled=false"]
-
-
-def pods(kubernetes):
-    items = json.loads(succeed("kubectl", "get", "pods", "--output", "json", env=kubernetes))["items"]
-    return {item["metadata"]["name"]: item for item in items}
 
 
 def test_helm_accepts_it(chart, environment):
@@ -109,11 +102,6 @@ def test_a_decommissioned_id_cannot_stay_listed_when_its_broker_returns(chart, k
     assert "decommissioned has 101" in attempt("helm", "upgrade", "kafka", *chart, *large, *listed, env=kubernetes).stderr
     succeed("helm", "upgrade", "kafka", *chart, *large, env=kubernetes)
     assert "remove broker 101" in attempt("helm", "upgrade", "kafka", *chart, *small, env=kubernetes).stderr
-
-
-def set_ready(kubernetes, name, is_ready=True):
-    status = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(is_ready)}]}}
-    succeed("kubectl", "patch", "pod", name, "--subresource=status", "--patch", json.dumps(status), env=kubernetes)
 
 
 def controllers(kubernetes):

@@ -5,8 +5,8 @@ import subprocess
 
 from cluster import ROOT, wait_until
 from hosts import attempt, succeed
+from pod_status import PODS, pods, set_ready
 from releases import zones
-from test_chart import PODS, pods, set_ready
 
 
 def test_the_digest_of_the_values_does_not_depend_on_passwords(chart, environment):
