@@ -156,7 +156,7 @@ private enum RoundTripCommand {
             "test", "Produce records, and read them back.",
             discussion:
                 "Creates a topic apus-test-NUMBER with as many partitions as brokers, and deletes it at the end.",
-            options: ClientSession.options + [ClientSession.timeoutOption],
+            options: AdminOutput.options,
             examples: ["apus kubernetes test -b kafka:9092"]),
         run: Self.run)
 
@@ -176,7 +176,10 @@ private enum RoundTripCommand {
         do {
             try session.administer(parsed) { try await $0.waitForLeaders(of: topic, partitionCount: count) }
             try Self.exchange(topic, partitionCount: count, session)
-            terminal.line("produced and consumed \(count * Self.recordsPerPartition) records")
+            let records = count * Self.recordsPerPartition
+            AdminOutput.show(
+                .object(["records": .integer(Int64(records))]), or: ["produced and consumed \(records) records"],
+                parsed, terminal)
         } catch {
             terminal.complain("\(error)")
             status = 1
