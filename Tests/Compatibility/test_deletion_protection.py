@@ -23,7 +23,8 @@ def protected(cluster, admin):
 
 
 def assert_refused(deletion):
-    with pytest.raises(KafkaException, match=f"{KEY}=false") as refusal:
+    # librdkafka uses a version of DeleteTopics that has no error message.
+    with pytest.raises(KafkaException) as refusal:
         deletion.result(20 * PATIENCE)
     assert refusal.value.args[0].code() == KafkaError.POLICY_VIOLATION
 

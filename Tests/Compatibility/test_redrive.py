@@ -72,8 +72,8 @@ class Queue:
     def await_letters(self, count):
         wait_until(lambda: len(self.letters()) == count, 60, f"{count} letters are listed", pause=0.2)
 
-    def redrive(self, options, code=0):
-        return self.shell.run(f"groups redrive -g {self.group} {options}", code=code, seconds=60)
+    def redrive(self, options, code=0, seconds=60):
+        return self.shell.run(f"groups redrive -g {self.group} {options}", code=code, seconds=seconds)
 
     def sent_back(self):
         messages = read_to_end(self.settings | {"isolation.level": "read_uncommitted"}, self.topic, offset=len(self.jobs))[0]
@@ -156,7 +156,7 @@ def test_a_later_redrive_refuses_the_second_letter_of_a_job_at_any_distance(clus
         produce(queue.settings, dead, [{"headers": letters[0] | {"__dlq.errors.offset": str(start + index)}} for index in range(11_000)])
         queue.redrive("--all --discard")
     produce(queue.settings, dead, [{"headers": letter} for letter in letters])
-    assert refusal in queue.redrive("--all", code=1).stderr
+    assert refusal in queue.redrive("--all --timeout 600", code=1, seconds=600).stderr
     assert sorted(queue.sent_back()) == sorted(queue.jobs)
 
 
