@@ -519,8 +519,8 @@ let targets: [Target] =
             target(
                 "Applying",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "KafkaAdmin", "KafkaClient",
-                    "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "SASL", "YAML",
+                    "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Inspection",
+                    "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "SASL", "YAML",
                 ]),
             target(
                 "MirrorService",

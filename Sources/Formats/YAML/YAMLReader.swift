@@ -36,12 +36,30 @@ package enum YAMLReader {
                 // A forbidden character has an offset instead of a line.
                 let breaks = bytes.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") }
                 let line = state.error == YAML_READER_ERROR ? breaks : Int(state.problem_mark.line)
-                throw YAMLError(line: line + 1, state.problem.map { String(cString: $0) } ?? "this is not YAML")
+                let problem: String = state.problem.map { String(cString: $0) } ?? "this is not YAML"
+                throw YAMLError(line: line + 1, problem + self.hint(near: line, in: bytes))
             }
             defer { yaml_document_delete(&document) }
             guard let root = yaml_document_get_root_node(&document) else { return documents }
             documents.append(try self.node(root, &document, depth: 0, left: &left))
         }
+    }
+
+    /// Names what editors and pasting leave in a file. libyaml may notice it a line later.
+    ///
+    /// - Parameter line: starting with 0.
+    private static func hint(near line: Int, in bytes: [UInt8]) -> String {
+        let lines: [ArraySlice<UInt8>] = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        for index in [line, line - 1] where lines.indices.contains(index) {
+            let text = String(decoding: lines[index], as: UTF8.self)
+            let first: Character? = text.first { $0 != " " }
+            if first == "\t" { return "; indent line \(index + 1) with spaces instead of tabs" }
+            if text.hasPrefix("```") { return "; remove the Markdown fence in line \(index + 1)" }
+            if text.unicodeScalars.contains(where: { $0.value == 0xA0 }) {
+                return "; replace the no-break space in line \(index + 1) with a space"
+            }
+        }
+        return ""
     }
 
     private static func node(

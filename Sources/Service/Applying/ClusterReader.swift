@@ -46,10 +46,15 @@ struct ClusterReader {
             let list = try await self.admin.route("GET", kind == .mirror ? Self.mirrorsPath : Self.rulesPath)
             for row in list["data"]?.array ?? [] {
                 var resource = Resource(kind, row["name"]?.string ?? "")
-                for name in ResourceField.all(of: kind).map(\.name) {
-                    if let value = row[Self.mirrorMembers[name] ?? name], value != .null {
-                        resource.fields[name] = value
+                for field in ResourceField.all(of: kind) {
+                    guard var value = row[Self.mirrorMembers[field.name] ?? field.name], value != .null else {
+                        continue
                     }
+                    // The API writes 64-bit integers as strings.
+                    if case .integer = field.shape, let text = value.string, let number = Int64(text) {
+                        value = .integer(number)
+                    }
+                    resource.fields[field.name] = value
                 }
                 self.add(resource)
             }

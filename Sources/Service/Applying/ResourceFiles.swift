@@ -1,6 +1,8 @@
+import Alerts
 import ApusCore
 import Authorization
 import Configuration
+import Inspection
 import YAML
 
 /// Collects the resources of YAML files. Each message begins with file and line.
@@ -102,8 +104,7 @@ package struct ResourceFiles {
             try node.require(
                 (fields["group"] == nil) != (fields["group_prefix"] == nil), "group",
                 "or 'group_prefix' is required, but not both")
-            let hasDefault = ["stalled", "expiring"].contains(fields["measure"]?.string ?? "")
-            try node.require(hasDefault || fields["threshold"] != nil, "threshold", "is missing")
+            try Self.checkRule(resource, in: node)
         case .mirror:
             if let start = fields["start"]?.string, let time = InternetTime.timestamp(ofISO8601: start) {
                 resource.fields["start"] = .string("\(time.rawValue)")
@@ -111,6 +112,23 @@ package struct ResourceFiles {
         case .acl: return try Self.acls(resource, in: node)
         }
         return [resource]
+    }
+
+    /// The route that adds a rule has no dry run, so its check of the values runs here.
+    private static func checkRule(_ resource: Resource, in node: YAMLNode) throws(YAMLError) {
+        let prefix = resource.fields["group_prefix"]?.string
+        let group: String = prefix ?? resource.fields["group"]?.string ?? ""
+        let measure = AlertRule.Measure(rawValue: resource.fields["measure"]?.string ?? "") ?? .records
+        var rule = AlertRule(
+            name: resource.key.name, owner: AlertRule.Owner(principal: "", host: []), group: group, measure: measure,
+            threshold: resource.fields["threshold"]?.integer)
+        rule.isPrefix = prefix != nil
+        rule.receivers = resource.strings("receivers")
+        do throws(InspectorError) {
+            try rule.check()
+        } catch {
+            try node.require(false, error.field ?? "name", error.message)
+        }
     }
 
     private static func configs(_ node: YAMLNode) throws(YAMLError) -> [String: String] {
