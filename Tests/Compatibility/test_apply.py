@@ -176,6 +176,33 @@ def test_an_interrupted_change_of_a_rule_does_not_make_the_set_its_creator(broke
     assert files.steps("--prune-all", "--yes") == ["delete Topic"]
 
 
+def test_a_run_waits_for_the_quota_of_partitions(apus, tmp_path):
+    with mirroring_broker(apus, tmp_path / "node", lambda port: ["controller.quota.window.num=2"]) as broker:
+        broker.shell.run("quotas set --default-client controller_mutation_rate=5")
+        files = Files(broker, tmp_path)
+        for count, action in [(3, "create"), (6, "update")]:
+            files.write("".join(f"- {{kind: Topic, name: NAME-{index}, partitions: {count}}}\n" for index in range(6)))
+            assert files.steps() == [f"{action} Topic"] * 6
+        files.declare()
+        assert files.steps("--prune-all", "--yes") == ["delete Topic"] * 6
+        assert files.topics() == []
+
+
+def test_missing_rights_are_explained(apus, tmp_path):
+    with mirroring_broker(apus, tmp_path / "node", lambda port: [AUTHORIZER[0], "allow.everyone.if.no.acl.found=true"]) as broker:
+        files = Files(broker, tmp_path)
+        files.declare("foreign")
+        files.run()
+        files.declare("own")
+        for resource, line, remedy in [
+            (f"--topic {files.name}-foreign", f"{files.line} --check", "check --set"),
+            ("--topic __apus_apply", f"{files.line} --check", "Create, Read and Write"),
+            ("--cluster", "export", "--kind"),
+        ]:
+            broker.shell.run(f"acls add --deny-principal User:ANONYMOUS {resource}", code=None)
+            wait_until(lambda line=line, remedy=remedy: remedy in broker.shell.error(line), 30, remedy)
+
+
 def test_a_killed_run_is_repeated(broker, files):
     files.declare(*range(120))
     with files.start() as process:

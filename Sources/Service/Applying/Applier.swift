@@ -24,11 +24,13 @@ package struct Applier: Sendable {
         let all: [Resource] = self.resources + former.sorted().map { Resource($0.kind, $0.name) }
         for kind in ResourceKind.allCases {
             let wanted = all.filter { $0.key.kind == kind }
-            guard let first = wanted.first else { continue }
+            guard !wanted.isEmpty else { continue }
             do {
                 try await reader.read(kind, wanted)
             } catch {
-                throw ApplyError("\(first.label): cannot read this kind from the cluster: \(error)")
+                let hasFormer = former.contains { $0.kind == kind }
+                let hint = hasFormer ? "; set '\(self.options.set)' has more than these files, so check --set" : ""
+                throw ApplyError("cannot read the kind \(kind.rawValue) from the cluster: \(error)\(hint)")
             }
         }
         reader.state.facts = facts
@@ -39,7 +41,8 @@ package struct Applier: Sendable {
     package func validate(_ plan: ApplyPlan) async throws -> [String] {
         var writer = ClusterWriter(admin: self.admin)
         for batch in Self.batches(of: plan.steps, [.create, .update]) { try await writer.validate(batch) }
-        return plan.steps.compactMap { writer.failures[$0.key] }
+        // A controller checks the quota last, and the run waits for it.
+        return plan.steps.filter { !writer.throttled.contains($0.key) }.compactMap { writer.failures[$0.key] }
     }
 
     /// Makes the changes, and returns those that have failed. After a failure, nothing is deleted.
@@ -113,11 +116,33 @@ package struct Applier: Sendable {
             progress = writer.schemaChangeCount
             for batch in Self.batches(of: steps, actions) {
                 try Task.checkCancellation()
-                try await self.run(batch, of: plan, &writer)
+                try await self.runWithinQuota(batch, of: plan, &writer)
             }
             steps = steps.filter { $0.key.kind == .schema && writer.failures[$0.key] != nil }
         }
         return plan.steps.compactMap { writer.failures[$0.key] }
+    }
+
+    /// Repeats the steps that exceed `controller_mutation_rate`, until none has passed for the timeout.
+    private func runWithinQuota(_ batch: [ApplyStep], of plan: ApplyPlan, _ writer: inout ClusterWriter) async throws {
+        var pending = batch
+        var deadline = self.admin.cluster.now + self.admin.timeout
+        while true {
+            if writer.wasThrottled, batch[0].action == .delete, batch[0].key.kind == .topic {
+                // Another set may have declared a topic during the wait.
+                let current = Set(try await self.plan().steps)
+                if let step = pending.first(where: { !current.contains($0) }) {
+                    throw ApplyError("\(step.key) has changed since the plan was made; run the command again")
+                }
+            }
+            try await self.run(pending, of: plan, &writer)
+            let throttled = writer.throttled
+            let left = pending.filter { throttled.contains($0.key) }
+            if left.count < pending.count { deadline = self.admin.cluster.now + self.admin.timeout }
+            guard !left.isEmpty, self.admin.cluster.now < deadline else { return }
+            pending = left
+            try await self.admin.cluster.pause(for: .seconds(1))
+        }
     }
 
     private func run(_ batch: [ApplyStep], of plan: ApplyPlan, _ writer: inout ClusterWriter) async throws {

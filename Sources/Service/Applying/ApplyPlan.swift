@@ -147,6 +147,7 @@ package struct ApplyPlan: Sendable {
             if creators.isEmpty, self.options.adopts {
                 self.recorded.append(SetFact(self.options.set, .created, old.key, old.id))
                 creators = [self.options.set]
+                self.notes.append("\(old.key) is adopted, so this set may prune it")
             } else if creators.isEmpty {
                 self.notes.append(
                     "\(old.key) may have been created by an interrupted run; if so, --adopt lets this set prune it")

@@ -11,6 +11,9 @@ struct ClusterWriter {
     private(set) var failures: [ResourceKey: String] = [:]
     /// What the cluster has created, even if the rest of the step has failed. Only topics have ids.
     private(set) var createdIDs: [ResourceKey: String] = [:]
+    /// The failures that are due to `controller_mutation_rate`.
+    private(set) var throttled: Set<ResourceKey> = []
+    private(set) var wasThrottled = false
     private(set) var schemaChangeCount = 0
     private var registered: [ResourceKey: Set<JSONValue>] = [:]
 
@@ -43,6 +46,7 @@ struct ClusterWriter {
     /// Leaves out the creation of what has appeared since the plan. For some kinds, the cluster would overwrite it.
     mutating func withoutTaken(_ steps: [ApplyStep]) async throws -> [ApplyStep] {
         for step in steps { self.failures[step.key] = nil }
+        self.throttled.subtract(steps.map(\.key))
         guard let first = steps.first, first.action == .create, first.key.kind != .topic else { return steps }
         var reader = ClusterReader(admin: self.admin)
         try await reader.read(first.key.kind, steps.map(\.resource))
@@ -86,6 +90,10 @@ struct ClusterWriter {
             guard case .refused = error.code else { throw error }
         }
         self.failures[step.key] = "\(step.resource.label): \(error)"
+        guard (error as? ClientError)?.code == .refused(.throttlingQuotaExceeded) else { return }
+        self.failures[step.key]?.append("; raise --timeout or the quota controller_mutation_rate")
+        self.throttled.insert(step.key)
+        self.wasThrottled = true
     }
 
     private mutating func note(_ step: ApplyStep, _ code: ErrorCode?, _ message: String?, id: String = "") throws {

@@ -24,7 +24,7 @@ package struct ResourceExport: Sendable {
                 }
             } catch {
                 guard Self.isUnsupported(error) else {
-                    throw ApplyError("cannot export the kind \(kind.rawValue): \(error)")
+                    throw ApplyError("cannot export the kind \(kind.rawValue): \(error); select the others with --kind")
                 }
                 self.notes.append("the kind \(kind.rawValue) is left out: the cluster lacks it or has it switched off")
             }

@@ -58,7 +58,12 @@ struct FactLog {
     private static let batchBytesMax = 512 << 10
 
     func read() async throws -> [SetFact] {
-        guard try await !self.admin.topics([Self.topic]).isEmpty else { return [] }
+        do throws(ClientError) {
+            guard try await !self.admin.topics([Self.topic]).isEmpty else { return [] }
+        } catch {
+            guard error.code == .refused(.topicAuthorizationFailed) else { throw error }
+            throw ApplyError("\(error); sets are recorded there, so your user needs Create, Read and Write on it")
+        }
         let offsets: [[UInt8]: Offset] = try await self.admin.cluster.fold(
             TopicPartition(topic: Self.topic, partition: 0), into: [:], timeout: self.admin.timeout
         ) { offsets, record in
@@ -66,8 +71,9 @@ struct FactLog {
         }
         return try offsets.sorted { $0.value < $1.value }.map { bytes, offset in
             guard let fact = SetFact(bytes) else {
+                let key = String(decoding: bytes.prefix(200), as: UTF8.self)
                 throw ApplyError(
-                    "cannot read offset \(offset) of \(Self.topic); use the version of apus that wrote it, or write a tombstone for its key"
+                    "cannot read offset \(offset) of \(Self.topic); use the version of apus that wrote it, or write a tombstone for its key '\(key)'"
                 )
             }
             return fact
@@ -103,7 +109,7 @@ struct FactLog {
         while true {
             var code = ErrorCode.leaderNotAvailable
             let leader = try await self.admin.topics([Self.topic]).first?.partitions.first?.leader
-            if leader == nil { try await self.create() }
+            if leader == nil { try await self.create(until: deadline) }
             do throws(ClientError) {
                 if let leader, leader >= 0 {
                     // Later versions have no topic names. The short timeout leaves time to find a new leader.
@@ -122,7 +128,7 @@ struct FactLog {
         }
     }
 
-    private func create() async throws {
+    private func create(until deadline: Instant) async throws {
         let count = min(3, try await self.admin.describeCluster(includesFenced: true).brokers.count)
         var draft = TopicDraft(Self.topic, partitionCount: 1, replicationFactor: Int16(count))
         let configs: KeyValuePairs<String, String> = [
@@ -134,6 +140,8 @@ struct FactLog {
         do throws(ClientError) {
             try await self.admin.createTopic(draft)
         } catch {
+            // The validation of the plan may have used up the quota. The caller tries again.
+            if error.code == .refused(.throttlingQuotaExceeded), self.admin.cluster.now < deadline { return }
             guard error.code == .refused(.topicAlreadyExists) else { throw error }
         }
     }
