@@ -23,29 +23,34 @@ final class KeptSearches: Sendable {
     private static let lifetime = Interval.seconds(10)
 
     func redrive(_ order: RedriveOrder, of queue: DeadLetterQueue, for account: Account) async throws -> RedriveResult {
-        var step = order
-        if let kept = self.take(order.cursor?.text, of: queue, for: account) { step.cursor?.settled = kept }
-        let result = try await queue.redrive(step)
-        guard let next = result.next else { return result }
-        let expiry: Instant = queue.now + Self.lifetime
-        let new = Entry(account: account, group: queue.group, cursor: next.text, expiry: expiry, settled: next.settled)
+        let result = try await queue.redrive(self.resume(order, of: queue.group, for: account, now: queue.now))
+        if let next = result.next { self.keep(next, of: queue.group, for: account, now: queue.now) }
+        return result
+    }
+
+    func keep(_ next: LetterCursor, of group: String, for account: Account, now: Instant) {
+        let expiry: Instant = now + Self.lifetime
+        let new = Entry(account: account, group: group, cursor: next.text, expiry: expiry, settled: next.settled)
         self.entries.withLock { entries in
             if entries.count == Self.countMax { entries.removeFirst() }
             entries.append(new)
         }
-        return result
     }
 
-    private func take(_ cursor: String?, of queue: DeadLetterQueue, for account: Account) -> SettledLetters? {
-        let now: Instant = queue.now
-        return self.entries.withLock { entries -> SettledLetters? in
+    /// The order with the search that was kept for its cursor. Only one request gets it.
+    func resume(_ order: RedriveOrder, of group: String, for account: Account, now: Instant) -> RedriveOrder {
+        let cursor: String? = order.cursor?.text
+        let kept = self.entries.withLock { entries -> SettledLetters? in
             entries.removeAll { $0.expiry < now }
             let index: Int? = entries.lastIndex { (entry: Entry) -> Bool in
-                entry.account == account && entry.group == queue.group && entry.cursor == cursor
+                entry.account == account && ExactText(entry.group) == ExactText(group) && entry.cursor == cursor
             }
             guard let index else { return nil }
             return entries.remove(at: index).settled
         }
+        var step = order
+        if let kept { step.cursor?.settled = kept }
+        return step
     }
 }
 
