@@ -519,8 +519,9 @@ let targets: [Target] =
             target(
                 "Applying",
                 [
-                    "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Inspection",
-                    "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "SASL", "YAML",
+                    "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "CommandLineArguments", "Configuration",
+                    "Inspection", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
+                    "SASL", "YAML",
                 ]),
             target(
                 "MirrorService",

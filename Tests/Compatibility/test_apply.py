@@ -7,7 +7,7 @@ import uuid
 import pytest
 from cluster import wait_until
 from confluent_kafka import Producer
-from mirrors import Broker, mirroring_broker
+from mirrors import Broker, Mirror, mirroring_broker
 from nodes import Nodes
 from tools import needs_kafka
 
@@ -135,6 +135,8 @@ def test_a_refused_rule_keeps_the_old_one_and_prevents_deletions(files):
     files.write(rule + "- {kind: Topic, name: NAME-old}")
     files.run()
     files.write(rule.replace("[]", "[unknown]"))
+    assert "no receiver 'unknown'" in files.run("--dry-run", code=1).stderr
+    files.write(rule.replace("[]", "[], topic: ''"))
     files.run("--prune", "--yes", code=3)
     files.write(rule)
     assert files.steps("--check", "--prune", code=4) == ["delete Topic"]
@@ -174,6 +176,57 @@ def test_an_interrupted_change_of_a_rule_does_not_make_the_set_its_creator(broke
     assert files.steps() == ["create AlertRule"]
     files.write("")
     assert files.steps("--prune-all", "--yes") == ["delete Topic"]
+
+
+@pytest.mark.parametrize(("key", "left"), [
+    ("junk", []), ('["1","b","Future","NAME-a","declares",""]', []), ('["1","b","Topic","NAME-a","future",""]', ["a"]),
+    ('["2"]', ["a", "b"])])
+def test_an_unknown_record_stops_only_the_pruning_that_it_may_concern(broker, files, key, left):
+    key = key.replace("NAME", files.name)
+    files.declare("a", "b")
+    files.run()
+    broker.write("__apus_apply", [{"key": key, "value": "true"}])
+    try:
+        files.declare("new")
+        assert "cannot read offset" in files.run("--prune-all", "--yes").stdout
+        assert files.topics() == [*left, "new"]
+    finally:
+        broker.write("__apus_apply", [{"key": key, "value": None}])
+    assert files.steps("--prune", "--yes") == ["delete Topic"] * len(left)
+
+
+def test_the_record_of_the_sets_is_protected(files):
+    files.declare("a")
+    files.run()
+    assert "protected against deletion" in files.shell.error("topics delete -t __apus_apply")
+
+
+def test_tiered_and_cloud_topics_match_their_export(files, tmp_path):
+    files.write("""
+- {kind: Topic, name: NAME-tiered, config: {remote.storage.enable: true, local.retention.ms: 1000}}
+- {kind: Topic, name: NAME-cloud, replicas: 3, config: {apus.storage: cloud}}
+""")
+    assert (files.steps(), files.steps()) == (["create Topic"] * 2, [])
+    files.shell.run("export --kind Topic", tmp_path / "export")
+    files.shell.run("apply --check", tmp_path / "export")
+
+
+def test_copied_topics_are_left_to_their_mirror(apus, broker, files, tmp_path):
+    link = "- {kind: Mirror, name: NAME, source: NAME.properties, topics: [NAME-orders]}\n"
+    topic = "- {kind: Topic, name: NAME-orders}\n"
+    with mirroring_broker(apus, tmp_path / "source") as source, Mirror(source, broker, name=files.name) as mirror:
+        copied = mirror.topic()
+        files.write(link + topic)
+        assert "apply the mirror first" in files.run(code=1).stderr
+        files.write(link)
+        files.run()
+        mirror.await_ends(copied)
+        files.write(link + topic)
+        assert "a mirror manages it" in files.run().stdout
+        files.write(topic)
+        assert "still has topics" in files.run("--prune", "--dry-run", code=1).stderr
+        mirror.run("failover")
+        assert files.steps("--prune", "--yes") == ["update Topic", "delete Mirror"]
 
 
 def test_a_run_waits_for_the_quota_of_partitions(apus, tmp_path):

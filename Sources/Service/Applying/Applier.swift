@@ -18,7 +18,7 @@ package struct Applier: Sendable {
     package func plan() async throws -> ApplyPlan {
         var reader = ClusterReader(admin: self.admin)
         // The facts come first: the other order would take what another run has just created for deleted.
-        let facts = try await FactLog(admin: self.admin).read()
+        let (facts, unknown) = try await FactLog(admin: self.admin).read()
         let declared = Set(self.resources.map(\.key))
         let former = Set(facts.filter { $0.set == self.options.set && !declared.contains($0.key) }.map(\.key))
         let all: [Resource] = self.resources + former.sorted().map { Resource($0.kind, $0.name) }
@@ -33,14 +33,18 @@ package struct Applier: Sendable {
                 throw ApplyError("cannot read the kind \(kind.rawValue) from the cluster: \(error)\(hint)")
             }
         }
+        if reader.state.resources.keys.contains(where: { $0.kind == .topic || $0.kind == .mirror }) {
+            try await reader.readCopies()
+        }
         reader.state.facts = facts
+        reader.state.unknownRecords = unknown
         return ApplyPlan(self.resources, state: reader.state, options: self.options)
     }
 
-    /// What the cluster would refuse of topics, schemas and new mirrors. It changes nothing.
+    /// What the cluster would refuse of topics, schemas, receivers and new mirrors. It changes nothing.
     package func validate(_ plan: ApplyPlan) async throws -> [String] {
         var writer = ClusterWriter(admin: self.admin)
-        for batch in Self.batches(of: plan.steps, [.create, .update]) { try await writer.validate(batch) }
+        for batch in Self.batches(of: plan.steps, [.create, .update]) { try await writer.validate(batch, of: plan) }
         // A controller checks the quota last, and the run waits for it.
         return plan.steps.filter { !writer.throttled.contains($0.key) }.compactMap { writer.failures[$0.key] }
     }

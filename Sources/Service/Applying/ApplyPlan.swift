@@ -27,6 +27,9 @@ package struct ObservedCluster: Sendable {
     package var passwordMatches: [ResourceKey: Bool] = [:]
     /// The subjects whose latest version is not the last one of their file.
     var overtaken: Set<ResourceKey> = []
+    /// The mirror of each read-only topic; empty if the user may not know it.
+    var copies: [ResourceKey: String] = [:]
+    var unknownRecords: [UnknownRecord] = []
 
     package init() {}
 }
@@ -77,6 +80,10 @@ package struct ApplyPlan: Sendable {
         let declared = Set(resources.map(\.key))
         precondition(declared.count == resources.count, "a resource is declared twice")
         let known = Set(state.facts.filter { $0.set == options.set }.map(\.key))
+        for record in state.unknownRecords.prefix(10) {
+            self.notes.append(
+                "cannot read \(record.place); use the version of apus that wrote it, or write a tombstone for its key")
+        }
         for resource in resources { self.declare(resource) }
         for key in known.subtracting(declared).sorted() { self.release(key) }
         let deletions = self.steps.filter { $0.action == .delete }
@@ -91,6 +98,10 @@ package struct ApplyPlan: Sendable {
         let declaration = SetFact(self.options.set, .declares, resource.key)
         if !self.facts[resource.key, default: []].contains(declaration) { self.recorded.append(declaration) }
         guard resource.isManaged else { return }
+        guard self.state.copies[resource.key] == nil else {
+            self.notes.append("\(resource.label) is not compared: a mirror manages it")
+            return
+        }
         let old = self.state.resources[resource.key]
         var step = ApplyStep(action: old == nil ? .create : .update, resource: resource, old: old)
         self.compareFields(&step)
@@ -129,7 +140,14 @@ package struct ApplyPlan: Sendable {
             self.notes.append("\(key) is not in the files, and stays: set '\(other)' declares it")
         } else if TopicRules.isProtected(old) {
             self.notes.append("\(key) is not in the files, and stays: it is protected against deletion")
+        } else if self.state.copies[key] != nil {
+            self.notes.append("\(key) is not in the files, and stays: a mirror manages it")
+        } else if let record = self.state.unknownRecords.first(where: { $0.mayConcern(key) }) {
+            self.notes.append("\(key) is not in the files, and stays: \(record.place) may declare it")
         } else if self.options.prunes || self.options.prunesAll {
+            if key.kind == .mirror, self.state.copies.values.contains(key.name) {
+                self.problems.append("\(key) still has topics; promote them or fail them over before you prune it")
+            }
             let loss = key.kind == .topic ? "all of its records are deleted" : "it is deleted"
             self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: [loss]))
         } else {
@@ -202,6 +220,9 @@ package struct ApplyPlan: Sendable {
         }
         guard step.old != nil, !step.configs.isEmpty else { return }
         step.losses = TopicRules.losses(by: step.configs, from: self.state.effectiveConfigs[step.key.name] ?? [:])
+        if let topic = step.old, TopicRules.isProtected(topic), TopicRules.liftsProtection(step.resource) {
+            step.losses.append("without its protection, the topic can be deleted")
+        }
     }
 
     private mutating func comparePassword(_ step: inout ApplyStep) {

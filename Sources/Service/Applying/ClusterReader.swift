@@ -62,6 +62,17 @@ struct ClusterReader {
         }
     }
 
+    /// Finds the topics that mirrors keep read-only.
+    mutating func readCopies() async throws {
+        do {
+            for row in try await self.admin.find("GET", "/apus/v1/read-only-topics")?["data"]?.array ?? [] {
+                self.state.copies[ResourceKey(.topic, row["topic"]?.string ?? "")] = row["mirror"]?.string ?? ""
+            }
+        } catch let error as ClientError where error.code == .unsupported {
+            return
+        }
+    }
+
     private mutating func add(_ resource: Resource) { self.state.resources[resource.key] = resource }
 
     private mutating func comparePassword(of user: Resource) async throws {

@@ -19,14 +19,12 @@ struct ClusterWriter {
 
     init(admin: Admin) { self.admin = admin }
 
-    mutating func validate(_ steps: [ApplyStep]) async throws {
+    mutating func validate(_ steps: [ApplyStep], of plan: ApplyPlan) async throws {
         if steps.first?.key.kind == .topic { return try await self.changeTopics(steps, validateOnly: true) }
         for step in steps {
             do {
-                if step.key.kind == .mirror, step.action == .create {
-                    try await self.admin.route(
-                        "POST", ClusterReader.mirrorsPath, Self.body(step.resource, ["dry_run": .boolean(true)]))
-                }
+                if step.key.kind == .mirror, step.action == .create { try await self.checkMirror(step, of: plan) }
+                if step.key.kind == .alertRule { try await self.checkReceivers(step.resource.strings("receivers")) }
                 // Other versions can depend on changes that this run has yet to make.
                 guard let version = step.resource.versions.first(where: { step.old?.versions.contains($0) != true }),
                     version["references"] == nil, step.old == nil || !step.changedFields.contains("compatibility")
@@ -41,6 +39,24 @@ struct ClusterWriter {
                 try self.fail(step, error)
             }
         }
+    }
+
+    private func checkMirror(_ step: ApplyStep, of plan: ApplyPlan) async throws {
+        let preview = try await self.admin.route(
+            "POST", ClusterReader.mirrorsPath, Self.body(step.resource, ["dry_run": .boolean(true)]))
+        let rows: [JSONValue] = preview["topics"]?.array ?? []
+        let copied = Set(rows.map { ResourceKey(.topic, $0["topic"]?.string ?? "") })
+        guard let taken = plan.steps.first(where: { $0.action == .create && copied.contains($0.key) }) else { return }
+        throw ApplyError(
+            "it cannot copy \(taken.key), which the plan creates; apply the mirror first, or exclude the topic")
+    }
+
+    private func checkReceivers(_ names: [String]) async throws {
+        guard !names.isEmpty else { return }
+        let rows: [JSONValue] = try await self.admin.route("GET", "/apus/v1/alerts/receivers")["data"]?.array ?? []
+        let known: [String] = rows.compactMap { $0["name"]?.string }
+        guard let unknown = names.first(where: { !known.contains($0) }) else { return }
+        throw ApplyError("there is no receiver '\(unknown.excerpt)' that you may use; add it, or correct the file")
     }
 
     /// Leaves out the creation of what has appeared since the plan. For some kinds, the cluster would overwrite it.

@@ -56,7 +56,7 @@ package struct ResourceExport: Sendable {
             lines.append("password: {env: PASSWORD_\(name), optional: true}")
         }
         if !resource.configs.isEmpty { lines.append("config:") }
-        lines += resource.configs.sorted { $0.key < $1.key }.map { "  \($0.key): \(Self.scalar($0.value))" }
+        lines += resource.configs.sorted { $0.key < $1.key }.map { "  \($0.key): \(Self.configValue($0.value))" }
         return lines.joined(separator: "\n") + "\n"
     }
 
@@ -71,14 +71,10 @@ package struct ResourceExport: Sendable {
         var reader = ClusterReader(admin: admin)
         try await reader.read(kind, nil)
         guard kind == .topic else { return Array(reader.state.resources.values) }
-        do {
-            for row in try await admin.route("GET", "/apus/v1/read-only-topics")["data"]?.array ?? [] {
-                let key = ResourceKey(.topic, row["topic"]?.string ?? "")
-                reader.state.resources[key] = nil
-                self.notes.append("\(key) is left out: a mirror manages it")
-            }
-        } catch {
-            guard Self.isUnsupported(error) else { throw error }
+        try await reader.readCopies()
+        for key in reader.state.copies.keys.sorted() {
+            reader.state.resources[key] = nil
+            self.notes.append("\(key) is left out: a mirror manages it")
         }
         var topics: [Resource] = []
         for var topic in reader.state.resources.values.sorted(by: { $0.key < $1.key }) {
@@ -132,9 +128,17 @@ package struct ResourceExport: Sendable {
         }
     }
 
+    private static func configValue(_ text: String) -> String {
+        let isDecimal: Bool = Double(text)?.description == text && !text.contains(where: \.isLetter)
+        return isDecimal || Int64(text)?.description == text || Bool(text) != nil ? text : Self.scalar(text)
+    }
+
     /// Only visible ASCII, which neither YAML nor a terminal changes.
     private static func scalar(_ text: String) -> String {
-        if text.percentEncoded(keeping: "-._") == text, !["", "-", "null"].contains(text) { return text }
+        // Other readers take these words for flags or null, and much that begins without a letter for numbers or dates.
+        let keywords: [String] = ["null", "true", "false", "yes", "no", "on", "off", "y", "n"]
+        let isWord: Bool = text.first?.isLetter == true && text.percentEncoded(keeping: "-._") == text
+        if isWord, !keywords.contains(text.lowercased()) { return text }
         if text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) && $0 != UInt8(ascii: "'") }) { return "'\(text)'" }
         let escaped: [String] = text.unicodeScalars.map { scalar in
             switch scalar {

@@ -1,4 +1,5 @@
 import ApusCore
+import CommandLineArguments
 import YAML
 
 /// A key of a resource in a file.
@@ -129,7 +130,11 @@ struct ResourceField: Sendable {
 
     private func value(of node: YAMLNode, _ shape: Shape) throws(YAMLError) -> JSONValue {
         func folded(_ word: String) -> String { word.lowercased().filter { $0 != "_" } }
-        let text = node.scalar ?? ""
+        var text = node.scalar ?? ""
+        let takesSize: Bool = self.name.hasSuffix("byte_rate") || self.name == "throttle"
+        if takesSize, case .success(let count) = Result(catching: { try QuantityUnit.bytesPerSecond.count(in: text) }) {
+            text = "\(count)"
+        }
         let expected: String
         switch shape {
         case .text:
@@ -143,7 +148,7 @@ struct ResourceField: Sendable {
             expected = "a whole number from \(range.lowerBound) to \(range.upperBound)"
         case .rate:
             if let number = Double(text), number.isFinite, number > 0 { return JSONValue(rate: number) }
-            expected = "a number above 0"
+            expected = takesSize ? "a number above 0, or a size such as 1MiB" : "a number above 0"
         case .choice(let words):
             if let word = words.first(where: { folded($0) == folded(text) }) { return .string(word) }
             expected = "one of \(words.joined(separator: ", "))"

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
@@ -49,17 +50,39 @@ package struct SetFact: Hashable, Sendable {
     }
 }
 
+/// A record among the facts that this version cannot read.
+struct UnknownRecord: Sendable {
+    let offset: Offset
+    /// The strings at the start of its key, if that is a JSON array.
+    private let parts: [String]
+
+    init(key: [UInt8], offset: Offset) {
+        self.offset = offset
+        let items: [JSONValue] = JSONValue(key)?.array ?? []
+        self.parts = items.prefix(4).map { $0.string ?? "" }
+    }
+
+    var place: String { "offset \(self.offset) of \(FactLog.topic)" }
+
+    /// Whether it could be a newer program's claim on the resource. Another version may name resources differently.
+    func mayConcern(_ key: ResourceKey) -> Bool {
+        guard let first = self.parts.first, let version = Int(first) else { return false }
+        guard version == 1 else { return version > 1 }
+        return self.parts.count == 4 && self.parts[2] == key.kind.rawValue && self.parts[3] == key.name
+    }
+}
+
 /// The topic with the facts of all sets.
 struct FactLog {
     let admin: Admin
 
-    private static let topic = "__apus_apply"
+    fileprivate static let topic = "__apus_apply"
     /// Half of the topic's `max.message.bytes`.
     private static let batchBytesMax = 512 << 10
 
-    func read() async throws -> [SetFact] {
+    func read() async throws -> (facts: [SetFact], unknown: [UnknownRecord]) {
         do throws(ClientError) {
-            guard try await !self.admin.topics([Self.topic]).isEmpty else { return [] }
+            guard try await !self.admin.topics([Self.topic]).isEmpty else { return ([], []) }
         } catch {
             guard error.code == .refused(.topicAuthorizationFailed) else { throw error }
             throw ApplyError("\(error); sets are recorded there, so your user needs Create, Read and Write on it")
@@ -69,15 +92,17 @@ struct FactLog {
         ) { offsets, record in
             offsets[record.key?.array ?? []] = record.value == nil ? nil : record.offset
         }
-        return try offsets.sorted { $0.value < $1.value }.map { bytes, offset in
-            guard let fact = SetFact(bytes) else {
-                let key = String(decoding: bytes.prefix(200), as: UTF8.self)
-                throw ApplyError(
-                    "cannot read offset \(offset) of \(Self.topic); use the version of apus that wrote it, or write a tombstone for its key '\(key)'"
-                )
+        var facts: [SetFact] = []
+        var unknown: [UnknownRecord] = []
+        for (bytes, offset) in offsets.sorted(by: { $0.value < $1.value }) {
+            // A fact in another spelling could never be withdrawn.
+            if let fact = SetFact(bytes), fact.bytes == bytes {
+                facts.append(fact)
+            } else {
+                unknown.append(UnknownRecord(key: bytes, offset: offset))
             }
-            return fact
         }
+        return (facts, unknown)
     }
 
     /// When this returns, all in-sync replicas have the changes, and they survive a power loss. A repetition is harmless.
@@ -128,7 +153,7 @@ struct FactLog {
         }
     }
 
-    private func create(until deadline: Instant) async throws {
+    private func create(until deadline: Instant, isProtected: Bool = true) async throws {
         let count = min(3, try await self.admin.describeCluster(includesFenced: true).brokers.count)
         var draft = TopicDraft(Self.topic, partitionCount: 1, replicationFactor: Int16(count))
         let configs: KeyValuePairs<String, String> = [
@@ -137,9 +162,14 @@ struct FactLog {
             "message.timestamp.type": "LogAppendTime",
         ]
         draft.settings = configs.map { TopicDraft.Setting(name: $0.key, value: $0.value) }
+        if isProtected { draft.settings.append(TopicDraft.Setting(name: DeletionProtection.key, value: "true")) }
         do throws(ClientError) {
             try await self.admin.createTopic(draft)
         } catch {
+            if isProtected, error.code == .refused(.invalidConfig) || error.code == .refused(.policyViolation) {
+                // Kafka and 0.3.0 lack the config.
+                return try await self.create(until: deadline, isProtected: false)
+            }
             // The validation of the plan may have used up the quota. The caller tries again.
             if error.code == .refused(.throttlingQuotaExceeded), self.admin.cluster.now < deadline { return }
             guard error.code == .refused(.topicAlreadyExists) else { throw error }

@@ -30,6 +30,8 @@ enum TopicRules {
 
     static func isProtected(_ topic: Resource) -> Bool { topic.configs[DeletionProtection.key] == "true" }
 
+    static func liftsProtection(_ declared: Resource) -> Bool { declared.configs[DeletionProtection.key] == "false" }
+
     /// Whether a config stays although the file omits it.
     static func isKept(_ name: String) -> Bool {
         name == DeletionProtection.key || name == "apus.storage" || Self.throttles.contains(name)

@@ -135,6 +135,32 @@ struct ApplyPlanTests {
         }
     }
 
+    @Test("an export quotes what other readers would not take for text") func quoting() {
+        for name in ["007", "no", "On", "NULL", "y", "1e3", "0x1f", "1_000", ".inf", "2027-01-02", "12"] {
+            var topic = Resource(.topic, name)
+            topic.configs = ["a": "-1", "b": "0.5", "c": "true", "d": "lz4"]
+            let expected = "---\nkind: Topic\nname: '\(name)'\nconfig:\n  a: -1\n  b: 0.5\n  c: true\n  d: lz4\n"
+            #expect(ResourceExport.text(of: topic) == expected)
+        }
+    }
+
+    @Test("only rates of bytes take sizes") func sizes() {
+        for start in ["{kind: Quota, user: u, producer_byte_rate", "{kind: Mirror, name: m, source: s, throttle"] {
+            #expect(self.read("\(start): 1MiB}") == self.read("\(start): 1048576}"))
+        }
+        var files = ResourceFiles(variables: [:]) { _ in nil }
+        files.read("{kind: Quota, user: u, request_percentage: 1MiB}", file: "f")
+        #expect(files.errors == ["f:1: 'request_percentage' must be a number above 0"])
+    }
+
+    @Test("lifting a protection is a loss") func lifting() {
+        for (old, new, count) in [("true", "FALSE", 1), ("false", "true", 0)] {
+            let text = "{kind: Topic, name: t, config: {apus.deletion.protection: \(new)}}"
+            let steps = self.plan(text, self.cluster("apus.deletion.protection: \(old)")).steps
+            #expect(steps.first?.losses.count == count)
+        }
+    }
+
     @Test("errors name file and line, and no password") func errors() {
         var files = ResourceFiles(variables: [:]) { _ in nil }
         files.read("kind: Topic\nname: t\n---\n---\nkind: Topic\nname: t\n", file: "a")
