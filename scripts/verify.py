@@ -113,7 +113,7 @@ def parts(sources: str) -> dict[str, Part]:
         "requests": Part({
             f"nodes-{nodes}": f"FUZZ_SECONDS=120 FUZZ_NODES={nodes} FUZZ_SEED={first} scripts/fuzz.sh" for nodes in (1, 3)}),
         "soak": Part({"hour": "MAKEFLAGS= SOAK_MINUTES=60 make soak"}),
-        "packaging": Part({"all": f"packaging/check.sh {PROGRAM}"}),
+        "packaging": Part({"all": f"OPERATOR_SEEDS={first} packaging/check.sh {PROGRAM}"}),
         "repetitions": Part({"all": NEEDS_KAFKA + ' && APUS_THOROUGH=1 "${SWIFT:-swift}" test --disable-xctest'},
                             needs=("setup-build",)),
         "mutants": Part({"all": "scripts/mutants.py"}, needs=("setup-build",)),

@@ -24,6 +24,8 @@ from pod_network import NODE_ADDRESS, PodNetwork, endpoints, port_of
 
 # Seconds between two looks at a container.
 PAUSE = 0.25
+# These fail the test, because the restart of the container would hide them.
+CRASHES = {signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV, signal.SIGTRAP}
 
 
 def build_root(apus, root):
@@ -100,6 +102,8 @@ class Pod:
             self.report(container, state={"running": {"startedAt": timestamp()}}, restartCount=restarts)
             self.supervise(container, process, options)
             code = self.stop(process)
+            if code - 128 in CRASHES:
+                self.runner.errors.append(f"{self.name} has crashed; see {process.log}")
             message = (self.folder / "message").read_text()
             if code and container["terminationMessagePolicy"] == "FallbackToLogsOnError":
                 message = message or process.output[-2048:]

@@ -8,8 +8,7 @@ from hosts import succeed
 from pods import NODE_ADDRESS
 from releases import SMALL, zones
 
-NO_KEEPER = ["--set", "keeper.enabled=false"]
-SECURE = [*NO_KEEPER, *zones(("zone-a", 100, 2)), "--set", (
+SECURE = [*zones(("zone-a", 100, 2)), "--set", (
     "controllers.replicas=1,tls.secretName=tls,sasl.secretName=logins,console.enabled=true,"
     f"external.type=NodePort,external.host={NODE_ADDRESS}")]
 
@@ -37,14 +36,13 @@ def login(folder, user="admin", password="a/$b+=", mechanism="PLAIN"):
 
 
 @pytest.fixture
-def secured(release, tmp_path):
+def secured(release, request, tmp_path):
+    # Node ports belong to all namespaces.
+    request.addfinalizer(lambda: release.kubectl("delete", "services", "--all"))
     issue(release, tmp_path)
     release.secret("logins", {"admin": "a/$b+=", "node": "1st", "next": "2nd"})
-    release.install(*SECURE)
-    release.wait_until_ready()
-    yield release
-    # Node ports belong to all namespaces.
-    release.kubectl("delete", "services", "--all")
+    release.install(*SECURE, "--wait")
+    return release
 
 
 def test_a_secured_cluster_serves_clients_inside_and_outside(secured, tmp_path):
@@ -61,6 +59,8 @@ def test_a_secured_cluster_serves_clients_inside_and_outside(secured, tmp_path):
     assert f"{NODE_ADDRESS}:30101" in secured.apus("brokers", "list", *admin, *outside)
     assert "alice" in secured.run(*secured.runner.command(
         "curl", "-sSf", "--cacert", tmp_path / "ca.crt", "-u", "alice:secret", "https://kafka-console:8080/apus/v1/session"))
+    assert "Succeeded" in secured.helm("test")
+    secured.wait_for(lambda: "apus-test" not in secured.apus("topics", "list", *admin), "the topic of the test is gone")
     assert "unknown config" not in secured.runner.output("kafka-")
     assert "set allowDowntime" in secured.upgrade(*SECURE, "--set", "sasl=null,external=null", check=False).stderr
 
@@ -86,27 +86,32 @@ def test_a_renewed_certificate_needs_no_restart(secured, tmp_path):
 
 def test_the_password_of_the_nodes_changes_in_three_rolls(secured, tmp_path):
     for users in ("node,next", "next,node", "next"):
-        secured.upgrade(*SECURE, "--set", f"sasl.nodeUsers={{{users}}}")
-        secured.roll()
+        before = secured.uids()
+        secured.upgrade(*SECURE, "--set", f"sasl.nodeUsers={{{users}}}", "--wait")
+        assert not before.items() & secured.uids().items()
     secured.apus("topics", "create", "-t", "orders", *login(tmp_path))
 
 
 def test_the_job_applies_the_resources(secured, tmp_path):
     secured.secret("users", {"shop": "secret"})
+    secured.secret("billing", {"password": "other"})
+    scram = {"authentication": {"type": "scram-sha-512"}}
     resources = [{"kind": "Topic", "name": "orders", "config": {"retention.ms": 1209600000}},
                  {"kind": "User", "name": "shop", "password": {"file": ".secrets/users/shop"}},
+                 {"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "KafkaUser", "metadata": {"name": "billing"}, "spec": scram},
                  {"kind": "ACL", "principal": "User:shop", "resource": "topic", "name": "orders", "operations": ["write"]}]
     secured.upgrade(*SECURE, "--set", "apply.secrets={users}", "--set-json", f"resources={json.dumps(resources)}")
     secured.apus("produce", "-t", "orders", *login(tmp_path, "shop", "secret", "SCRAM-SHA-512"), input="hello\n")
+    secured.apus("topics", "list", *login(tmp_path, "billing", "other", "SCRAM-SHA-512"))
 
 
 def test_the_job_of_an_install_waits_for_the_brokers(release):
-    release.install(*SMALL, *NO_KEEPER, "--set", "resources[0].kind=Topic,resources[0].name=orders")
+    release.install(*SMALL, "--set", "resources[0].kind=Topic,resources[0].name=orders")
     assert "orders" in release.apus("topics", "list")
 
 
 def test_a_node_port_advertises_the_address_of_its_machine(release):
-    release.install(*SMALL, *NO_KEEPER, "--set", "external.type=NodePort,external.port=31000,external.allowInsecure=true,console.enabled=true")
+    release.install(*SMALL, "--set", "external.type=NodePort,external.port=31000,external.allowInsecure=true,console.enabled=true")
     release.wait_until_ready()
     assert f"{NODE_ADDRESS}:31100" in release.apus("brokers", "list", "-b", f"{NODE_ADDRESS}:31000")
     assert "127.0.0.1:8080" in release.runner.output("kafka-broker")

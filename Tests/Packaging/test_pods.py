@@ -3,6 +3,7 @@
 import sys
 
 import pytest
+from hosts import succeed
 
 # Prints the API server's status for a path, with the account in a directory.
 REQUEST = """import http.client, ssl, sys
@@ -27,6 +28,15 @@ def test_a_job_waits_for_its_secret_and_ends_as_its_program_does(release, word, 
     release.wait_for(lambda: "CreateContainerConfigError" in str(release.api.list("pods")), "the pod waits")
     release.secret("words", {"WORD": word})
     assert release.succeeds("Job", "sample") == succeeds
+
+
+def test_a_crash_fails_the_test(release, tmp_path):
+    succeed("cc", "-x", "c", "-o", tmp_path / "trap", "-", input="int main(void) { __builtin_trap(); }")
+    release.runner.programs["1"] = tmp_path / "trap"
+    create(release, "Job", {}, restartPolicy="Never")
+    with pytest.raises(AssertionError, match="has crashed"):
+        release.succeeds("Job", "sample")
+    release.runner.errors.clear()
 
 
 def test_a_running_pod_has_current_files_and_the_rights_of_its_account(release):
