@@ -160,7 +160,10 @@ class RandomOperator:
         self.change(hours=self.values["hours"] + 1)
 
     def go_back(self):
-        revision, values = self.random.choice(self.history[:-1] or self.history)
+        if all(values == self.values for _, values in self.history):
+            self.grow() if len(self.values["brokers"]) == len(ZONES) else self.configure()
+            self.settle()
+        revision, values = self.random.choice([entry for entry in self.history if entry[1] != self.values])
         self.change(revision, **values)
 
     def undo_a_bad_image(self):
