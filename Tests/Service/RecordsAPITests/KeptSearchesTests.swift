@@ -8,11 +8,12 @@ struct KeptSearchesTests {
 
     private func cursor(_ start: Int64) -> LetterCursor { LetterCursor(partition: 0, rest: Offset(start)..<Offset(99)) }
 
-    private func keep(_ start: Int64, group: String = "g") {
+    @discardableResult
+    private func keep(_ start: Int64, group: String = "g") -> Instant {
         var next = self.cursor(start)
         // Tells this search from the empty one of a request's cursor.
         next.settled.isCurrent = true
-        self.searches.keep(next, of: group, for: Account(of: "a"), now: Instant(nanoseconds: 0))
+        return self.searches.keep(next, of: group, for: Account(of: "a"), now: Instant(nanoseconds: 0))
     }
 
     private func reuses(_ start: Int64, group: String = "g", user: String = "a", seconds: Int64 = 0) -> Bool {
@@ -39,7 +40,13 @@ struct KeptSearchesTests {
     func limits() {
         for start in Int64(1)...5 { self.keep(start) }
         #expect(!self.reuses(1))
-        #expect(self.reuses(2, seconds: 10))
-        #expect(!self.reuses(3, seconds: 11))
+        #expect(self.reuses(2, seconds: 9))
+        #expect(!self.reuses(3, seconds: 10))
+    }
+
+    @Test("A search is freed at its expiry, without a request")
+    func expiry() {
+        self.searches.expire(at: self.keep(1))
+        #expect(!self.reuses(1))
     }
 }

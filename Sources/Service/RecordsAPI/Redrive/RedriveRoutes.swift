@@ -1,6 +1,8 @@
 import ApusCore
 import Authorization
+import EventLoop
 import KafkaAdmin
+import KafkaClient
 package import ManagementAPI
 import Serving
 import Synchronization
@@ -24,24 +26,34 @@ final class KeptSearches: Sendable {
 
     func redrive(_ order: RedriveOrder, of queue: DeadLetterQueue, for account: Account) async throws -> RedriveResult {
         let result = try await queue.redrive(self.resume(order, of: queue.group, for: account, now: queue.now))
-        if let next = result.next { self.keep(next, of: queue.group, for: account, now: queue.now) }
+        guard let next = result.next else { return result }
+        let expiry: Instant = self.keep(next, of: queue.group, for: account, now: queue.now)
+        // The caller may never come back for it.
+        let loop = queue.client.admin.cluster.loop
+        loop.execute { _ = loop.schedule(at: expiry) { self.expire(at: expiry) } }
         return result
     }
 
-    func keep(_ next: LetterCursor, of group: String, for account: Account, now: Instant) {
+    func expire(at now: Instant) {
+        self.entries.withLock { entries in entries.removeAll { $0.expiry <= now } }
+    }
+
+    /// - Returns: when the search expires.
+    func keep(_ next: LetterCursor, of group: String, for account: Account, now: Instant) -> Instant {
         let expiry: Instant = now + Self.lifetime
         let new = Entry(account: account, group: group, cursor: next.text, expiry: expiry, settled: next.settled)
         self.entries.withLock { entries in
             if entries.count == Self.countMax { entries.removeFirst() }
             entries.append(new)
         }
+        return expiry
     }
 
     /// The order with the search that was kept for its cursor. Only one request gets it.
     func resume(_ order: RedriveOrder, of group: String, for account: Account, now: Instant) -> RedriveOrder {
+        self.expire(at: now)
         let cursor: String? = order.cursor?.text
         let kept = self.entries.withLock { entries -> SettledLetters? in
-            entries.removeAll { $0.expiry < now }
             let index: Int? = entries.lastIndex { (entry: Entry) -> Bool in
                 entry.account == account && ExactText(entry.group) == ExactText(group) && entry.cursor == cursor
             }
