@@ -34,6 +34,30 @@ def test_a_rollback_removes_no_broker(release):
     invariants.check()
 
 
+def test_a_rollback_does_not_switch_the_protocol(release):
+    release.secret("logins", {"admin": "a", "node": "b"})
+    release.install(*SMALL, "--set", "allowDowntime=true", "--wait")
+    release.upgrade(*SMALL, "--set", "allowDowntime=true,sasl.secretName=logins")
+    release.kubectl("delete", "pods", "--selector", "app.kubernetes.io/name=apus", "--grace-period=3")
+    release.wait_until_current()
+    before = release.uids()
+    assert release.rollback(1).returncode == 1
+    assert "the running nodes with SASL_PLAINTEXT" in release.runner.output("kafka-guard-back")
+    assert "allowDowntime" in release.apply(*SMALL, check=False).stderr
+    assert release.uids() == before
+
+
+def test_a_broker_that_is_down_is_removed_only_without_replicas(release):
+    start(release, *SMALL, *zones(("zone-a", 100, 2)))
+    release.runner.held.add("kafka-broker-zone-a-101")
+    release.kubectl("delete", "pod", "kafka-broker-zone-a-101")
+    smaller = [*SMALL, "--set", "decommissioned={101}"]
+    assert release.upgrade(*smaller, check=False).returncode == 1
+    assert "broker 101, which has replicas" in release.runner.output("kafka-guard")
+    release.apus("topics", "delete", "-t", "records-0", "-b", f"{release.nodes()[BROKER]['status']['podIP']}:9092")
+    release.wait_for(lambda: release.upgrade(*smaller, check=False).returncode == 0, "the empty broker is removed")
+
+
 def test_after_a_rollback_a_controller_without_its_volume_starts_no_new_cluster(release):
     def has_stopped_or_is_ready():
         pod = release.nodes().get("kafka-controller-0", {"status": {}})

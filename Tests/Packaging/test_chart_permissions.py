@@ -27,6 +27,16 @@ def test_no_refusal_advises_to_delete_the_present_revision(chart, kubernetes):
     succeed(*upgrade, *large, env=kubernetes)
 
 
+def test_the_notes_name_permissions_that_are_still_in_force(chart, kubernetes):
+    def notes(*values):
+        return succeed("helm", "upgrade", "--install", "--no-hooks", "kafka", *chart, *values, env=kubernetes)
+
+    notes("--set", "controllers.replaced=0,allowDowntime=true")
+    kept = notes("--reuse-values")
+    assert "lets controller 0 start" in kept and "allowDowntime is set" in kept
+    assert "WARNING" not in notes("--reset-then-reuse-values", "--set", "controllers.replaced=null,allowDowntime=false")
+
+
 def test_a_roll_needs_only_to_read_and_to_delete_pods(chart, kubernetes):
     def waiting():
         return [name for name, pod in pods(kubernetes).items() if pod["status"]["phase"] != "Running"]

@@ -53,6 +53,8 @@ package struct Release: Equatable, Sendable {
         package var state: State
         package var resourceVersion = ""
         package var address: String?
+        /// The security protocol with which it reaches the controllers.
+        package var securityProtocol: String?
 
         package init(name: String, uid: String, revision: String, state: State) {
             self.name = name
@@ -76,6 +78,12 @@ package struct Release: Equatable, Sendable {
     }
 
     var controllers: StatefulSet? { self.sets.first { $0.isController } }
+
+    /// The pods of the controllers that are ready.
+    package var readyControllers: [Pod] {
+        guard let group = self.controllers else { return [] }
+        return group.ids.compactMap { self.pods[group.pod($0)] }.filter { $0.state == .ready }
+    }
 }
 
 extension Release.StatefulSet {
@@ -111,6 +119,13 @@ extension Release.Pod {
         self.init(name: name, uid: uid, revision: revision, state: Self.readState(item))
         self.resourceVersion = metadata["resourceVersion"]?.string ?? ""
         self.address = item["status"]?["podIP"]?.string
+        let variables = item["spec"]?["containers"]?.element(named: "apus")?["env"]
+        let text: String = variables?.element(named: "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP")?["value"]?.string ?? ""
+        let entries: String = text.uppercased().filter { !$0.isWhitespace }
+        let prefix = "CONTROLLER:"
+        for entry in entries.split(separator: ",") where entry.hasPrefix(prefix) {
+            self.securityProtocol = String(entry.dropFirst(prefix.count))
+        }
     }
 
     private static func readState(_ item: JSONValue) -> State {

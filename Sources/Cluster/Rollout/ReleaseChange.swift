@@ -4,11 +4,14 @@ package struct ReleaseChange: Sendable {
     private let controllerCount: Int
     private let brokers: Set<String>
     private let decommissioned: Set<Int>
+    /// That of the listener CONTROLLER; nil if the operator accepts the downtime of a switch.
+    package var securityProtocol: String?
 
     /// Why a change must not begin.
     package enum Refusal: Equatable, Sendable {
         case otherCluster(existing: String)
         case otherControllerCount(existing: Int)
+        case otherProtocol(existing: String)
         case notDecommissioned(broker: Int)
         case hasReplicas(broker: Int, count: Int)
         case unknownReplicas(broker: Int)
@@ -35,7 +38,7 @@ package struct ReleaseChange: Sendable {
 
     /// Empty if the change may begin.
     ///
-    /// - Parameter replicaCounts: what the removed brokers have answered, by id.
+    /// - Parameter replicaCounts: what the removed brokers, or the active controller for them, have answered, by id.
     package func refusals(for release: Release, record: ClusterRecord?, replicaCounts: [Int: Int]) -> [Refusal] {
         var refusals: [Refusal] = []
         if let existing = record?.clusterID ?? release.sets.first?.clusterID, existing != self.clusterID {
@@ -44,13 +47,18 @@ package struct ReleaseChange: Sendable {
         if let existing = record?.controllerCount ?? release.controllers?.ids.count, existing != self.controllerCount {
             refusals.append(.otherControllerCount(existing: existing))
         }
+        if let wanted = self.securityProtocol, let existing = release.readyControllers.first?.securityProtocol {
+            // A switch that has not reached all nodes may be undone.
+            let isInUse = release.pods.values.contains { $0.securityProtocol == wanted }
+            if !isInUse { refusals.append(.otherProtocol(existing: existing)) }
+        }
         for (id, pod) in self.removed(from: release) {
             if !self.decommissioned.contains(id) {
                 refusals.append(.notDecommissioned(broker: id))
             } else if let count = replicaCounts[id] {
                 // Reverted values can list a broker that has returned since.
                 if count > 0 { refusals.append(.hasReplicas(broker: id, count: count)) }
-            } else if let pod, pod.state == .ready, pod.address != nil {
+            } else if record != nil || (pod?.state == .ready && pod?.address != nil) {
                 refusals.append(.unknownReplicas(broker: id))
             }
         }
@@ -83,8 +91,7 @@ package struct ClusterRecord: Equatable, Sendable {
 
     private static func next(_ release: Release, stored: ClusterRecord?, readyMin: Int) -> ClusterRecord? {
         guard stored?.clusterID == nil, let controllers = release.controllers else { return stored }
-        let ready = controllers.ids.filter { release.pods[controllers.pod($0)]?.state == .ready }
-        if ready.count >= readyMin {
+        if release.readyControllers.count >= readyMin {
             return ClusterRecord(clusterID: controllers.clusterID, controllerCount: controllers.ids.count)
         }
         return controllers.saysClusterExists ? ClusterRecord(clusterID: nil, controllerCount: nil) : stored

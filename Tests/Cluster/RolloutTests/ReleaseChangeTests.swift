@@ -1,3 +1,4 @@
+import ApusCore
 import Rollout
 import Testing
 
@@ -10,7 +11,7 @@ struct ReleaseChangeTests {
             .refusals(for: release, record: nil, replicaCounts: counts)
     }
 
-    @Test("a broker is removed only if it is listed, and empty or down") func removal() {
+    @Test("a broker is removed only if it is listed, and empty or has never run") func removal() {
         var release = Release.sample()
         release.pods["a-101"]?.address = "127.0.0.1"
         #expect(self.shrink(release, listed: [], counts: [101: 0]) == [.notDecommissioned(broker: 101)])
@@ -19,6 +20,27 @@ struct ReleaseChangeTests {
         #expect(self.shrink(release, listed: [101], counts: [101: 0]).isEmpty)
         release.pods["a-101"]?.state = .stopped
         #expect(self.shrink(release, listed: [101], counts: [:]).isEmpty)
+        let change = ReleaseChange(
+            clusterID: "id", controllerCount: 3, brokers: ["a-100", "b-200"], decommissioned: [101])
+        #expect(
+            change.refusals(for: release, record: self.record, replicaCounts: [:]) == [.unknownReplicas(broker: 101)])
+        #expect(change.refusals(for: release, record: self.record, replicaCounts: [101: 0]).isEmpty)
+    }
+
+    @Test("a switch of the protocol is refused, but half a switch can be undone") func securityProtocol() throws {
+        var release = Release.sample()
+        for name in release.pods.keys.sorted() { release.pods[name]?.securityProtocol = "PLAINTEXT" }
+        var change = ReleaseChange(
+            clusterID: "id", controllerCount: 3, brokers: ["a-100", "a-101", "b-200"], decommissioned: [])
+        #expect(change.refusals(for: release, record: nil, replicaCounts: [:]).isEmpty)
+        change.securityProtocol = "SSL"
+        #expect(
+            change.refusals(for: release, record: nil, replicaCounts: [:]) == [.otherProtocol(existing: "PLAINTEXT")])
+        let variable = #"{"name":"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP","value":"A:SASL_SSL, controller: ssl"}"#
+        let text = #"{"metadata":{"name":"p","uid":"u"},"spec":{"containers":[{"name":"apus","env":[\#(variable)]}]}}"#
+        let item = try JSONValue(parsing: Array(text.utf8))
+        release.pods["a-100"] = Release(setItems: [], podItems: [item])?.pods["p"]
+        #expect(change.refusals(for: release, record: nil, replicaCounts: [:]).isEmpty)
     }
 
     @Test("the id and the controllers are fixed, also after an uninstall") func identity() {

@@ -36,6 +36,17 @@ package final class MetadataMetrics: Sendable {
         self.register(
             registry, "apus_cluster_partitions_off_preferred_leader",
             "Partitions whose leader is not the preferred replica.", \.partitionsOffPreferredLeader)
+        registry.gauges("apus_cluster_replicas", "Replicas assigned to a broker. Only the active controller has it.") {
+            self.assignedReplicas()
+        }
+    }
+
+    private func assignedReplicas() -> [MetricRegistry.Sample] {
+        guard self.metadata.current.controller == self.nodeID else { return [] }
+        let census = self.census.value(now: self.clock.monotonic) { MetadataCensus(self.metadata.current.image) }
+        return census.replicas.sorted { $0.key < $1.key }.map { entry -> MetricRegistry.Sample in
+            (labels: MetricLabels([("broker", "\(entry.key.rawValue)")]), value: Double(entry.value))
+        }
     }
 
     private func register(
@@ -58,6 +69,8 @@ package struct MetadataCensus: Equatable, Sendable {
     package var partitionsOffPreferredLeader = 0
     package var fencedBrokers = 0
     package var activeBrokers = 0
+    /// Omits brokers without replicas.
+    package var replicas: [NodeID: Int] = [:]
 
     package init() {}
 
@@ -71,6 +84,7 @@ package struct MetadataCensus: Equatable, Sendable {
             self.partitions += topic.partitions.count
             let preference = image.leaderPreference(ofTopic: topic.name)
             for partition in topic.partitions {
+                for broker in partition.replicas { self.replicas[broker, default: 0] += 1 }
                 if !partition.hasLeader {
                     self.offlinePartitions += 1
                 } else if partition.leader

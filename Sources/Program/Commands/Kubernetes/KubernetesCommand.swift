@@ -93,6 +93,7 @@ private enum GuardCommand {
                 OptionDeclaration("--controllers", value: "COUNT", required: true, "The number of controllers."),
                 OptionDeclaration("--broker", value: "POD", repeated: true, "The pod of a broker."),
                 OptionDeclaration("--decommissioned", value: "ID", repeated: true, "A broker that may be removed."),
+                OptionDeclaration("--protocol", value: "NAME", "The security protocol of the controllers."),
                 OptionDeclaration.flag("--rollback", "After a refusal, also say how to end Helm's pending rollback."),
             ],
             examples: [
@@ -105,10 +106,11 @@ private enum GuardCommand {
         guard ids.count == parsed.values("--decommissioned").count else {
             throw parsed.misuse("--decommissioned: expected the id of a broker")
         }
-        let change = ReleaseChange(
+        var change = ReleaseChange(
             clusterID: parsed.required("--cluster-id"),
             controllerCount: try parsed.integer("--controllers", least: 1) ?? 1,
             brokers: Set(parsed.values("--broker")), decommissioned: Set(ids))
+        change.securityProtocol = parsed.value("--protocol")
         let client = try ReleaseClient(parsed)
         let release = try client.release()
         let stored = try client.record()
@@ -116,12 +118,7 @@ private enum GuardCommand {
         if record != stored { terminal.complain(try client.store(record)) }
         var counts: [Int: Int] = [:]
         for (id, pod) in change.removed(from: release) where ids.contains(id) {
-            guard let address = pod?.address else { continue }
-            do {
-                counts[id] = try ReleaseClient.replicaCount(at: address)
-            } catch {
-                terminal.complain("broker \(id) does not answer at \(address)")
-            }
+            counts[id] = ReleaseClient.replicaCount(of: id, pod: pod, in: release)
         }
         let refusals = change.refusals(for: release, record: record, replicaCounts: counts)
         for refusal in refusals { terminal.complain(Self.explain(refusal)) }
@@ -139,13 +136,17 @@ private enum GuardCommand {
             "clusterId cannot change: the volume claims belong to cluster \(id); set it back, or uninstall and delete "
                 + "the claims with all their records"
         case .otherControllerCount(let count): "controllers.replicas cannot change; set it back to \(count)"
+        case .otherProtocol(let name):
+            "nodes with these values cannot reach the running nodes with \(name); upgrade with allowDowntime, and then "
+                + "delete the pods of all nodes together"
         case .notDecommissioned(let id):
             "these values remove broker \(id); run 'apus brokers decommission \(id)', then upgrade with the id in "
                 + "decommissioned"
         case .hasReplicas(let id, let count):
             "these values remove broker \(id), which has replicas (\(count)); run 'apus brokers decommission \(id)'"
         case .unknownReplicas(let id):
-            "these values remove broker \(id), which may have replicas; let this pod reach the broker's port 9404"
+            "these values remove broker \(id), which may have replicas; the broker or the active controller must be "
+                + "ready, and this pod must reach the nodes' port 9404"
         }
     }
 }

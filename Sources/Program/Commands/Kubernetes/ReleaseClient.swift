@@ -130,13 +130,37 @@ struct ReleaseClient {
         }
     }
 
-    /// The number of replicas in the metrics of a broker; nil if they lack it.
-    static func replicaCount(at address: String) throws -> Int? {
+    /// The number of replicas of a broker; nil if no node tells it.
+    static func replicaCount(of id: Int, pod: Release.Pod?, in release: Release) -> Int? {
+        if let pod, pod.state == .ready { return Self.value("apus_partitions_replicas", in: Self.metrics(of: pod)) }
+        // A broker that is not ready may not have loaded its replicas.
+        for controller in release.readyControllers {
+            let text = Self.metrics(of: controller)
+            guard Self.value("apus_controller_active", in: text) == 1 else { continue }
+            if let count = Self.value("apus_cluster_replicas{broker=\"\(id)\"}", in: text) { return count }
+            // Controllers before 0.4.0 lack that metric.
+            return Self.value("apus_partitions_replicas", in: Self.metrics(of: pod)) ?? 0
+        }
+        return nil
+    }
+
+    /// Empty if the pod does not answer.
+    private static func metrics(of pod: Release.Pod?) -> String {
+        guard let address = pod?.address else { return "" }
         var request = WebRequest(url: "http://\(address.bracketedIfIPv6):9404/metrics")
         request.timeout = .seconds(10)
         request.responseBytesMax = Self.responseBytesMax
-        let prefix = "apus_partitions_replicas "
-        let lines = try request.sendAndWait().text.split(separator: "\n")
+        do {
+            return try request.sendAndWait().text
+        } catch {
+            // The guard refuses if no node answers, and names the port.
+            return ""
+        }
+    }
+
+    private static func value(_ series: String, in metrics: String) -> Int? {
+        let prefix = series + " "
+        let lines = metrics.split(separator: "\n")
         guard let line = lines.first(where: { $0.hasPrefix(prefix) }) else { return nil }
         return Double(line.dropFirst(prefix.count)).flatMap { Int(exactly: $0) }
     }

@@ -99,6 +99,7 @@ struct LeadershipChangesTests {
         var census = MetadataCensus()
         census.topics = 1
         census.partitions = 3
+        census.replicas = [1: 3, 2: 3]
         census.offlinePartitions = 1
         census.partitionsOffPreferredLeader = 1
         let published = replay.publish()

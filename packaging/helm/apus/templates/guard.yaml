@@ -36,6 +36,12 @@ spec:
             {{- range include "apus.brokerPods" $ | fromJsonArray }}
             - --broker={{ . }}
             {{- end }}
+            {{- /* allowDowntime of an old revision was meant for another change. */}}
+            {{- if or (eq $events "pre-rollback") (not $.Values.allowDowntime) }}
+            {{- with include "apus.protocol" (list $ "CONTROLLER") }}
+            - --protocol={{ . }}
+            {{- end }}
+            {{- end }}
             {{- /* The list of an old revision says nothing about the brokers of today. */}}
             {{- if eq $events "pre-rollback" }}
             - --rollback
