@@ -110,6 +110,18 @@ def test_the_job_of_an_install_waits_for_the_brokers(release):
     assert "orders" in release.apus("topics", "list")
 
 
+def test_argo_cd_may_overwrite_the_instance_label(release):
+    release.secret("variables", {"KAFKA_NUM_PARTITIONS": "2"})
+    values = ["--set", "controllers.replicas=1,environmentSecret=variables"]
+    release.apply(*values, *zones(("zone-a", 100, 2)))
+    release.kubectl("label", "statefulsets", "--all", "--overwrite", "app.kubernetes.io/instance=production")
+    assert "all nodes have the current values" in release.roll()
+    assert all("apus/environment" in pod["metadata"]["annotations"] for pod in release.nodes().values())
+    assert "kafka-guard has failed" in release.apply(*values, *zones(("zone-a", 100, 1)), check=False).stderr
+    release.kubectl("rollout", "restart", "statefulset/kafka-controller")
+    release.wait_until_current()
+
+
 def test_a_node_port_advertises_the_address_of_its_machine(release):
     release.install(*SMALL, "--set", "external.type=NodePort,external.port=31000,external.allowInsecure=true,console.enabled=true")
     release.wait_until_ready()

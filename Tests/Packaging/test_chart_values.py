@@ -81,6 +81,7 @@ def test_null_removes_any_value_that_is_not_required(template):
     ("podLabels: {apus/zone: a}", "selects its pods"),
     ("resources: [{apiVersion: v1, kind: Secret}]", "create the Secret separately"),
     ("resources: [{kind: User, name: a, password: b}]", "create the Secret separately"),
+    ("serviceName: kafka-nodes", "another Service"),
     ("userId: 0", "userId"),
     ("tolerations: [{operator: Exists, value: a}]", "no value"),
     ("tolerations: [{key: a, tolerationSeconds: 1}]", "NoExecute"),
@@ -120,6 +121,27 @@ def test_common_values_reach_every_object_and_pod(render):
     for spec in [item["spec"]["template"]["spec"] for item in objects.values() if "template" in item.get("spec", {})]:
         assert (spec["priorityClassName"], spec["containers"][0]["image"]) == ("high", f"apus:20270102@{digest}")
         assert not {"runAsUser", "runAsGroup", "fsGroup"} & set(spec["securityContext"])
+
+
+def test_the_tools_have_their_own_annotations(render):
+    objects = render("podAnnotations: {mesh: true}, toolAnnotations: {mesh: false}, resources: [{kind: Topic, name: a}]")
+    found = {(item["kind"], item["spec"].get("template", item)["metadata"]["annotations"]["mesh"])
+             for item in objects.values() if {"template", "containers"} & set(item.get("spec", {}))}
+    assert found == {("StatefulSet", "true"), ("Deployment", "false"), ("Job", "false"), ("Pod", "false")}
+
+
+def test_a_parent_chart_can_have_the_name_of_the_release(render):
+    objects = render("""serviceName: log, tls: {secretName: tls, issuerRef: {name: a}}, resources: [{kind: Topic, name: a}],
+                        metrics: {serviceMonitor: {enabled: true}, kafkaExporter: {enabled: true}}""")
+    assert [name for name in objects if "/kafka-" not in name] == ["Service/log"]
+    assert "log.default.svc.cluster.local" in objects["Certificate/kafka-nodes"]["spec"]["dnsNames"]
+    assert "kafka.default.svc" not in json.dumps(objects)
+
+
+def test_the_monitor_does_not_need_the_label_that_argo_cd_overwrites(render):
+    objects = render("metrics: {serviceMonitor: {enabled: true}}")
+    labels = objects["Service/kafka-nodes"]["metadata"]["labels"] | {"app.kubernetes.io/instance": "production"}
+    assert objects["ServiceMonitor/kafka-nodes"]["spec"]["selector"]["matchLabels"].items() <= labels.items()
 
 
 def test_nodes_get_the_store_and_the_account_of_its_role(render):

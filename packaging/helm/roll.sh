@@ -7,17 +7,21 @@ release=$1
 kubectl=(kubectl "${@:2}")
 labels="app.kubernetes.io/name=apus,app.kubernetes.io/instance=$release,app.kubernetes.io/component in (controller,broker)"
 
+# Prints a template as one line for each StatefulSet of some roles. Argo CD may have overwritten their instance label.
+each_set() {
+    "${kubectl[@]}" get statefulsets -l "app.kubernetes.io/name=apus,app.kubernetes.io/component in ($1)" \
+        -o go-template='{{range .items}}{{if eq .spec.serviceName "'"$release"'-nodes"}}'"$2"'{{"\n"}}{{end}}{{end}}'
+}
+
 # One line for each StatefulSet of a role: name, first id, replicas, current revision.
 sets() {
-    "${kubectl[@]}" get statefulsets -l "$labels,app.kubernetes.io/component=$1" -o go-template='{{range .items}}
-        {{- .metadata.name}} {{or .spec.ordinals.start 0}} {{.spec.replicas}} {{.status.updateRevision}}{{"\n"}}{{end}}'
+    each_set "$1" '{{.metadata.name}} {{or .spec.ordinals.start 0}} {{.spec.replicas}} {{.status.updateRevision}}'
 }
 
 # Whether Kubernetes has seen the current values, and every pod that they call for runs and is ready.
 is_settled() {
     local states wanted=0 ready generation observed replicas
-    states=$("${kubectl[@]}" get statefulsets -l "$labels" -o go-template='{{range .items}}
-        {{- .metadata.generation}} {{or .status.observedGeneration 0}} {{.spec.replicas}}{{"\n"}}{{end}}') || exit 1
+    states=$(each_set controller,broker '{{.metadata.generation}} {{or .status.observedGeneration 0}} {{.spec.replicas}}') || exit 1
     [ -n "$states" ] || { echo "roll: the release $release was not found; check --namespace" >&2; exit 1; }
     while read -r generation observed replicas; do
         [ "$generation" = "$observed" ] || return 1
@@ -34,15 +38,14 @@ settle() {
 }
 
 # A release of an earlier chart has rolling updates, under which a deleted pod would return with its old values.
-rolling=$("${kubectl[@]}" get statefulsets -l "$labels" \
-    -o jsonpath='{.items[?(@.spec.updateStrategy.type=="RollingUpdate")].metadata.name}')
+rolling=$(each_set controller,broker '{{if eq .spec.updateStrategy.type "RollingUpdate"}}{{.metadata.name}}{{end}}')
 for name in $rolling; do
     "${kubectl[@]}" patch statefulset "$name" --patch '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}' >&2
 done
 
 # A digest of environmentSecret in the pod template gives a new revision when the content changes. The keeper computes the same.
-secrets=$("${kubectl[@]}" get statefulsets -l "$labels" \
-    -o jsonpath='{range .items[*]}{.metadata.name} {.spec.template.spec.containers[0].envFrom[0].secretRef.name}{"\n"}{end}')
+secrets=$(each_set controller,broker \
+    '{{.metadata.name}} {{with (index .spec.template.spec.containers 0).envFrom}}{{or (index . 0).secretRef.name ""}}{{end}}')
 sha256=(sha256sum)
 command -v sha256sum >/dev/null || sha256=(shasum -a 256)
 may() { [[ $("${kubectl[@]}" auth can-i "$@") != no* ]]; }

@@ -152,6 +152,8 @@ environmentSecret: ""
 # A Secret with client.properties, for the Job and `helm test`. Set it if you secure the listeners with `config`.
 clientSecret: ""
 
+# The Service for clients. Default: the name of the release.
+serviceName: ""
 clusterDomain: cluster.local
 # The user and group of all pods. With "auto", the platform chooses them, as OpenShift does.
 userId: 1000
@@ -159,6 +161,9 @@ priorityClassName: ""
 # Of all objects and pods.
 commonLabels: {}
 podLabels: {}
+# Of the nodes' pods.
 podAnnotations: {}
+# Of the other pods: the keeper, the Jobs and the test.
+toolAnnotations: {}
 nodeSelector: {}
 tolerations: []

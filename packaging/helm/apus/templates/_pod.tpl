@@ -155,8 +155,12 @@ securityContext:
 {{ include "apus.mounts" (include "apus.clientVolumes" .) }}
 {{- end }}
 
+{{- define "apus.service" -}}
+{{ .Values.serviceName | default .Release.Name }}
+{{- end }}
+
 {{- define "apus.bootstrap" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:9092
+{{ include "apus.service" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:9092
 {{- end }}
 
 {{/* The host names of a Service, separated by commas. The argument lists the root and the Service's name. */}}

@@ -39,6 +39,7 @@ spec:
   template:
     metadata:
       labels: {{ include "apus.toolPodLabels" (dict "root" . "name" "apply") }}
+      annotations: {{ include "apus.strings" (list $.Values.toolAnnotations) }}
     spec:
       {{- include "apus.podSettings" . | nindent 6 }}
       automountServiceAccountToken: false

@@ -15,6 +15,9 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]*$" .Release.Name) }}
 {{- fail "the release name becomes the name of a Service, so it must begin with a letter and have no dot" }}
 {{- end }}
+{{- if regexMatch (printf `^%s-(nodes|console|external(-\d+)?)$` .Release.Name) (include "apus.service" .) }}
+{{- fail "serviceName is the name of another Service of the chart; choose a different one" }}
+{{- end }}
 {{- if regexMatch `:[^/]*$|@|://|\s` (.Values.image.repository | default "") }}
 {{- fail "image.repository must look like registry.example.com/apus; put a tag into image.tag, and a digest into image.digest" }}
 {{- end }}

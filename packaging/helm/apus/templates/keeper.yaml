@@ -32,6 +32,7 @@ spec:
   template:
     metadata:
       labels: {{ include "apus.toolPodLabels" $tool }}
+      annotations: {{ include "apus.strings" (list $.Values.toolAnnotations) }}
     spec:
       serviceAccountName: {{ .Release.Name }}-keeper
       {{- include "apus.podSettings" . | nindent 6 }}

@@ -26,8 +26,8 @@ spec:
   # The rules expect the job apus.
   jobLabel: app.kubernetes.io/name
   selector:
-    matchLabels:
-      {{- include "apus.labels" . | nindent 6 }}
+    # Argo CD may overwrite the instance label of the Service.
+    matchLabels: {apus/nodes: {{ quote .Release.Name }}}
   endpoints:
     - port: http
       interval: {{ $interval }}
@@ -42,7 +42,7 @@ kind: Probe
 spec:
   jobName: kafka-exporter
   interval: {{ $interval }}
-  prober: {url: "{{ .Release.Name }}.{{ .Release.Namespace }}.svc:9404", path: /metrics/kafka-exporter}
+  prober: {url: "{{ include "apus.service" . }}.{{ .Release.Namespace }}.svc:9404", path: /metrics/kafka-exporter}
   targets:
     staticConfig:
       static: ["{{ .Release.Name }}.{{ .Release.Namespace }}"]

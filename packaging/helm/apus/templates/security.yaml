@@ -73,7 +73,7 @@ data:
     {{- end }}
 {{- with (.Values.tls).issuerRef }}
 {{- $names := list (print "*." (include "apus.domain" $)) "localhost" }}
-{{- range list $.Release.Name (print $.Release.Name "-console") }}
+{{- range list (include "apus.service" $) (print $.Release.Name "-console") }}
 {{- $names = concat $names (include "apus.serviceHosts" (list $ .) | splitList ",") }}
 {{- end }}
 {{- $addresses := list }}

@@ -1,9 +1,7 @@
 # Gives every pod a name. Nodes must find each other before they can become ready.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ .Release.Name }}-nodes
-  labels: {{ include "apus.metadataLabels" . }}
+{{ include "apus.metadata" (list . "nodes" (dict "labels" (dict "apus/nodes" .Release.Name))) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -16,7 +14,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ quote .Release.Name }}
+  name: {{ include "apus.service" . | quote }}
   labels: {{ include "apus.metadataLabels" . }}
 spec:
   publishNotReadyAddresses: true

@@ -5,7 +5,7 @@ kind: Pod
 metadata:
   name: {{ .Release.Name }}-test
   labels: {{ include "apus.toolPodLabels" $tool }}
-  annotations: {helm.sh/hook: test}
+  annotations: {{ include "apus.strings" (list .Values.toolAnnotations (dict "helm.sh/hook" "test")) }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
