@@ -44,7 +44,10 @@ struct ReleaseClient {
     }
 
     func release() throws -> Release {
-        let sets = try self.list("statefulsets")
+        // Argo CD may overwrite the instance label of the objects that it applies. Pods and claims keep theirs.
+        let service = "\(self.name)-nodes"
+        let all = try self.list("statefulsets", ofAllReleases: true)
+        let sets = all.filter { $0["spec"]?["serviceName"]?.string == service }
         guard let release = Release(setItems: sets, podItems: try self.list("pods")) else {
             throw CommandFailure("the API server lists an invalid StatefulSet or pod for \(self.name)")
         }
@@ -167,10 +170,9 @@ struct ReleaseClient {
 
     private static func quoted(_ text: String) -> String { JSONValue.string(text).text }
 
-    private func list(_ kind: String) throws -> [JSONValue] {
-        let selector =
-            "app.kubernetes.io/name=apus,app.kubernetes.io/instance=\(self.name),"
-            + "app.kubernetes.io/component+in+(controller,broker)"
+    private func list(_ kind: String, ofAllReleases: Bool = false) throws -> [JSONValue] {
+        var selector = "app.kubernetes.io/name=apus,app.kubernetes.io/component+in+(controller,broker)"
+        if !ofAllReleases { selector += ",app.kubernetes.io/instance=\(self.name)" }
         guard let items = try self.send("GET", "\(kind)?labelSelector=\(selector)")?["items"]?.array else {
             throw CommandFailure("the API server does not answer with a list of \(kind)")
         }

@@ -20,6 +20,7 @@ spec:
   template:
     metadata:
       labels: {{ include "apus.toolPodLabels" $tool }}
+      annotations: {{ include "apus.strings" (list $.Values.toolAnnotations) }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $.Release.Name }}-guard
