@@ -18,6 +18,20 @@ COMMON = """
 - {kind: ACL, principal: "User:NAME", resource: topic, name: NAME, operations: [read, DescribeConfigs]}
 - {kind: Quota, user: NAME, defaults: [client_id], producer_byte_rate: 2048}
 """
+STRIMZI_TOPIC = """
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaTopic
+metadata:
+  name: NAME-object
+  labels:
+    strimzi.io/cluster: shop
+spec:
+  topicName: NAME-orders
+  partitions: COUNT
+  replicas: 1
+  config:
+    retention.ms: COUNT000000
+"""
 SERVICES = """
 - kind: Schema
   name: NAME-list
@@ -94,6 +108,18 @@ def test_all_kinds_are_created_changed_exported_and_pruned(apus, broker, files, 
         files.write("")
         assert files.steps("--prune-all", "--yes") == [f"delete {kind}" for kind in sorted(kinds)]
         assert files.name not in broker.shell.run("export").stdout
+
+
+def test_a_strimzi_topic_is_created_changed_and_pruned(files):
+    for action, count in [("create", 2), ("update", 3)]:
+        files.write(STRIMZI_TOPIC.replace("COUNT", str(count)))
+        assert files.steps() == [f"{action} Topic"]
+        assert files.topics() == ["orders"]
+        assert files.steps("--check") == []
+        files.write(f"- {{kind: Topic, name: NAME-orders, partitions: {count}, config: {{retention.ms: {count}000000}}}}")
+        assert files.steps("--check") == []
+    files.write("")
+    assert files.steps("--prune-all", "--yes") == ["delete Topic"]
 
 
 def test_only_what_the_set_has_created_is_pruned(broker, files, tmp_path):

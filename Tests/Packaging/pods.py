@@ -51,7 +51,9 @@ class Pod:
         self.folder.mkdir()
         self.deleted, self.kill_time = threading.Event(), None
         self.files, self.token = {}, functools.cache(self.request_token)
-        self.group = self.spec["securityContext"].get("fsGroup")
+        assigned = dict.fromkeys(["runAsUser", "fsGroup"], runner.assigned_id) if runner.assigned_id else {}
+        self.context = assigned | self.spec["securityContext"]
+        self.group = self.context.get("fsGroup")
         self.phase, self.reported, self.condition = "Pending", None, {}
         [self.main] = self.spec["containers"]
         self.containers = [*self.spec.get("initContainers", []), self.main]
@@ -131,8 +133,10 @@ class Pod:
         mounts = {"/usr/bin/apus": self.runner.programs[tag], container["terminationMessagePath"]: self.folder / "message"}
         mounts |= {entry["mountPath"]: volumes[entry["name"]] / entry.get("subPath", "")
                    for entry in container.get("volumeMounts", [])}
-        context = self.spec["securityContext"] | container.get("securityContext", {})
+        context = self.context | container.get("securityContext", {})
         user = context.get("runAsUser", 1000)
+        if self.runner.assigned_id and {user, self.group} != {self.runner.assigned_id}:
+            raise Unavailable("CreateContainerConfigError", "the user or fsGroup is not that of the namespace")
         group = context.get("runAsGroup", 1000 if user == 1000 else 0)
         words = [expand(word, variables) for word in container.get("command", ["apus"]) + container.get("args", [])]
         return words, {"user": f"{user}:{group}", "group": self.group, "environment": variables, "mounts": mounts}
@@ -245,6 +249,8 @@ class Runner:
         folder.mkdir()
         self.api, self.root, self.folder = api, root, folder
         self.programs, self.held = collections.defaultdict(lambda: apus), set()
+        # As on OpenShift: pods get this user and fsGroup, with the primary group 0, and may not ask for others.
+        self.assigned_id = None
         self.aliases = {"localhost": "127.0.0.1", "kubernetes.default.svc": API_ADDRESS}
         self.pods, self.threads, self.errors = {}, [], []
         self.lock, self.is_closed = threading.Lock(), False

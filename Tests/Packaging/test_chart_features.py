@@ -110,6 +110,22 @@ def test_the_job_of_an_install_waits_for_the_brokers(release):
     assert "orders" in release.apus("topics", "list")
 
 
+def test_the_platform_may_assign_the_user(release):
+    release.runner.assigned_id = 1000680000
+    release.secret("logins", {"admin": "a", "node": "b"})
+    release.install(*SMALL, "--set", "userId=auto,sasl.secretName=logins,resources[0].kind=Topic,resources[0].name=orders", "--wait")
+    assert "Succeeded" in release.helm("test")
+    files = [path.stat() for path in release.runner.folder.glob("claims/*/meta.properties")]
+    assert {(file.st_uid, file.st_gid) for file in files} == {(1000680000, 1000680000)}
+
+
+def test_a_password_with_a_line_break_is_named(release):
+    release.secret("logins", {"admin": "a", "node": "hidden-word\n"})
+    release.install(*SMALL, "--set", "sasl.secretName=logins")
+    release.wait_for(lambda: "/etc/apus/sasl/node ends with a line break" in release.runner.output("kafka-"), "a node says why it stops")
+    assert "hidden-word" not in release.runner.output("kafka-")
+
+
 def test_argo_cd_may_overwrite_the_instance_label(release):
     release.secret("variables", {"KAFKA_NUM_PARTITIONS": "2"})
     values = ["--set", "controllers.replicas=1,environmentSecret=variables"]

@@ -58,6 +58,14 @@ def test_a_broker_that_is_down_is_removed_only_without_replicas(release):
     release.wait_for(lambda: release.upgrade(*smaller, check=False).returncode == 0, "the empty broker is removed")
 
 
+def test_an_install_over_old_claims_omits_no_broker(release):
+    release.install(*SMALL, *zones(("zone-a", 100, 2)), "--wait")
+    release.wait_until_current()
+    release.uninstall()
+    assert release.install(*SMALL, check=False).returncode == 1
+    assert "data-kafka-broker-zone-a-101" in release.runner.output("kafka-guard")
+
+
 def test_after_a_rollback_a_controller_without_its_volume_starts_no_new_cluster(release):
     def has_stopped_or_is_ready():
         pod = release.nodes().get("kafka-controller-0", {"status": {}})

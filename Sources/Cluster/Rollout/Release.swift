@@ -5,6 +5,8 @@ package struct Release: Equatable, Sendable {
     package var sets: [StatefulSet]
     /// By name.
     package var pods: [String: Pod]
+    /// The pods of brokers that have a volume claim, by name. They need not exist.
+    package var claimedBrokers: [String] = []
 
     /// The controllers, or the brokers of a zone.
     package struct StatefulSet: Equatable, Sendable {
@@ -123,6 +125,7 @@ extension Release.Pod {
         let text: String = variables?.element(named: "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP")?["value"]?.string ?? ""
         let entries: String = text.uppercased().filter { !$0.isWhitespace }
         let prefix = "CONTROLLER:"
+        if !entries.isEmpty { self.securityProtocol = "PLAINTEXT" }
         for entry in entries.split(separator: ",") where entry.hasPrefix(prefix) {
             self.securityProtocol = String(entry.dropFirst(prefix.count))
         }

@@ -13,6 +13,7 @@ package struct ReleaseChange: Sendable {
         case otherControllerCount(existing: Int)
         case otherProtocol(existing: String)
         case notDecommissioned(broker: Int)
+        case abandonedClaim(broker: Int, pod: String)
         case hasReplicas(broker: Int, count: Int)
         case unknownReplicas(broker: Int)
     }
@@ -33,7 +34,21 @@ package struct ReleaseChange: Sendable {
                 removed.append((id: id, pod: release.pods[group.pod(id)]))
             }
         }
+        // `kubectl delete --cascade=orphan` leaves pods without a StatefulSet.
+        for (id, name) in self.unusedClaims(of: release) {
+            if let pod = release.pods[name], pod.state != .terminating { removed.append((id: id, pod: pod)) }
+        }
         return removed
+    }
+
+    /// The brokers with a volume claim that are neither in the change nor in a zone that has a StatefulSet.
+    private func unusedClaims(of release: Release) -> [(id: Int, name: String)] {
+        var unused: [(id: Int, name: String)] = []
+        for name in release.claimedBrokers where !self.brokers.contains(name) {
+            guard let suffix = name.split(separator: "-").last, let id = Int(suffix) else { continue }
+            if !release.sets.contains(where: { $0.pod(id) == name }) { unused.append((id: id, name: name)) }
+        }
+        return unused
     }
 
     /// Empty if the change may begin.
@@ -47,12 +62,21 @@ package struct ReleaseChange: Sendable {
         if let existing = record?.controllerCount ?? release.controllers?.ids.count, existing != self.controllerCount {
             refusals.append(.otherControllerCount(existing: existing))
         }
-        if let wanted = self.securityProtocol, let existing = release.readyControllers.first?.securityProtocol {
+        let staying: [Release.Pod] = release.pods.values.filter { $0.state != .terminating }
+        let witnesses: [Release.Pod] = record == nil ? release.readyControllers : staying
+        if let wanted = self.securityProtocol, let existing = witnesses.compactMap({ $0.securityProtocol }).min() {
             // A switch that has not reached all nodes may be undone.
             let isInUse = release.pods.values.contains { $0.securityProtocol == wanted }
             if !isInUse { refusals.append(.otherProtocol(existing: existing)) }
         }
-        for (id, pod) in self.removed(from: release) {
+        let removed = self.removed(from: release)
+        if record != nil, release.sets.allSatisfy({ $0.isController }) {
+            // After an uninstall, only the claims tell which brokers the cluster has, and no node can be asked.
+            for (id, name) in self.unusedClaims(of: release) where !self.decommissioned.contains(id) {
+                if !removed.contains(where: { $0.id == id }) { refusals.append(.abandonedClaim(broker: id, pod: name)) }
+            }
+        }
+        for (id, pod) in removed {
             if !self.decommissioned.contains(id) {
                 refusals.append(.notDecommissioned(broker: id))
             } else if let count = replicaCounts[id] {

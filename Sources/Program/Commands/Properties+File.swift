@@ -38,10 +38,28 @@ extension Properties {
             for override in overrides { try properties.override(override) }
             let providers = ConfigProviders(file: PropertyFile.bytes)
             let resolved = try providers.resolve(properties)
+            try Self.checkPasswordFiles(of: resolved)
             try resolved.requireSeparateSecrets()
             self = resolved
         } catch {
             throw CommandFailure("\(error)")
+        }
+    }
+
+    /// A line break ends a string in JAAS, so its parser would complain about the text after the password.
+    private static func checkPasswordFiles(of properties: Properties) throws(ConfigurationError) {
+        for property in properties.effective where property.key.hasSuffix("sasl.jaas.config") {
+            let value = Array(property.value.utf8)
+            let ending = Array("\n\"".utf8)
+            guard value.firstRange(of: ending) != nil else { continue }
+            for path in ConfigProviders.paths(of: property) {
+                let quoted: [UInt8] = try PropertyFile.bytes(of: path) + [UInt8(ascii: "\"")]
+                guard Array(quoted.suffix(2)) == ending, value.firstRange(of: quoted) != nil else { continue }
+                throw ConfigurationError(
+                    .invalidValue,
+                    "\(property.key): \(path) ends with a line break; write the file or its Secret without one, "
+                        + "for example with printf in place of echo")
+            }
         }
     }
 

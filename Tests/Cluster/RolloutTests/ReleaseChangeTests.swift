@@ -36,11 +36,30 @@ struct ReleaseChangeTests {
         change.securityProtocol = "SSL"
         #expect(
             change.refusals(for: release, record: nil, replicaCounts: [:]) == [.otherProtocol(existing: "PLAINTEXT")])
+        for id in 0..<3 { release.pods["c-\(id)"]?.state = .unready }
+        let whileUnready = change.refusals(for: release, record: self.record, replicaCounts: [:])
+        #expect(whileUnready == [.otherProtocol(existing: "PLAINTEXT")])
+        release.pods["c-0"]?.state = .ready
         let variable = #"{"name":"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP","value":"A:SASL_SSL, controller: ssl"}"#
         let text = #"{"metadata":{"name":"p","uid":"u"},"spec":{"containers":[{"name":"apus","env":[\#(variable)]}]}}"#
         let item = try JSONValue(parsing: Array(text.utf8))
         release.pods["a-100"] = Release(setItems: [], podItems: [item])?.pods["p"]
         #expect(change.refusals(for: release, record: nil, replicaCounts: [:]).isEmpty)
+    }
+
+    @Test("without StatefulSets, the claims tell which brokers exist") func claims() {
+        func refusals(_ release: Release, listed: Set<Int>) -> [ReleaseChange.Refusal] {
+            ReleaseChange(clusterID: "id", controllerCount: 3, brokers: ["a-100"], decommissioned: listed)
+                .refusals(for: release, record: self.record, replicaCounts: [:])
+        }
+        var release = Release.sample()
+        release.sets = []
+        release.claimedBrokers = ["a-100", "a-101"]
+        #expect(refusals(release, listed: []) == [.notDecommissioned(broker: 101)])
+        #expect(refusals(release, listed: [101]) == [.unknownReplicas(broker: 101)])
+        release.pods = [:]
+        #expect(refusals(release, listed: []) == [.abandonedClaim(broker: 101, pod: "a-101")])
+        #expect(refusals(release, listed: [101]).isEmpty)
     }
 
     @Test("the id and the controllers are fixed, also after an uninstall") func identity() {

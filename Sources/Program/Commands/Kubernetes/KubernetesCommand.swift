@@ -112,9 +112,11 @@ private enum GuardCommand {
             brokers: Set(parsed.values("--broker")), decommissioned: Set(ids))
         change.securityProtocol = parsed.value("--protocol")
         let client = try ReleaseClient(parsed)
-        let release = try client.release()
+        var release = try client.release()
+        let claimed = try client.claimedPods()
+        release.claimedBrokers = claimed.filter { $0.hasPrefix("\(client.name)-broker-") }
         let stored = try client.record()
-        let record = ClusterRecord.beforeChange(release, stored: stored, hasClaims: try client.hasClaims())
+        let record = ClusterRecord.beforeChange(release, stored: stored, hasClaims: !claimed.isEmpty)
         if record != stored { terminal.complain(try client.store(record)) }
         var counts: [Int: Int] = [:]
         for (id, pod) in change.removed(from: release) where ids.contains(id) {
@@ -142,11 +144,14 @@ private enum GuardCommand {
         case .notDecommissioned(let id):
             "these values remove broker \(id); run 'apus brokers decommission \(id)', then upgrade with the id in "
                 + "decommissioned"
+        case .abandonedClaim(let id, let pod):
+            "these values omit broker \(id), whose volume claim data-\(pod) may have records; restore it in zones, "
+                + "or add the id to decommissioned if you have decommissioned it"
         case .hasReplicas(let id, let count):
             "these values remove broker \(id), which has replicas (\(count)); run 'apus brokers decommission \(id)'"
         case .unknownReplicas(let id):
-            "these values remove broker \(id), which may have replicas; the broker or the active controller must be "
-                + "ready, and this pod must reach the nodes' port 9404"
+            "these values remove broker \(id), which may have replicas; the broker or an active controller of 0.4.0 "
+                + "or later must be ready, and this pod must reach the nodes' port 9404"
         }
     }
 }

@@ -54,8 +54,13 @@ struct ReleaseClient {
         return release
     }
 
-    func hasClaims() throws -> Bool {
-        try self.list("persistentvolumeclaims").contains { $0["metadata"]?["deletionTimestamp"]?.string == nil }
+    /// The names of the pods whose volume claims exist.
+    func claimedPods() throws -> [String] {
+        try self.list("persistentvolumeclaims").compactMap { (claim: JSONValue) -> String? in
+            guard claim["metadata"]?["deletionTimestamp"]?.string == nil else { return nil }
+            let name: String = claim["metadata"]?["name"]?.string ?? ""
+            return String(name.dropFirst("data-".count))
+        }
     }
 
     /// The digest of a Secret, as `roll.sh` computes it; nil if the Secret does not exist. The uid keeps readers of pods
@@ -141,8 +146,9 @@ struct ReleaseClient {
             let text = Self.metrics(of: controller)
             guard Self.value("apus_controller_active", in: text) == 1 else { continue }
             if let count = Self.value("apus_cluster_replicas{broker=\"\(id)\"}", in: text) { return count }
-            // Controllers before 0.4.0 lack that metric.
-            return Self.value("apus_partitions_replicas", in: Self.metrics(of: pod)) ?? 0
+            // The metric omits empty brokers, but controllers before 0.4.0 lack it altogether.
+            let hasMetric = text.split(separator: "\n").contains { $0.hasPrefix("apus_cluster_replicas{") }
+            if hasMetric || Self.value("apus_cluster_partitions", in: text) == 0 { return 0 }
         }
         return nil
     }

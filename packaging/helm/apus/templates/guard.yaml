@@ -39,9 +39,7 @@ spec:
             {{- end }}
             {{- /* allowDowntime of an old revision was meant for another change. */}}
             {{- if or (eq $events "pre-rollback") (not $.Values.allowDowntime) }}
-            {{- with include "apus.protocol" (list $ "CONTROLLER") }}
-            - --protocol={{ . }}
-            {{- end }}
+            - --protocol={{ include "apus.protocol" (list $ "CONTROLLER") | default "PLAINTEXT" }}
             {{- end }}
             {{- /* The list of an old revision says nothing about the brokers of today. */}}
             {{- if eq $events "pre-rollback" }}
