@@ -382,6 +382,7 @@ COMMANDS = {
     "features": {"describe": "listFeatures", "disable": "changeFeatures", "downgrade": "changeFeatures", "upgrade": "changeFeatures"},
     "groups": {"delete": "deleteGroup", "delete-offsets": "deleteOffsets", "describe": "describeGroup", "list": "listGroupSummaries",
                "reset-offsets": "resetOffsets", "dead-letters": "listDeadLetters", "redrive": "redriveLetters"},
+    "kubernetes": {"test": "produceRecord"},
     "leaders": {"elect": "electLeaders", "losses": "listLosses"},
     "log-dirs": {"cordon": "cordonLogDir", "describe": "listLogDirs", "empty": "emptyLogDir", "move": "moveReplicas",
                  "uncordon": "uncordonLogDir"},
