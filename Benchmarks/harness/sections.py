@@ -257,13 +257,15 @@ SECTIONS = [
         Figure("remote-read-memory", "50 consumers read from the store: memory of a node beyond its cache",
                "MB", 0, 100),
     ]),
-    Section("The HTTP API and the console", {"listings", "http-records", "open-console"},
-            "An open console requests the overview, the topics and ten groups each second.", [
+    Section("Long lists and plans", {"listings"}, "The cluster has one node, and each topic has one partition.", [
         Figure("topic-page", "a page of {p.listed_topics:,} topics over HTTP: time compared with 100 topics",
                "x", 2, 2),
         Figure("group-page", "a page of {p.listed_groups:,} groups: time compared with 100 groups", "x", 2, 2),
         Figure("topic-list", "all topics in REST v3: time compared with a Metadata request", "x", 2, 3),
         Figure("apply-plan", "a plan of `apus apply` for {p.listed_topics:,} topics: time compared with a tenth of them", "x", 1, 12),
+    ]),
+    Section("The HTTP API and the console", {"http-records", "open-console"},
+            "An open console requests the overview, the topics and ten groups each second.", [
         Figure("http-produce", "produce over HTTP, batches of 1,000 records: time compared with librdkafka", "x", 2, 4),
         Figure("http-search", "search for a text over HTTP: time compared with a fetch by librdkafka", "x", 2, 3),
         Figure("http-regex", "search for a regular expression over HTTP: time compared with a fetch by librdkafka",
