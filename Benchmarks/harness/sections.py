@@ -257,10 +257,10 @@ SECTIONS = [
         Figure("remote-read-memory", "50 consumers read from the store: memory of a node beyond its cache",
                "MB", 0, 100),
     ]),
-    Section("Long lists and plans", {"listings"}, "The cluster has one node, and each topic has one partition.", [
-        Figure("topic-page", "a page of {p.listed_topics:,} topics over HTTP: time compared with 100 topics",
+    Section("Long lists and `apus apply`", {"listings"}, "The cluster has one node, and each topic has one partition.", [
+        Figure("topic-page", "a page of 100 out of {p.listed_topics:,} topics over HTTP: time compared with 100 topics",
                "x", 2, 2),
-        Figure("group-page", "a page of {p.listed_groups:,} groups: time compared with 100 groups", "x", 2, 2),
+        Figure("group-page", "a page of 100 out of {p.listed_groups:,} groups: time compared with 100 groups", "x", 2, 2),
         Figure("topic-list", "all topics in REST v3: time compared with a Metadata request", "x", 2, 3),
         Figure("apply-plan", "a plan of `apus apply` for {p.listed_topics:,} topics: time compared with a tenth of them", "x", 1, 12),
     ]),
