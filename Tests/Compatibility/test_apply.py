@@ -273,10 +273,12 @@ def test_missing_rights_are_explained(apus, tmp_path):
         files.declare("foreign")
         files.run()
         files.declare("own")
+        # The broker is ANONYMOUS too, and needs ClusterAction to stop cleanly.
+        broker.shell.run("acls add --allow-principal User:ANONYMOUS --cluster")
         for resource, line, remedy in [
             (f"--topic {files.name}-foreign", f"{files.line} --check", "check --set"),
             ("--topic __apus_apply", f"{files.line} --check", "Create, Read and Write"),
-            ("--cluster", "export", "--kind"),
+            ("--cluster --operation Describe", "export", "--kind"),
         ]:
             broker.shell.run(f"acls add --deny-principal User:ANONYMOUS {resource}", code=None)
             wait_until(lambda line=line, remedy=remedy: remedy in broker.shell.error(line), 30, remedy)
