@@ -41,7 +41,7 @@ package struct Applier: Sendable {
         return ApplyPlan(self.resources, state: reader.state, options: self.options)
     }
 
-    /// What the cluster would refuse of topics, schemas, receivers and new mirrors. It changes nothing.
+    /// What the cluster would refuse of topics, schemas, receivers, roles, connectors and new mirrors. It changes nothing.
     package func validate(_ plan: ApplyPlan) async throws -> [String] {
         var writer = ClusterWriter(admin: self.admin)
         for batch in Self.batches(of: plan.steps, [.create, .update]) { try await writer.validate(batch, of: plan) }
@@ -96,14 +96,17 @@ package struct Applier: Sendable {
     /// Steps of one kind and action. An interruption leaves the creator of at most one batch uncertain.
     private static func batches(of steps: [ApplyStep], _ actions: [ApplyStep.Action]) -> [[ApplyStep]] {
         var batches: [[ApplyStep]] = []
-        for kind in ResourceKind.allCases {
+        var kinds = ResourceKind.allCases
+        // A source that still runs could create its deleted topic again.
+        if actions == [.delete] { kinds = [ResourceKind.connector] + kinds.filter { $0 != .connector } }
+        for kind in kinds {
             for action in actions {
                 // A controller writes at most 10,000 records for a request.
                 batches += steps.filter { $0.key.kind == kind && $0.action == action }.batches(upTo: 5000) { step in
                     switch kind {
                     case .topic: max(50, Int(step.resource.fields["partitions"]?.integer ?? 100) + step.configs.count)
                     case .acl: 5
-                    case .user, .quota, .schema, .alertRule, .mirror: 5000
+                    case .user, .quota, .schema, .alertRule, .mirror, .role, .connector: 5000
                     }
                 }
             }

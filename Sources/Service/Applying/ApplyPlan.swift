@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 
 /// What a run may do.
 package struct ApplyOptions: Sendable {
@@ -25,6 +26,10 @@ package struct ObservedCluster: Sendable {
     package var facts: [SetFact] = []
     /// Whether a user has the password of the files; nil if the cluster does not tell.
     package var passwordMatches: [ResourceKey: Bool] = [:]
+    /// The configs in which a connector differs from its file; nil if the broker does not tell.
+    var changedConfigs: [ResourceKey: [String]] = [:]
+    /// Why the broker refuses the config in a connector's file.
+    var refusals: [ResourceKey: String] = [:]
     /// The subjects whose latest version is not the last one of their file.
     var overtaken: Set<ResourceKey> = []
     /// The mirror of each read-only topic; empty if the user may not know it.
@@ -50,6 +55,8 @@ package struct ApplyStep: Hashable, Sendable {
     /// Nil removes a config.
     var configs: [String: String?] = [:]
     var changedFields: Set<String> = []
+    var addedMembers: [Principal] = []
+    var removedMembers: [Principal] = []
 
     package var key: ResourceKey { self.resource.key }
 }
@@ -69,7 +76,7 @@ package struct ApplyPlan: Sendable {
 
     /// A file that omits one of these accepts any value.
     private static let optionalFields = [
-        "partitions", "replicas", "iterations", "compatibility", "storage", "replication_factor", "start",
+        "partitions", "replicas", "iterations", "compatibility", "storage", "replication_factor", "start", "state",
     ]
 
     /// - Parameter resources: with distinct keys.
@@ -104,8 +111,15 @@ package struct ApplyPlan: Sendable {
         }
         let old = self.state.resources[resource.key]
         var step = ApplyStep(action: old == nil ? .create : .update, resource: resource, old: old)
-        self.compareFields(&step)
-        self.compareConfigs(&step)
+        if resource.key.kind == .role {
+            // The cluster stores nothing for a role without members.
+            guard old != nil || !resource.members.isEmpty else { return }
+            Self.compareMembers(&step)
+        } else {
+            self.compareFields(&step)
+        }
+        if resource.key.kind == .topic { self.compareConfigs(&step) }
+        if resource.key.kind == .connector { self.compareConnector(&step) }
         if resource.key.kind == .user { self.comparePassword(&step) }
         if let old {
             _ = self.settleOwnership(of: old)
@@ -222,6 +236,51 @@ package struct ApplyPlan: Sendable {
         step.losses = TopicRules.losses(by: step.configs, from: self.state.effectiveConfigs[step.key.name] ?? [:])
         if let topic = step.old, TopicRules.isProtected(topic), TopicRules.liftsProtection(step.resource) {
             step.losses.append("without its protection, the topic can be deleted")
+        }
+    }
+
+    private static func compareMembers(_ step: inout ApplyStep) {
+        let old: [Principal] = step.old?.members ?? []
+        let new = step.resource.members
+        let kept = Set(old).intersection(new)
+        step.addedMembers = new.filter { !kept.contains($0) }
+        step.removedMembers = old.filter { !kept.contains($0) }
+        for member in step.addedMembers { step.details.append("add \(member)") }
+        for member in step.removedMembers { step.details.append("remove \(member)") }
+        if !step.removedMembers.isEmpty { step.losses = ["the role's ACLs no longer apply to the removed members"] }
+    }
+
+    /// The details have no values, because only a plugin knows which of them are secret.
+    private mutating func compareConnector(_ step: inout ApplyStep) {
+        let label = step.resource.label
+        if let refusal = self.state.refusals[step.key] {
+            self.problems.append("\(label): \(refusal)")
+            return
+        }
+        let old: [String: JSONValue] = step.old?.connectorConfig(over: nil) ?? [:]
+        let new = step.resource.connectorConfig(over: step.old)
+        let reported = self.state.changedConfigs[step.key]
+        var changed: [String] = []
+        for name in Set(old.keys).union(new.keys).sorted() {
+            if new[name] == JSONValue.null {
+                guard old[name] == nil else { continue }
+                self.problems.append("\(label) needs \(name); set the variable or create the file that it refers to")
+            } else if let reported {
+                if reported.contains(name) { changed.append(name) }
+            } else if old[name] == JSONValue.null, new[name] != nil {
+                self.notes.append(
+                    "\(name) of \(step.key) is not compared: that needs AlterConfigs on the workers' group")
+            } else if old[name] != new[name], new[name] != nil || name != ConnectorCall.groupKey {
+                changed.append(name)
+            }
+        }
+        for name in changed {
+            let verb: String = new[name] == nil ? "removed" : old[name] == nil ? "set" : "changed"
+            step.details.append("\(name): (\(verb))")
+            step.changedFields.insert("config")
+        }
+        if step.old != nil, changed.contains(ConnectorCall.groupKey) {
+            step.losses = ["with another consumer group, the sink can skip or repeat records"]
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import KafkaAdmin
 import KafkaClient
 import KafkaPrimitives
@@ -18,7 +19,7 @@ struct ClusterReader {
 
     /// Adds at least those of the resources that exist.
     ///
-    /// - Parameter wanted: of one kind; nil for all, except for schemas.
+    /// - Parameter wanted: of one kind; nil for all, except for schemas and connectors.
     mutating func read(_ kind: ResourceKind, _ wanted: [Resource]?) async throws {
         switch kind {
         case .topic: try await self.readTopics(wanted)
@@ -58,6 +59,12 @@ struct ClusterReader {
                 }
                 self.add(resource)
             }
+        case .role:
+            let all = try await self.admin.roleMembers()
+            for (name, members) in Dictionary(grouping: all, by: { $0.role }) {
+                self.add(Resource(.role, name, ["members": JSONValue(words: members.map { $0.member.description })]))
+            }
+        case .connector: for connector in wanted ?? [] { try await self.readConnector(connector) }
         case .acl: for entry in try await self.admin.accessControlEntries() { self.add(Resource(entry)) }
         }
     }
@@ -145,6 +152,20 @@ struct ClusterReader {
         }
     }
 
+    /// The broker compares the configs, because it does not show secrets.
+    private mutating func readConnector(_ wanted: Resource) async throws {
+        let call = ConnectorCall(self.admin, wanted.key)
+        guard let old = try await call.resource() else { return }
+        self.add(old)
+        guard wanted.isManaged, !wanted.configs.isEmpty else { return }
+        do {
+            let verdict = try await call.configure("PUT", wanted.connectorConfig(over: old), query: "dry_run=true")
+            self.state.changedConfigs[wanted.key] = verdict["changed"]?.strings
+        } catch let refusal as RouteRefusal where refusal.status == 400 || refusal.status == 403 {
+            if refusal.status == 400 { self.state.refusals[wanted.key] = refusal.description }
+        }
+    }
+
     /// The registry decides whether two texts are the same schema.
     private mutating func readSchema(_ wanted: Resource) async throws {
         let path = "/subjects/\(wanted.key.segment)"
@@ -215,7 +236,12 @@ extension Admin {
 
 extension ResourceKey {
     /// The name in a path or a query.
-    var segment: String { self.name.percentEncoded(keeping: "_") }
+    var segment: String { self.name.segment }
+}
+
+extension String {
+    /// The text in a path or a query.
+    var segment: String { self.percentEncoded(keeping: "_") }
 }
 
 extension JSONValue {

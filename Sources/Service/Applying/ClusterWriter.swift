@@ -25,6 +25,12 @@ struct ClusterWriter {
             do {
                 if step.key.kind == .mirror, step.action == .create { try await self.checkMirror(step, of: plan) }
                 if step.key.kind == .alertRule { try await self.checkReceivers(step.resource.strings("receivers")) }
+                if step.key.kind == .role { try await self.changeRole(step, validateOnly: true) }
+                if step.key.kind == .connector, step.changedFields.contains("config") {
+                    let config = step.resource.connectorConfig(over: step.old)
+                    let errors = try await ConnectorCall(self.admin, step.key).validate(config).errors
+                    guard errors.isEmpty else { throw ApplyError(errors.joined(separator: "; ")) }
+                }
                 // Other versions can depend on changes that this run has yet to make.
                 guard let version = step.resource.versions.first(where: { step.old?.versions.contains($0) != true }),
                     version["references"] == nil, step.old == nil || !step.changedFields.contains("compatibility")
@@ -83,6 +89,8 @@ struct ClusterWriter {
             case .schema: try await self.changeSchema(step)
             case .alertRule: try await self.changeRule(step)
             case .mirror: try await self.changeMirror(step)
+            case .role: try await self.changeRole(step, validateOnly: false)
+            case .connector: try await self.changeConnector(step)
             case .quota:
                 var values: [String: Double?] = [:]
                 for name in ResourceField.quotaRates where (step.resource.fields[name] ?? step.old?.fields[name]) != nil
@@ -269,6 +277,31 @@ struct ClusterWriter {
             var fields = step.resource.fields.filter { step.changedFields.contains($0.key) }
             fields["no_throttle"] = .boolean(step.resource.fields["throttle"] == nil)
             try await self.admin.route("PATCH", path, JSONValue(fields: fields))
+        }
+        self.confirm(step)
+    }
+
+    /// The ACLs of a role are resources of their own.
+    private mutating func changeRole(_ step: ApplyStep, validateOnly: Bool) async throws {
+        let removed = step.action == .delete ? step.resource.members : step.removedMembers
+        try await self.admin.changeRole(
+            step.key.name, adding: step.addedMembers, removing: removed, validateOnly: validateOnly)
+        if !validateOnly { self.confirm(step) }
+    }
+
+    private mutating func changeConnector(_ step: ApplyStep) async throws {
+        let call = ConnectorCall(self.admin, step.key)
+        let config = step.resource.connectorConfig(over: step.old)
+        let state: String? = step.changedFields.contains("state") ? step.resource.fields["state"]?.string : nil
+        switch step.action {
+        case .create: try await call.create(config, state: state)
+        case .delete: try await self.admin.find("DELETE", call.path)
+        case .update:
+            // In this order, the connector never runs with a config that was not meant to run.
+            if state == "paused" { try await call.send("PUT", "/pause") }
+            if state == "stopped" { try await call.send("PUT", "/stop") }
+            if step.changedFields.contains("config") { try await call.configure("PUT", config) }
+            if state == "running" { try await call.send("PUT", "/resume") }
         }
         self.confirm(step)
     }

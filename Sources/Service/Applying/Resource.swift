@@ -6,8 +6,10 @@ package struct Resource: Hashable, Sendable {
     package var key: ResourceKey
     /// The values by their keys in a file, in one spelling, so that equal values compare equal.
     package var fields: [String: JSONValue]
-    /// The configs that are set for a topic.
+    /// The configs that are set for a topic or a connector.
     package var configs: [String: String] = [:]
+    /// The other configs of a connector: from variables and files, or hidden by the broker. Nil is an unknown value.
+    package var secrets: [String: Password?] = [:]
     package var acl: AccessControlEntry?
     package var password: Password?
     /// If false, it is neither created, changed nor pruned.
@@ -53,10 +55,13 @@ package struct Resource: Hashable, Sendable {
 
     var versions: [JSONValue] { self.fields["versions"]?.array ?? [] }
 
+    var members: [Principal] { self.strings("members").compactMap { Principal($0) } }
+
     func strings(_ field: String) -> [String] { self.fields[field]?.strings ?? [] }
 }
 
-/// In the order of creation. ACLs are last, because they can take rights from the user who applies them.
+/// In the order of creation. Roles and ACLs are late, because they can take rights from the user who applies them.
+/// Connectors need all other kinds.
 package enum ResourceKind: String, CaseIterable, Sendable {
     case topic = "Topic"
     case user = "User"
@@ -64,7 +69,9 @@ package enum ResourceKind: String, CaseIterable, Sendable {
     case schema = "Schema"
     case alertRule = "AlertRule"
     case mirror = "Mirror"
+    case role = "Role"
     case acl = "ACL"
+    case connector = "Connector"
 }
 
 /// Identifies a resource. Names are compared byte by byte, as in the cluster.

@@ -43,6 +43,11 @@ package struct ResourceExport: Sendable {
             ]
             fields = words.mapValues { JSONValue.string($0) }
             fields["operations"] = JSONValue(words: ["\(acl.operation)".lowercased()])
+        } else if resource.key.kind == .connector {
+            lines.append("name: \(Self.scalar(resource.key.connector.name))")
+            fields["cluster"] = .string(resource.key.connector.cluster)
+            // Without the key, a later run leaves a pause alone.
+            if fields["state"]?.string == "running" { fields["state"] = nil }
         } else if resource.key.kind != .quota {
             lines.append("name: \(Self.scalar(resource.key.name))")
         }
@@ -52,12 +57,23 @@ package struct ResourceExport: Sendable {
         }
         lines += resource.versions.map { "  - \(Self.flow($0))" }
         if resource.key.kind == .user {
-            let name = String(resource.key.name.percentEncoded(keeping: "").map { $0 == "%" ? Character("_") : $0 })
-            lines.append("password: {env: PASSWORD_\(name), optional: true}")
+            lines.append("password: {env: PASSWORD_\(Self.variable([resource.key.name])), optional: true}")
         }
         if !resource.configs.isEmpty { lines.append("config:") }
-        lines += resource.configs.sorted { $0.key < $1.key }.map { "  \($0.key): \(Self.configValue($0.value))" }
+        lines += resource.configs.sorted { $0.key < $1.key }.map {
+            "  \(Self.scalar($0.key)): \(Self.configValue($0.value))"
+        }
+        for key in resource.secrets.keys.sorted() {
+            let name = Self.variable([resource.key.connector.cluster, resource.key.connector.name, key])
+            lines.append("  \(Self.scalar(key)): {env: SECRET_\(name), optional: true}")
+        }
         return lines.joined(separator: "\n") + "\n"
+    }
+
+    /// Different words never give the same name.
+    private static func variable(_ words: [String]) -> String {
+        let encoded: String = words.map { $0.percentEncoded(keeping: "") }.joined(separator: "__")
+        return String(encoded.map { $0 == "%" ? Character("_") : $0 })
     }
 
     private static func isUnsupported(_ error: any Error) -> Bool {
@@ -68,6 +84,7 @@ package struct ResourceExport: Sendable {
 
     private mutating func resources(of kind: ResourceKind, _ admin: Admin) async throws -> [Resource] {
         if kind == .schema { return try await self.schemas(admin) }
+        if kind == .connector { return try await self.connectors(admin) }
         var reader = ClusterReader(admin: admin)
         try await reader.read(kind, nil)
         guard kind == .topic else { return Array(reader.state.resources.values) }
@@ -87,6 +104,23 @@ package struct ResourceExport: Sendable {
             topics.append(topic)
         }
         return topics
+    }
+
+    private mutating func connectors(_ admin: Admin) async throws -> [Resource] {
+        var connectors: [Resource] = []
+        for row in try await admin.route("GET", "/apus/v1/connect")["data"]?.array ?? [] {
+            let cluster = row["name"]?.string ?? ""
+            for name in try await admin.route("GET", "/connect/\(cluster.segment)/connectors").strings ?? [] {
+                do {
+                    let call = ConnectorCall(admin, cluster: cluster, name: name)
+                    if let connector = try await call.resource() { connectors.append(connector) }
+                } catch let refusal as RouteRefusal where refusal.status == 400 {
+                    // Workers accept more names than the broker does.
+                    self.notes.append("Connector \(cluster)/\(name) is left out: \(refusal)")
+                }
+            }
+        }
+        return connectors
     }
 
     private mutating func schemas(_ admin: Admin) async throws -> [Resource] {

@@ -1,5 +1,6 @@
 import ApusCore
 import CommandLineArguments
+import KafkaAdmin
 import YAML
 
 /// A key of a resource in a file.
@@ -81,6 +82,10 @@ struct ResourceField: Sendable {
                 Self("storage", .choice(["local", "tiered", "cloud"])), Self("replication_factor", Self.factor),
                 Self("start"),
             ]
+        case .role:
+            let presets: [String] = RolePreset.allCases.map { $0.rawValue }
+            return [Self("members", .list(.text), or: nil), Self("preset", .choice(presets)), Self("prefix")]
+        case .connector: return [Self("cluster", or: nil), Self("state", .choice(ConnectorCall.states))]
         case .acl:
             let types = ["topic", "group", "cluster", "transactional_id", "delegation_token", "user"]
             return [

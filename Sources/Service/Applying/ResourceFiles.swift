@@ -3,6 +3,8 @@ import ApusCore
 import Authorization
 import Configuration
 import Inspection
+import KafkaAdmin
+import KafkaClient
 import YAML
 
 /// Collects the resources of YAML files. Each message begins with file and line.
@@ -66,7 +68,8 @@ package struct ResourceFiles {
             throw YAMLError(line: (node["kind"] ?? node).line, "'kind' must be one of \(kinds)")
         }
         let isNamed = kind != .quota && kind != .acl
-        let others: [String] = kind == .topic ? ["kind", "config"] : kind == .user ? ["kind", "password"] : ["kind"]
+        let hasConfig = kind == .topic || kind == .connector
+        let others: [String] = hasConfig ? ["kind", "config"] : kind == .user ? ["kind", "password"] : ["kind"]
         let naming: [ResourceField] = isNamed ? [ResourceField("name", or: nil)] : []
         var fields = try ResourceField.read(
             naming + ResourceField.all(of: kind) + [ResourceField("managed", .flag)], in: node, others: others)
@@ -109,6 +112,8 @@ package struct ResourceFiles {
             if let start = fields["start"]?.string, let time = InternetTime.timestamp(ofISO8601: start) {
                 resource.fields["start"] = .string("\(time.rawValue)")
             }
+        case .role: return try Self.role(resource, in: node)
+        case .connector: resource = try self.connector(resource, in: node)
         case .acl: return try Self.acls(resource, in: node)
         }
         return [resource]
@@ -142,11 +147,7 @@ package struct ResourceFiles {
                 let hint = nearest.map { "; did you mean \($0)?" } ?? ""
                 throw YAMLError(line: entry.line, "topics have no config '\(entry.key.excerpt)'\(hint)")
             }
-            let items: [YAMLNode] = if case .list(let items) = entry.value.content { items } else { [entry.value] }
-            guard items.allSatisfy({ $0.scalar != nil && !$0.isNull }) else {
-                throw YAMLError(line: entry.line, "'\(entry.key)' needs a value; leave it out to get the default")
-            }
-            var text = items.compactMap(\.scalar).joined(separator: ",")
+            var text = try Self.configText(entry)
             if key.type == .long || key.type == .int, let number = ResourceField.integer(text) { text = "\(number)" }
             if let problem = ConfigTable.topic.problem(of: entry.key, text) {
                 throw YAMLError(line: entry.line, problem)
@@ -178,21 +179,78 @@ package struct ResourceFiles {
         return acls
     }
 
-    private func password(_ node: YAMLNode) throws(YAMLError) -> Password? {
+    /// The role with its members, and the ACLs of its preset.
+    private static func role(_ declared: Resource, in node: YAMLNode) throws(YAMLError) -> [Resource] {
+        let name = declared.key.name
         try node.require(
-            (node["env"] == nil) != (node["file"] == nil), "password", "must be {env: VARIABLE} or {file: PATH}")
+            declared.members.count == declared.strings("members").count, "members",
+            "must be like User:alice or Group:ops")
+        let members: [RoleMember] = Set(declared.members).map { RoleMember(role: name, member: $0) }.sorted()
+        let problems: [String] = members.compactMap { $0.problem }
+        if let problem = RoleMember.problem(withRole: name) ?? problems.first {
+            throw YAMLError(line: node.line, problem)
+        }
+        let role = Resource(.role, name, ["members": JSONValue(words: members.map { $0.member.description })])
+        let prefix = declared.fields["prefix"]?.string
+        guard let preset = RolePreset(rawValue: declared.fields["preset"]?.string ?? "") else {
+            try node.require(prefix == nil, "prefix", "needs 'preset: developer'")
+            return [role]
+        }
+        do throws(ClientError) {
+            let entries = try preset.entries(ofRole: name, prefix: prefix)
+            return [role] + entries.map { Resource($0) }
+        } catch {
+            throw YAMLError(line: node.line, error.message)
+        }
+    }
+
+    private func connector(_ declared: Resource, in node: YAMLNode) throws(YAMLError) -> Resource {
+        let cluster = declared.fields["cluster"]?.string ?? ""
+        try node.require(ConnectCluster.isValid(name: cluster), "cluster", "must be the name of a Connect cluster")
+        var connector = Resource(connector: declared.key.name, of: cluster)
+        connector.fields["state"] = declared.fields["state"]
+        guard let config = node["config"], case .map(let entries) = config.content,
+            config["connector.class"]?.scalar != nil
+        else { throw YAMLError(line: node.line, "'config' must be a map with connector.class") }
+        for entry in entries {
+            if entry.key == "name" {
+                try config.require(entry.value.scalar == declared.key.name, "name", "must be that of the connector")
+            } else if case .map = entry.value.content {
+                let secret = try self.password(entry.value, key: entry.key.excerpt, isOneLine: false)
+                connector.secrets.updateValue(secret, forKey: entry.key)
+            } else {
+                connector.configs[entry.key] = try Self.configText(entry)
+            }
+        }
+        return connector
+    }
+
+    private static func configText(_ entry: YAMLNode.Entry) throws(YAMLError) -> String {
+        let items: [YAMLNode] = if case .list(let items) = entry.value.content { items } else { [entry.value] }
+        guard items.allSatisfy({ $0.scalar != nil && !$0.isNull }) else {
+            throw YAMLError(line: entry.line, "'\(entry.key)' needs a value; leave it out to get the default")
+        }
+        return items.compactMap(\.scalar).joined(separator: ",")
+    }
+
+    private func password(_ node: YAMLNode, key: String = "password", isOneLine: Bool = true) throws(YAMLError)
+        -> Password?
+    {
+        try node.require(
+            (node["env"] == nil) != (node["file"] == nil), key, "must be {env: VARIABLE} or {file: PATH}")
         let fields = try ResourceField.read(ResourceField.password, in: node)
         var found = fields["env"]?.string.flatMap { self.variables[$0] }
         if let path = fields["file"]?.string { found = try self.text(of: path, line: node.line) }
         guard var text = found else {
             // The name is not quoted: a template may have put the password in its place.
             let lack = fields["env"] == nil ? "a file that does not exist" : "a variable that is not set"
-            try node.require(fields["optional"] == JSONValue.boolean(true), "password", "refers to \(lack)")
+            try node.require(fields["optional"] == JSONValue.boolean(true), key, "refers to \(lack)")
             return nil
         }
         if text.last == "\n" || text.last == "\r\n" { text.removeLast() }
+        let fits: Bool = !isOneLine || !text.utf8.contains(UInt8(ascii: "\n"))
         try node.require(
-            !text.isEmpty && !text.utf8.contains(UInt8(ascii: "\n")), "password", "must refer to one line of text")
+            !text.isEmpty && fits, key, isOneLine ? "must refer to one line of text" : "refers to an empty text")
         return Password(text: text)
     }
 

@@ -59,7 +59,10 @@ struct Strimzi {
         guard kind == "KafkaTopic" || kind == "KafkaUser" else {
             // If a misspelt resource were skipped, it would be pruned.
             let isStrimzi = try object.word(of: "apiVersion").hasPrefix(Self.group)
-            guard isStrimzi ? Self.otherKinds.contains(kind) : ResourceKind(rawValue: kind) == nil else {
+            // Kubernetes and its operators have kinds with these names too.
+            let isShared: Bool = ["Role", "Connector"].contains(kind) && object["metadata"] != nil
+            let isForeign: Bool = isShared || ResourceKind(rawValue: kind) == nil
+            guard isStrimzi ? Self.otherKinds.contains(kind) : isForeign else {
                 throw YAMLError(line: object.line, "with 'apiVersion', 'kind' must be KafkaTopic or KafkaUser")
             }
             return self.ignore("kind \(kind.excerpt)", object.line, "only KafkaTopic and KafkaUser are read")
