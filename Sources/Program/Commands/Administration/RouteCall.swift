@@ -8,13 +8,15 @@ import KafkaProtocol
 import ManagementAPI
 import RegistryClient
 
-/// Calls routes under `/apus/v1` over the Kafka connection of a command, as its user.
+/// Calls routes over the Kafka connection of a command, as its user.
 struct RouteCall: Sendable {
     let admin: Admin
     /// The command whose options an error names in place of the route's fields.
     var command: ParsedCommand?
     /// The error if the broker serves no routes to commands.
     var absence = "this broker does not inspect its cluster; it must be one of Apus with apus.inspection.enable=true"
+    /// The beginning of each path.
+    var root = "/apus/v1"
 
     /// The options that are not named like the fields which they fill.
     private static let aliases = [
@@ -50,7 +52,7 @@ struct RouteCall: Sendable {
         async throws -> [UInt8]
     {
         var request = CommandRequest()
-        (request.method, request.path, request.body) = (method, "/apus/v1" + path, ByteSlice(body))
+        (request.method, request.path, request.body) = (method, self.root + path, ByteSlice(body))
         request.query = query.compactMap { name, value in value.map { "\(name)=\($0.percentEncoded)" } }.joined(
             separator: "&")
         let response = try await self.admin.send(
