@@ -7,19 +7,12 @@ import Synchronization
 
 /// For whom a list is made.
 package struct Viewer: Sendable {
-    /// Viewers with the same principal and address have the same rights, and share their lists.
-    fileprivate struct Key: Hashable {
-        var principal: Principal
-        var address: HostAddress
-    }
-
-    fileprivate let key: Key
+    /// Equal subjects have the same rights, and share their lists.
+    fileprivate let key: Authorizer.Subject
     fileprivate let mayDescribe: @Sendable (ResourceType, String) -> Bool
 
-    package init(
-        principal: Principal, address: HostAddress, mayDescribe: @escaping @Sendable (ResourceType, String) -> Bool
-    ) {
-        self.key = Key(principal: principal, address: address)
+    package init(_ subject: Authorizer.Subject, mayDescribe: @escaping @Sendable (ResourceType, String) -> Bool) {
+        self.key = subject
         self.mayDescribe = mayDescribe
     }
 }
@@ -65,7 +58,7 @@ final class ListingCache: Sendable {
             case groups(GroupQuery)
         }
 
-        var viewer: Viewer.Key
+        var viewer: Authorizer.Subject
         var query: Query
     }
 

@@ -7,10 +7,13 @@ package struct LoggedIn: Hashable, Sendable {
     package var expiry: Timestamp?
     /// Whether the client authenticated with a delegation token of the user.
     package var usesToken: Bool
+    /// The groups that its token names.
+    package var groups: [String]
 
-    package init(name: String, expiry: Timestamp? = nil, usesToken: Bool = false) {
+    package init(name: String, expiry: Timestamp? = nil, usesToken: Bool = false, groups: [String] = []) {
         self.name = name
         self.expiry = expiry
         self.usesToken = usesToken
+        self.groups = groups
     }
 }

@@ -1,12 +1,17 @@
 package import ApusCore
 
-/// All ACLs, indexed by id as in the metadata log, and by resource and principal for decisions.
+/// All ACLs, indexed by id as in the metadata log, and by resource and principal for decisions, and the members of
+/// all roles.
 ///
 /// Copies share their storage, also after a change; the metadata image contains one. The cost of a decision depends on
 /// the number of different lengths of prefixed names and on the number of ACLs of a principal for a resource, but not on
 /// the total number of ACLs.
 package struct AccessControlList: Sendable {
     package private(set) var entries = PersistentDictionary<KafkaUUID, AccessControlEntry>()
+    /// Each membership with its origin, which is empty unless a mirror has copied it.
+    package private(set) var members = PersistentDictionary<RoleMember, String>()
+    private(set) var rolesByMember = PersistentDictionary<ExactText, PersistentDictionary<String, Void>>()
+    private(set) var membersByRole = PersistentDictionary<ExactText, PersistentDictionary<Principal, Void>>()
     /// A new object after every change. Results derived from the list are valid while it is the same.
     package private(set) var stamp = Stamp()
     private(set) var resources = PersistentDictionary<ResourceKey, ResourceEntries>()
@@ -92,6 +97,15 @@ package struct AccessControlList: Sendable {
         return entry
     }
 
+    /// Adds a member to a role, or removes it if `origin` is nil.
+    package mutating func set(_ member: RoleMember, origin: String?) {
+        self.members[member] = origin
+        self.stamp = Stamp()
+        let presence: Void? = origin == nil ? nil : ()
+        self.rolesByMember.updateNested(ExactText(member.member.description)) { $0[member.role] = presence }
+        self.membersByRole.updateNested(ExactText(member.role)) { $0[member.member] = presence }
+    }
+
     private mutating func changeHolding(of entry: AccessControlEntry, _ change: (inout IDs) -> Void) {
         let grant = Grant(type: entry.resourceType, operation: entry.operation, permission: entry.permission)
         self.holdings.updateNested(ExactText(entry.principal)) { $0.updateNested(grant, change) }
@@ -132,16 +146,20 @@ package struct AccessControlList: Sendable {
 
     /// The accounts with an ACL that allows `operation` on a resource, from any host and whatever denies it.
     package func accounts(granted operation: AccessOperation, on type: ResourceType, _ name: String) -> Set<Account> {
-        var accounts: Set<Account> = []
+        Set(self.principals(granted: operation, on: type, name).map { Account(of: $0) })
+    }
+
+    func principals(granted operation: AccessOperation, on type: ResourceType, _ name: String) -> [String] {
+        var granted: [String] = []
         self.forEachPattern(covering: type, name) { principals in
             for (principal, hosts) in principals {
                 let rules = hosts.flatMap(\.value)
                 if rules.contains(where: { $0.permission == .allow && $0.operations.allows(operation) }) {
-                    accounts.insert(Account(of: principal.text))
+                    granted.append(principal.text)
                 }
             }
         }
-        return accounts
+        return granted
     }
 
     /// Calls `body` with the ACLs of every pattern that matches a resource: its name, `*`, and prefixes of its name.
@@ -190,8 +208,8 @@ extension PersistentDictionary {
 }
 
 extension AccessControlList: Equatable {
-    /// Everything else is derived from the ACLs.
+    /// Everything else is derived from the ACLs and the members.
     package static func == (lhs: AccessControlList, rhs: AccessControlList) -> Bool {
-        lhs.stamp === rhs.stamp || lhs.entries == rhs.entries
+        lhs.stamp === rhs.stamp || (lhs.entries == rhs.entries && lhs.members == rhs.members)
     }
 }

@@ -4,6 +4,8 @@ package import ApusCore
 ///
 /// Super users can do everything. Otherwise deny ACLs take precedence over allow ACLs. If the resource has no ACLs for
 /// any principal, `allowsWithoutEntries` decides. Everything else is denied.
+///
+/// The ACLs of a client's groups and roles count like its own.
 package struct Authorizer: Sendable {
     /// `super.users`, as `Type:name`.
     private let superUsers: Set<ExactText>
@@ -13,17 +15,6 @@ package struct Authorizer: Sendable {
     package init(superUsers: [Principal], allowsWithoutEntries: Bool) {
         self.superUsers = Set(superUsers.map { ExactText($0.description) })
         self.allowsWithoutEntries = allowsWithoutEntries
-    }
-
-    /// The principal and host of a client.
-    package struct Subject: Hashable, Sendable {
-        package var principal: Principal
-        package var host: HostAddress
-
-        package init(principal: Principal, host: HostAddress) {
-            self.principal = principal
-            self.host = host
-        }
     }
 
     package func isSuperUser(_ principal: Principal) -> Bool {
@@ -49,7 +40,8 @@ package struct Authorizer: Sendable {
         return allowed.subtracting(denied)
     }
 
-    /// Whether an ACL grants Write on a topic to a user of the account, or the topic is open to the account anyway.
+    /// Whether an ACL grants Write on a topic to a user of the account or to such a user's role, or the topic is open to
+    /// the account anyway.
     package func isWriter(_ account: Account, of topic: String, in list: AccessControlList) -> Bool {
         let principal = Principal(type: Principal.userType, name: account.name.text)
         // An account has no address, so the ACLs for all hosts decide.
@@ -59,7 +51,15 @@ package struct Authorizer: Sendable {
         {
             return true
         }
-        return list.accounts(granted: .write, on: .topic, topic).contains(Account(of: principal.description))
+        let wanted = Account(of: principal.description)
+        for granted in list.principals(granted: .write, on: .topic, topic) {
+            if Account(of: granted) == wanted { return true }
+            guard let role = Principal(granted), role.type == Principal.roleType,
+                let members = list.membersByRole[ExactText(role.name)]
+            else { continue }
+            if members.contains(where: { Account(of: $0.key.description) == wanted }) { return true }
+        }
+        return false
     }
 
     private func forEachRule(
@@ -68,10 +68,26 @@ package struct Authorizer: Sendable {
     ) {
         let principal = ExactText(subject.principal.description)
         let everyone = ExactText(AccessControlEntry.everyPrincipal)
+        let memberships = subject.memberships(in: list)
         list.forEachPattern(covering: type, type == .topic ? Self.topic(name) : name) { entries in
             found = true
             Self.forEachRule(of: principal, from: subject.host, in: entries, body)
             if principal != everyone { Self.forEachRule(of: everyone, from: subject.host, in: entries, body) }
+            Self.forEachRule(ofAny: memberships, from: subject.host, in: entries, body)
+        }
+    }
+
+    /// Walks the smaller side: a client may have hundreds of groups, and a resource thousands of principals.
+    private static func forEachRule(
+        ofAny principals: Set<ExactText>, from host: HostAddress, in entries: AccessControlList.ResourceEntries,
+        _ body: (AccessControlList.Rule) -> Void
+    ) {
+        if principals.count <= entries.count {
+            for principal in principals { Self.forEachRule(of: principal, from: host, in: entries, body) }
+            return
+        }
+        for (principal, _) in entries where principals.contains(principal) {
+            Self.forEachRule(of: principal, from: host, in: entries, body)
         }
     }
 
@@ -116,6 +132,12 @@ package struct Authorizer: Sendable {
     package struct Decision: Equatable, Sendable {
         package var isAllowed: Bool
         package var reason: Reason
+
+        /// The principal of the deciding ACL, such as `Role:ops`; nil if no ACL decides.
+        package var principal: String? {
+            guard case .entry(let entry) = self.reason else { return nil }
+            return entry.principal
+        }
     }
 
     /// Evaluates one operation and returns the reason. If several ACLs apply, returns the first in their order.
@@ -149,16 +171,15 @@ extension Authorizer {
     ) -> Bool {
         // Kafka checks a resource with this name first, which covers super users and permissive defaults.
         if self.operations(allowedTo: subject, on: type, "hardcode", in: list).allows(operation) { return true }
-        let principals = [ExactText(subject.principal.description), ExactText(AccessControlEntry.everyPrincipal)]
+        let own = [ExactText(subject.principal.description), ExactText(AccessControlEntry.everyPrincipal)]
+        let principals = subject.memberships(in: list).union(own)
         // Implied operations do not count here.
         let operations = [operation, .all]
         func isDenied(_ pattern: AccessControlList.ResourceKey) -> Bool {
             guard let entries = list.resources[pattern] else { return false }
             var isFound = false
-            for principal in principals {
-                Self.forEachRule(of: principal, from: subject.host, in: entries) { rule in
-                    if rule.permission == .deny, operations.contains(rule.operation) { isFound = true }
-                }
+            Self.forEachRule(ofAny: principals, from: subject.host, in: entries) { rule in
+                if rule.permission == .deny, operations.contains(rule.operation) { isFound = true }
             }
             return isFound
         }

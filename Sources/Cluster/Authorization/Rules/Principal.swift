@@ -8,6 +8,8 @@ package struct Principal: Hashable, Sendable, CustomStringConvertible {
     package let description: String
 
     package static let userType = "User"
+    package static let groupType = "Group"
+    package static let roleType = "Role"
     package static let anonymous = Principal(type: Self.userType, name: "ANONYMOUS")
 
     package init(type: String, name: String) {

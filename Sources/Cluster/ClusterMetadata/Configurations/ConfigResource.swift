@@ -21,6 +21,8 @@ package struct ConfigResource: Hashable, Sendable, Comparable {
         package static let brokerLogger = Kind(rawValue: 8)
         package static let clientMetrics = Kind(rawValue: 16)
         package static let group = Kind(rawValue: 32)
+        /// Only in requests to Apus: a role, whose configs are its members. Kafka's types are powers of two.
+        package static let role = Kind(rawValue: 82)
 
         package static func < (lhs: Kind, rhs: Kind) -> Bool { lhs.rawValue < rhs.rawValue }
     }

@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import KafkaPrimitives
 import KafkaStoredMessages
 
@@ -27,6 +28,8 @@ extension MetadataImage {
             self.decodedMirrorLinks[key] = digits.map(Decoded<MirrorLink>.init(hexadecimal:))
         } else if resource == QuorumLineage.resource, key == QuorumLineage.key {
             self.quorumLineage = text.flatMap(QuorumLineage.init(hexadecimal:)) ?? QuorumLineage()
+        } else if resource == RoleMember.resource {
+            self.decodeRoleMember(text, key: key)
         } else if resource == LossReportStore.resource {
             self.lossReports.set(key, to: text)
             if key == RegistryMark.key { self.registryMark = text.flatMap(RegistryMark.init(hexadecimal:)) }

@@ -1,4 +1,5 @@
 package import ApusCore
+import Authorization
 import KafkaStoredMessages
 
 /// The keys of everything that changed between two published images. The images have the values.
@@ -56,7 +57,9 @@ package struct MetadataDelta: Equatable, Sendable {
         case .clearElr(let record): self.noteClearedELR(of: record.topicName, before: image)
         case .config(let record):
             let kind = ConfigResource.Kind(rawValue: record.resourceType)
-            self.changedConfigurations.insert(ConfigResource(kind: kind, name: record.resourceName))
+            let resource = ConfigResource(kind: kind, name: record.resourceName)
+            self.changedConfigurations.insert(resource)
+            if resource == RoleMember.resource { self.hasChangedAccessControl = true }
         case .featureLevel(let record): self.changedFeatures.insert(record.name)
         case .producerIds: self.hasChangedProducerIDs = true
         case .clientQuota(let record):

@@ -145,6 +145,9 @@ extension Controller {
         {
             throw ControllerError(.unsupportedVersion, "Mirror '\(link.name)' needs a later release than Apus 0.3.0.")
         }
+        if features[RoleFeature.name] == nil, RoleFeature.isRequired(of: request.brokerId, in: self.image) {
+            throw ControllerError(.unsupportedVersion, "Roles and sign-on need a later release than Apus 0.3.0.")
+        }
         return features
     }
 

@@ -19,7 +19,7 @@ extension Controller {
         for target in request.resources {
             let resource = Message.resource(of: target)
             do throws(ControllerError) {
-                try Self.check(resource, isRepeated: repeated.contains(resource))
+                try Self.check(resource, isRepeated: repeated.contains(resource), api: Message.apiKey)
                 // As in Kafka, a broker is checked before its configs, and a topic after them.
                 if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
                 let change = try Message.change(target, in: draft.image, rules: self.rules)
@@ -36,8 +36,9 @@ extension Controller {
     }
 
     /// No entry of a repeated resource is applied, because a client could not tell which of them failed.
-    private static func check(_ resource: ConfigResource, isRepeated: Bool) throws(ControllerError) {
+    private static func check(_ resource: ConfigResource, isRepeated: Bool, api: APIKey) throws(ControllerError) {
         if isRepeated { throw ControllerError(.invalidRequest, "Each resource must appear at most once.") }
+        if resource.kind == .role, api == .incrementalAlterConfigs { return }
         guard [.topic, .broker, .group, .clientMetrics].contains(resource.kind) else {
             throw ControllerError(.invalidRequest, "Configs of this resource type are not supported.")
         }
@@ -50,6 +51,7 @@ extension Controller {
     }
 
     func write(_ whole: ConfigurationChange, in draft: inout RecordDraft) throws(ControllerError) {
+        if whole.resource.kind == .role { return try draft.changeRole(whole) }
         let (resource, current, configuration) = (whole.resource, whole.previous, whole.result)
         try Self.checkName(of: resource)
         var records: [ConfigRecord] = []

@@ -6,6 +6,8 @@ package struct AuthorizerConfiguration: Hashable, Sendable {
     package let superUsers: [String]
     /// `allow.everyone.if.no.acl.found`: allows access to resources without ACLs.
     package let allowsEveryoneWithoutACL: Bool
+    /// Whether a listener takes users or groups from an identity provider in a way that Kafka does not know.
+    package let usesSignOn: Bool
 
     /// `early.start.listeners`: listeners that accept requests before the ACLs are loaded. Defaults to the controller
     /// listeners.
@@ -35,6 +37,10 @@ package struct AuthorizerConfiguration: Hashable, Sendable {
         }
         self.earlyStartListeners = try Self.earlyStartListeners(layers, settings, listeners)
         self.allowsEveryoneWithoutACL = layers.text("allow.everyone.if.no.acl.found")?.trimmed.lowercased() == "true"
+        self.usesSignOn = layers.properties.values.contains { name, text in
+            (name == "apus.oidc.issuer" || name.hasSuffix("apus.sasl.oauthbearer.groups.claim.name"))
+                && !text.trimmed.isEmpty
+        }
     }
 
     private static func earlyStartListeners(

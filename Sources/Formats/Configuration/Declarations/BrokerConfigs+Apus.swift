@@ -47,6 +47,10 @@ extension BrokerConfigs {
             "apus.sasl.oauthbearer.required.scope", .list, "", valid: .list(), .medium,
             "A signed token is accepted only if it has all of these scopes."),
         ConfigKey(
+            "apus.sasl.oauthbearer.groups.claim.name", .string, "", .medium,
+            "The claim with a user's groups, which ACLs name as Group:NAME. It can be a path, such as "
+                + "realm_access.roles. Empty: tokens give no groups."),
+        ConfigKey(
             "apus.transaction.hanging.abort.ms", .long, "-1", valid: .atLeast(-1), .low,
             "A transaction that no coordinator knows is aborted after this time without a write. The broker "
                 + "waits at least transaction.max.timeout.ms plus five minutes. -1 never aborts it."),

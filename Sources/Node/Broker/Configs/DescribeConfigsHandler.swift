@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import ClusterMetadata
 import Configuration
 import Controller
@@ -54,6 +55,11 @@ struct DescribeConfigsHandler: Sendable {
             }
             // An empty list requests all configs, like null.
             let names = resource.configurationKeys.flatMap { $0.isEmpty ? nil : Set($0) }
+            if resource.resourceType == ConfigResource.Kind.role.rawValue {
+                result.configs = Self.members(ofRole: resource.resourceName, in: image.accessControl)
+                    .filter { names?.contains($0.name) ?? true }
+                return result
+            }
             switch self.describe(resource, names: names, image) {
             case .failure(let refusal):
                 result.errorCode = refusal.code
@@ -70,6 +76,21 @@ struct DescribeConfigsHandler: Sendable {
         }
         response.results += denied
         request.respond(response)
+    }
+
+    /// The memberships of a role, or of all roles if the name is empty, with their origins as values.
+    private static func members(ofRole role: String, in list: AccessControlList)
+        -> [DescribeConfigsResponse.DescribeConfigsResourceResult]
+    {
+        let members: [RoleMember] =
+            role.isEmpty
+            ? list.members.sortedKeys() : list.members(ofRole: role).map { RoleMember(role: role, member: $0) }
+        return members.map { member in
+            var entry = DescribeConfigsResponse.DescribeConfigsResourceResult()
+            entry.name = member.description
+            entry.value = list.members[member]
+            return entry
+        }
     }
 
     private struct Refusal: Error {

@@ -306,6 +306,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             return answer
         }
         var features = SupportedFeatures.ranges
+        features[RoleFeature.name] = RoleFeature.range
+        if self.configuration.authorizer?.usesSignOn == true { features[RoleFeature.signOnName] = RoleFeature.range }
         if self.configuration.cloud != nil { features[CloudFeature.name] = CloudFeature.range }
         if self.configuration.mirrorDirectory != nil { features[MirrorFeature.name] = MirrorFeature.range }
         request.features = features.sorted { $0.key < $1.key }.map { name, range in

@@ -99,7 +99,7 @@ package final class ControllerHandlers: @unchecked Sendable {
             if let rules, let subjects = subjects?(response) ?? change?.subjects {
                 request.note(ClusterChangeSummary(subjects, rules: rules), response: response)
             }
-            guard rules != nil, Self.mustBePublished(request) else { return request.respond(response) }
+            guard rules != nil, Self.mustBePublished(request, message) else { return request.respond(response) }
             self.metadata.whenPublished(upTo: self.metadata.replayedEndOffset, on: request.loop) {
                 request.respond(response)
             }
@@ -116,8 +116,13 @@ package final class ControllerHandlers: @unchecked Sendable {
 
     /// Whether the client's next request depends on this node having published the change: it may read the metadata here,
     /// or this node authorizes it. Otherwise the forwarding broker waits for its own metadata.
-    private static func mustBePublished(_ request: Request) -> Bool {
-        request.envelope == nil || request.apiKey == .createAcls || request.apiKey == .deleteAcls
+    private static func mustBePublished(_ request: Request, _ message: some KafkaRequest) -> Bool {
+        if let change = message as? IncrementalAlterConfigsRequest,
+            change.resources.contains(where: { $0.resourceType == ConfigResource.Kind.role.rawValue })
+        {
+            return true
+        }
+        return request.envelope == nil || request.apiKey == .createAcls || request.apiKey == .deleteAcls
     }
 
     /// The same for requests that create their own error response.

@@ -90,6 +90,7 @@ extension ControllerRegistration {
                 port: listener.port, securityProtocol: listener.securityProtocol.rawValue)
         }
         var features = SupportedFeatures.ranges
+        features[RoleFeature.name] = RoleFeature.range
         features[MirrorFeature.name] = MirrorFeature.range
         features[DeletionProtection.key] = DeletionProtection.range
         self.init(

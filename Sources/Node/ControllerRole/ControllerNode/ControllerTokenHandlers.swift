@@ -37,6 +37,12 @@ struct ControllerTokenHandlers {
         if owner != requester, let error = request.denial(.user, owner.description) {
             return request.respond(message.refused(with: error, requester: requester))
         }
+        if let denier = request.caller.denierAmongGroups {
+            request.caller.noteChange(
+                of: "delegation-token:none", through: "\(request.apiKey)",
+                failure: "denied, because a token has no groups and would escape a denial for \(denier.excerpt)")
+            return request.respond(message.refused(with: .delegationTokenAuthorizationFailed, requester: requester))
+        }
         guard message.renewers.allSatisfy({ $0.principalType == Principal.userType }) else {
             return request.respond(message.refused(with: .invalidPrincipalType, requester: requester))
         }

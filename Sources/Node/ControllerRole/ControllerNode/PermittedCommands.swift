@@ -33,6 +33,9 @@ struct PermittedCommands {
     private func refusal(ofConfigs resource: ConfigResource, onlyThrottles: Bool) -> (code: ErrorCode, message: String)?
     {
         if let error = self.request.configDenial(resource.kind.rawValue, resource.name) { return (error, Self.refusal) }
+        if resource.kind == .role, !self.request.caller.identity.access.isEnabled {
+            return (.securityDisabled, "roles need an authorizer; set authorizer.class.name on all nodes")
+        }
         let isRefused = resource.kind == .topic && !onlyThrottles && self.isReserved(resource.name)
         return isRefused ? (.invalidTopicException, Self.reserved) : nil
     }

@@ -22,7 +22,7 @@ package final class ScramCredentials: Sendable {
         }
     }
 
-    private let metadata: PublishedMetadata
+    let metadata: PublishedMetadata
     private let stored: Stored
     /// Nil if delegation tokens are disabled.
     private let tokens: DelegationTokens?

@@ -1,10 +1,12 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import EventLoop
 import Glibc
 import Networking
 import SASL
 import SecurityConfigs
+import Serving
 import Telemetry
 
 /// The token validation rules of a listener, from Kafka's `sasl.oauthbearer.*` settings.
@@ -18,6 +20,7 @@ struct BearerConfiguration {
     /// Runs the timer that refreshes them.
     let loop: EventLoop
     let log: Logger
+    let metadata: PublishedMetadata
 
     private static let package = "org.apache.kafka.common.security.oauthbearer."
     private static let signed = "\(package)OAuthBearerValidatorCallbackHandler"
@@ -33,17 +36,29 @@ struct BearerConfiguration {
         let key = "\(self.listener.configPrefix)\(mechanism.lowercased()).\(Self.handlerKey)"
         switch self.configuration.mechanismValue(Self.handlerKey, listener: self.listener, mechanism: mechanism) {
         case Self.signed?:
-            return try self.signedRules(module?.options ?? [:])
+            return self.withGroups(try self.signedRules(module?.options ?? [:]))
         case Self.unsigned?:
             self.log.warn(
                 "unsigned tokens are accepted: any client can authenticate as any user",
                 ["listener": LogValue(self.listener.name)])
-            return try self.unsignedRules(module?.options ?? [:])
+            return self.withGroups(try self.unsignedRules(module?.options ?? [:]))
         case nil:
             throw self.error("\(key) is missing; use \(Self.signed) for signed tokens")
         case let other?:
             throw self.error("\(key)=\(other): this handler is for another mechanism; use \(Self.signed)")
         }
+    }
+
+    private func withGroups(_ given: BearerRules) -> BearerRules {
+        guard let claim = self["apus.sasl.oauthbearer.groups.claim.name"],
+            let authorizer = self.configuration.authorizer
+        else { return given }
+        let metadata = self.metadata
+        var rules = given
+        rules.groupsClaim = GroupsClaim(claim)
+        rules.groupsRefusal = { RoleFeature.refusal(in: metadata.current.image) }
+        rules.superUsers = Set(authorizer.superUsers.map { ExactText($0) })
+        return rules
     }
 
     private func error(_ reason: String) -> StartError {

@@ -123,7 +123,8 @@ final class LoginHandler: FrameHandler {
         state.done = success.login
         connection.sessionEnd = success.lifetime.map { connection.loop.now + $0 } ?? .distantFuture
         self.metrics.succeeded(isRenewal: isRenewal)
-        connection.authenticated(as: PeerPrincipal(name: success.login.name, usesToken: success.usesToken))
+        connection.authenticated(
+            as: PeerPrincipal(name: success.login.name, usesToken: success.usesToken, groups: success.groups))
     }
 
     /// Counts the failure once. It is logged when the connection is closed, by either side.

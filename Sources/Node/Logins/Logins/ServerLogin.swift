@@ -34,12 +34,17 @@ package struct ServerLogin: Sendable {
         package var answer: ByteSlice?
         /// Whether the client authenticated with a delegation token.
         package var usesToken: Bool
+        /// The groups that its token names.
+        package var groups: [String]
 
-        package init(login: Renewed, lifetime: Interval?, answer: ByteSlice?, usesToken: Bool = false) {
+        package init(
+            login: Renewed, lifetime: Interval?, answer: ByteSlice?, usesToken: Bool = false, groups: [String] = []
+        ) {
             self.login = login
             self.lifetime = lifetime
             self.answer = answer
             self.usesToken = usesToken
+            self.groups = groups
         }
     }
 
@@ -190,7 +195,9 @@ package struct ServerLogin: Sendable {
                 last == nil && request == nil
                 ? nil : Self.answer(last ?? [], to: request, lifetime: lifetime?.milliseconds ?? 0)
             return .success(
-                Success(login: login, lifetime: lifetime, answer: answer, usesToken: loggedIn.usesToken))
+                Success(
+                    login: login, lifetime: lifetime, answer: answer, usesToken: loggedIn.usesToken,
+                    groups: loggedIn.groups))
         }
     }
 

@@ -32,7 +32,11 @@ package final class Connection: @unchecked Sendable {
     /// What the peer has said about itself, possibly before its login.
     package var software: ClientSoftware?
     /// The principal of the peer, from its certificate or from SASL. Only on the loop.
-    package private(set) var principal = PeerPrincipal.anonymous
+    package private(set) var principal = PeerPrincipal.anonymous {
+        didSet { self.loginCount += 1 }
+    }
+    /// How often `principal` was set. It is cheaper to compare than hundreds of groups. Only on the loop.
+    package private(set) var loginCount = 0
     /// The authenticator's state for the connection, which is kept after the authentication. Only on the loop.
     package var login: (any AnyObject & Sendable)?
     /// When the session expires unless the client re-authenticates (KIP-368). Only on the loop.

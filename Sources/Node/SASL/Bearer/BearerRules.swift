@@ -21,6 +21,12 @@ package struct BearerRules: Sendable {
     package var audiences: [String] = []
     /// The tolerance for clock differences to the issuer.
     package var clockSkew = Interval.seconds(30)
+    /// Nil if users have no groups.
+    package var groupsClaim: GroupsClaim?
+    /// Why the cluster cannot enforce the ACLs of groups now; nil if it can.
+    package var groupsRefusal: @Sendable () -> String? = { nil }
+    /// `super.users`. They log in despite such a refusal, without groups, so that the nodes still reach each other.
+    package var superUsers: Set<ExactText> = []
 
     package init(_ signatures: Signatures) {
         self.signatures = signatures
@@ -29,7 +35,9 @@ package struct BearerRules: Sendable {
     private static let millisecondsMax = 1e15
 
     /// Validates a token. Returns its principal, or nil if it is invalid.
-    func check(_ text: ArraySlice<UInt8>, now: Timestamp) -> LoggedIn? {
+    ///
+    /// - Throws: if the token is valid, but its groups cannot be used. The client may learn the reason.
+    package func check(_ text: ArraySlice<UInt8>, now: Timestamp) throws(LoginFailure) -> LoggedIn? {
         guard let token = WebToken(text), self.isSigned(token) else { return nil }
         let claims = token.claims
         guard let name = claims[self.subjectClaim]?.string, !name.isEmpty,
@@ -43,7 +51,15 @@ package struct BearerRules: Sendable {
         }
         if let issuer = self.issuer, claims["iss"]?.string != issuer { return nil }
         guard self.isAudience(claims["aud"]), self.hasScope(claims[self.scopeClaim]) else { return nil }
-        return LoggedIn(name: name, expiry: expiry)
+        return LoggedIn(name: name, expiry: expiry, groups: try self.groups(of: name, in: claims))
+    }
+
+    private func groups(of user: String, in claims: JSONValue) throws(LoginFailure) -> [String] {
+        guard let claim = self.groupsClaim, let groups = try claim.groups(in: claims) else { return [] }
+        guard !groups.isEmpty, let refusal = self.groupsRefusal() else { return groups }
+        if self.superUsers.contains(ExactText("User:\(user)")) { return [] }
+        let text = "the token has groups, but \(refusal)"
+        throw LoginFailure(text, answer: text)
     }
 
     private func isSigned(_ token: WebToken) -> Bool {

@@ -25,7 +25,13 @@ package struct BearerServer: Sendable {
         guard end == 3 || authorizationID != nil, let token = Self.token(bytes[end...]) else {
             return .failure(malformed)
         }
-        guard let login = self.rules.check(token, now: now) else {
+        let checked: LoggedIn?
+        do throws(LoginFailure) {
+            checked = try self.rules.check(token, now: now)
+        } catch {
+            return .failure(error)
+        }
+        guard let login = checked else {
             let refusal = #"{"status":"invalid_token"}"#
             self.failure = LoginFailure("the client's token is not accepted", answer: refusal)
             return .challenge(Array(refusal.utf8))

@@ -13,8 +13,14 @@ extension PlainPasswords {
 }
 
 extension BearerRules {
-    /// The subject of a token; nil if the token is invalid.
-    package func login(token: String, now: Timestamp) -> LoggedIn? { self.check(Array(token.utf8)[...], now: now) }
+    /// The subject of a token; nil if the token is invalid, or its groups cannot be used.
+    package func login(token: String, now: Timestamp) -> LoggedIn? {
+        do throws(LoginFailure) {
+            return try self.check(Array(token.utf8)[...], now: now)
+        } catch {
+            return nil
+        }
+    }
 }
 
 extension ScramKeys {

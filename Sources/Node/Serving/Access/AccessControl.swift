@@ -35,6 +35,9 @@ package final class AccessControl: Sendable {
     /// Whether the node has an authorizer. Without one it does not accept ACLs.
     package var isEnabled: Bool { self.authorizer != nil }
 
+    /// The current ACLs and roles.
+    var list: AccessControlList { self.metadata.current.image.accessControl }
+
     /// How a decision is logged.
     package enum Audit {
         /// The client requested the resource by name.
@@ -59,9 +62,9 @@ package final class AccessControl: Sendable {
         ).allows(question.operation)
         if !isAllowed, audit == .request { self.denials.increment() }
         self.audit.note(question, caller, isAllowed: isAllowed, audit) {
-            authorizer.explain(
-                question.operation, by: caller.subject, on: question.type, question.name,
-                in: self.metadata.current.image.accessControl
+            let list = self.list
+            return authorizer.explain(
+                question.operation, by: caller.resolved(in: list), on: question.type, question.name, in: list
             ).reason
         }
         return isAllowed
@@ -75,8 +78,9 @@ package final class AccessControl: Sendable {
     {
         guard let authorizer = self.authorizer else { return "no authorizer" }
         let image = self.metadata.current.image
+        let subject = caller.resolved(in: image.accessControl)
         func explain(_ operation: AccessOperation, _ resource: GuardedResource) -> Authorizer.Decision {
-            authorizer.explain(operation, by: caller.subject, on: resource.type, resource.name, in: image.accessControl)
+            authorizer.explain(operation, by: subject, on: resource.type, resource.name, in: image.accessControl)
         }
         if let operation = onCluster {
             return explain(operation, .cluster).reason.description
@@ -87,7 +91,7 @@ package final class AccessControl: Sendable {
         for resource in resources.prefix(ClusterChangeSummary.subjectsMax) {
             guard let need = AccessTable.need(of: api, on: resource.type) else { continue }
             let isCovered = need.isCoveredByCluster && explain(need.operation, .cluster).isAllowed
-            let rule = explain(need.operation, isCovered ? .cluster : resource).reason.description
+            let rule = explain(resource.operation ?? need.operation, isCovered ? .cluster : resource).reason.description
             if !rules.contains(rule) { rules.append(rule) }
         }
         return rules.isEmpty ? "no ACL is required" : rules.joined(separator: "; ")
@@ -109,10 +113,11 @@ package final class AccessControl: Sendable {
         let snapshot = self.metadata.current
         let stamp = snapshot.image.accessControl.stamp
         if let known = caller.decisions.withLock({ $0.operations(on: type, name, under: stamp) }) { return known }
+        let list = snapshot.image.accessControl
         let allowed =
             self.isInspecting(caller, type, name)
             ? .every
-            : authorizer.operations(allowedTo: caller.subject, on: type, name, in: snapshot.image.accessControl)
+            : authorizer.operations(allowedTo: caller.resolved(in: list), on: type, name, in: list)
         if isRemembered { caller.decisions.withLock { $0.remember(allowed, on: type, name, under: stamp) } }
         return allowed
     }
@@ -133,8 +138,8 @@ package final class AccessControl: Sendable {
     /// Whether `caller` is allowed `operation` on any resource of `type`.
     func allowsAny(_ operation: AccessOperation, to caller: CallerIdentity, on type: ResourceType) -> Bool {
         guard let authorizer = self.authorizer else { return true }
-        return authorizer.allowsAny(
-            operation, by: caller.subject, on: type, in: self.metadata.current.image.accessControl)
+        let list = self.list
+        return authorizer.allowsAny(operation, by: caller.resolved(in: list), on: type, in: list)
     }
 
     /// Whether the account is among the writers of a topic, by the current ACLs.

@@ -16,6 +16,10 @@ package struct Caller: Sendable {
     }
 
     package var principal: Principal { self.identity.subject.principal }
+    /// The groups from its token, without `Group:`.
+    package var groups: [String] { self.identity.subject.groups }
+    /// All that decides about the caller's rights.
+    package var subject: Authorizer.Subject { self.identity.resolved(in: self.identity.access.list) }
     package var account: Account { self.identity.account }
     package var address: HostAddress { self.identity.subject.host }
     /// The listener that received the request. For a request that was forwarded to a controller, this is the controller's
@@ -23,6 +27,17 @@ package struct Caller: Sendable {
     package var listener: String { self.identity.listener }
     /// Whether the principal authenticated with a delegation token.
     package var isTokenAuthenticated: Bool { self.identity.isTokenAuthenticated }
+
+    /// A group or role with a denial that would not apply to the caller without its groups; nil if there is none.
+    package var denierAmongGroups: String? {
+        self.identity.isSuperUser ? nil : self.identity.access.list.denier(amongGroupsOf: self.subject)
+    }
+
+    /// Whether a node must know groups and roles to authorize the caller.
+    var hasMemberships: Bool {
+        guard self.groups.isEmpty else { return true }
+        return !self.identity.isSuperUser && !self.identity.access.list.roles(of: self.identity.subject).isEmpty
+    }
 
     /// Logs a change by an operation of the management API that is not a Kafka request.
     package func noteChange(of resource: String, through operation: String, failure: String?) {
@@ -36,22 +51,26 @@ package final class CallerIdentity: Sendable {
     let account: Account
     let listener: String
     let isTokenAuthenticated: Bool
-    /// The principal of the connection; nil for a forwarded request.
-    private let peer: PeerPrincipal?
+    /// The `loginCount` of the connection; nil for a forwarded request.
+    private let loginCount: Int?
     /// Authorizes the caller.
     package let access: AccessControl
     let isSuperUser: Bool
     let decisions = Mutex(RecentDecisions())
+    private let resolvedSubject: Mutex<Authorizer.Subject>
 
     package init(
-        principal: Principal, address: HostAddress, listener: String, isTokenAuthenticated: Bool = false,
-        peer: PeerPrincipal? = nil, access: AccessControl
+        principal: Principal, groups: [String] = [], address: HostAddress, listener: String,
+        isTokenAuthenticated: Bool = false,
+        loginCount: Int? = nil, access: AccessControl
     ) {
-        self.subject = Authorizer.Subject(principal: principal, host: address)
+        let subject = Authorizer.Subject(principal: principal, host: address, groups: groups)
+        self.subject = subject
+        self.resolvedSubject = Mutex(subject)
         self.account = Account(of: principal.name)
         self.listener = listener
         self.isTokenAuthenticated = isTokenAuthenticated
-        self.peer = peer
+        self.loginCount = loginCount
         self.access = access
         self.isSuperUser = access.isSuperUser(principal)
     }
@@ -62,11 +81,20 @@ package final class CallerIdentity: Sendable {
             preconditionFailure("an address must have 4 or 16 bytes")
         }
         self.init(
-            principal: Principal(connection.principal), address: address, listener: connection.listenerName,
-            isTokenAuthenticated: connection.principal.usesToken, peer: connection.principal, access: access)
+            principal: Principal(connection.principal), groups: connection.principal.groups, address: address,
+            listener: connection.listenerName,
+            isTokenAuthenticated: connection.principal.usesToken, loginCount: connection.loginCount, access: access)
     }
 
-    func isOf(_ connection: Connection) -> Bool { self.peer == connection.principal }
+    func isOf(_ connection: Connection) -> Bool { self.loginCount == connection.loginCount }
+
+    /// The subject, whose groups and roles are looked up only once for each state of the ACLs.
+    func resolved(in list: AccessControlList) -> Authorizer.Subject {
+        self.resolvedSubject.withLock { subject in
+            subject.resolve(in: list)
+            return subject
+        }
+    }
 }
 
 extension Principal {

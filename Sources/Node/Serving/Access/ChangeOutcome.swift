@@ -10,7 +10,7 @@ struct ChangeOutcome {
     /// The outcomes of a request for `subjects`, successes first.
     static func all(of subjects: [String], in response: some KafkaResponse) -> [ChangeOutcome] {
         if let results = (response as? any ItemizedResponse)?.outcomes, !results.isEmpty {
-            return Dictionary(grouping: results, by: \.errors).values
+            return Dictionary(grouping: Self.withMembers(results, among: subjects), by: \.errors).values
                 .map { ChangeOutcome(subjects: $0.flatMap(\.subjects), errors: $0[0].errors) }
                 .sorted { ($0.hasSuccess ? 0 : 1, $0.text) < ($1.hasSuccess ? 0 : 1, $1.text) }
         }
@@ -18,6 +18,20 @@ struct ChangeOutcome {
         response.reportErrors { errors.append($0) }
         if response is any SummarizedResponse, errors.count > 1, errors.first == .noError { errors.removeFirst() }
         return [ChangeOutcome(subjects: subjects, errors: Set(errors))]
+    }
+
+    /// A response names only the role, so its members come from the subjects of the request.
+    private static func withMembers(_ results: [ChangeOutcome], among subjects: [String]) -> [ChangeOutcome] {
+        var members: [ExactText: [String]] = [:]
+        for subject in subjects where subject.hasPrefix("role:") {
+            members[ExactText(String(subject.prefix { $0 != " " })), default: []].append(subject)
+        }
+        return results.map { result -> ChangeOutcome in
+            guard let role = result.subjects.first, let named = members.removeValue(forKey: ExactText(role)) else {
+                return result
+            }
+            return ChangeOutcome(subjects: named, errors: result.errors)
+        }
     }
 
     var hasSuccess: Bool { self.errors.contains(.noError) }

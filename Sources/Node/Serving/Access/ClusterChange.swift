@@ -87,8 +87,18 @@ extension AlterConfigsRequest: ClusterChange {
 }
 
 extension IncrementalAlterConfigsRequest: ClusterChange {
+    /// A role has one subject for each member, such as `role:ops add User:bob`.
     package var subjects: [String] {
-        self.validateOnly ? [] : self.resources.map { ConfigResource.text($0.resourceType, $0.resourceName) }
+        guard !self.validateOnly else { return [] }
+        return self.resources.flatMap { resource -> [String] in
+            let text = ConfigResource.text(resource.resourceType, resource.resourceName)
+            guard resource.resourceType == ConfigResource.Kind.role.rawValue else { return [text] }
+            // A name with a space could pass for a change of another role.
+            guard RoleMember.problem(withRole: resource.resourceName) == nil else { return ["invalid role"] }
+            return resource.configs.map {
+                "\(text) \($0.configOperation == 0 ? "add" : "remove") \($0.name.auditedName)"
+            }
+        }
     }
 }
 
@@ -101,6 +111,7 @@ extension ConfigResource {
             case .brokerLogger: "broker-logger"
             case .clientMetrics: "client-metrics"
             case .group: "group"
+            case .role: "role"
             default: "type-\(type)"
             }
         return "\(kind):\(name.isEmpty ? "<default>" : name)"

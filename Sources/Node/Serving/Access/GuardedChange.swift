@@ -14,6 +14,8 @@ protocol GuardedChange {
 struct GuardedResource {
     let type: ResourceType
     let name: String
+    /// The required operation, if it is not the one in `AccessTable`.
+    var operation: AccessOperation?
 
     static let cluster = GuardedResource(type: .cluster, name: ResourceType.clusterName)
 
@@ -25,6 +27,7 @@ struct GuardedResource {
         switch ConfigResource.Kind(rawValue: type) {
         case .topic: .topic(name)
         case .group: .group(name)
+        case .role: GuardedResource(type: .cluster, name: ResourceType.clusterName, operation: .alter)
         default: .cluster
         }
     }

@@ -20,7 +20,7 @@ package struct ForwardedHandler: Sendable {
     /// The maximum number of array elements. A single loop of the controller serves the whole cluster, and Kafka's
     /// controllers write at most 10,000 records for a request.
     private static let elementsMax = RequestDispatcher.controllerElementsMax
-    /// The maximum size that the envelope adds to a request.
+    /// The maximum size that the envelope adds to a request, without the caller's groups.
     private static let envelopeBytesMax = 4096
 
     package init(queue: ForwardingQueue, metadata: PublishedMetadata, requestBytesMax: Int) {
@@ -38,9 +38,11 @@ package struct ForwardedHandler: Sendable {
     package func handle<Message: RefusableRequest>(
         _ request: Request, _: Message.Type, amend: (@Sendable (inout Message.Response) -> Void)? = nil
     ) throws {
+        // The length of a name takes up to 3 bytes.
+        let groupBytes: Int = request.caller.groups.reduce(0) { $0 + $1.utf8.count + 3 }
         // A request above the limit would make the controller close the connection, which all requests of this broker
         // share.
-        guard request.frame.count <= self.requestBytesMax - Self.envelopeBytesMax else {
+        guard request.frame.count + groupBytes <= self.requestBytesMax - Self.envelopeBytesMax else {
             throw RequestError(.invalidField, "\(request.apiKey) is too large to be forwarded to the controller")
         }
         guard try request.hasElements(of: Message.self, atMost: Self.elementsMax) else {

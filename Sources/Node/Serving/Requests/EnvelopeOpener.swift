@@ -59,10 +59,16 @@ package struct EnvelopeOpener: Sendable {
     private func identity(of sender: EnvelopeSender, _ outer: Request) throws(Refusal) -> CallerIdentity {
         guard let address = HostAddress(bytes: sender.address.array) else { throw Refusal(code: .invalidRequest) }
         let principal: DefaultPrincipalData
+        var groups: [String] = []
         do {
             var reader = ByteReader(untrusted: sender.principal)
             let version = try reader.readInt16()
-            principal = try DefaultPrincipalData(from: &reader, version: version)
+            let hasGroups = version == EnvelopeSender.membershipVersion
+            principal = try DefaultPrincipalData(from: &reader, version: hasGroups ? 0 : version)
+            if hasGroups {
+                let count = try reader.readInt16()
+                for _ in 0..<max(0, count) { groups.append(try reader.readString(compact: true)) }
+            }
         } catch {
             throw Refusal(code: .principalDeserializationFailure)
         }
@@ -76,7 +82,8 @@ package struct EnvelopeOpener: Sendable {
             }
         }
         return CallerIdentity(
-            principal: Principal(type: principal.type, name: principal.name), address: address, listener: listener,
+            principal: Principal(type: principal.type, name: principal.name), groups: groups, address: address,
+            listener: listener,
             isTokenAuthenticated: usesToken, access: self.access)
     }
 
@@ -105,6 +112,10 @@ package struct EnvelopeOpener: Sendable {
 }
 
 extension EnvelopeSender {
+    /// The version of a principal with groups or roles: Kafka's version 0, a 16-bit count, and the groups. It is no tagged
+    /// field, because a node that would ignore their denials must reject the request.
+    fileprivate static let membershipVersion: Int16 = 0x4150
+
     /// The sender of the envelopes with the requests of `caller`.
     package init(_ caller: Caller) {
         var principal = DefaultPrincipalData()
@@ -112,13 +123,18 @@ extension EnvelopeSender {
         principal.name = caller.principal.name
         principal.tokenAuthenticated = caller.isTokenAuthenticated
         var writer = ByteWriter(capacity: 32)
-        writer.writeInt16(0)
+        let hasMemberships = caller.hasMemberships
+        writer.writeInt16(hasMemberships ? Self.membershipVersion : 0)
         principal.encode(into: &writer, version: 0)
+        if hasMemberships {
+            writer.writeInt16(Int16(caller.groups.count))
+            for group in caller.groups { writer.writeString(group, compact: true) }
+        }
         self.init(principal: writer.finish(), address: ByteSlice(caller.address.bytes), listener: caller.listener)
     }
 }
 
-/// Identifies a caller in caches: principal, address, listener, and whether it has used a delegation token.
+/// Identifies a caller in caches: principal, groups, address, listener, and whether it has used a delegation token.
 package typealias CallerKey = EnvelopeSender
 
 extension Caller {

@@ -76,6 +76,10 @@ extension Request {
         switch ConfigResource.Kind(rawValue: type) {
         case .topic: return self.denial(.topic, name)
         case .group: return self.denial(.group, name)
+        case .role:
+            // Like ACLs. With AlterConfigs alone, a caller could give itself any role.
+            let operation: AccessOperation = self.apiKey == .describeConfigs ? .describe : .alter
+            return self.allows(operation, on: .cluster, ResourceType.clusterName) ? nil : .clusterAuthorizationFailed
         case .brokerLogger where self.apiKey != .describeConfigs:
             let isAllowed = self.allows(.clusterAction, on: .cluster, ResourceType.clusterName)
             return isAllowed ? nil : .clusterAuthorizationFailed

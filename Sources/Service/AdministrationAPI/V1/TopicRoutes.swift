@@ -76,7 +76,7 @@ struct TopicRoutes: Sendable {
                 var query = TopicQuery()
                 (query.search, query.order, query.isDescending) = (call[search], call[sort], call[isDescending])
                 (query.includesInternal, query.health) = (call[hasInternal], call[health])
-                let viewer = Viewer(principal: call.caller.principal, address: call.caller.address) {
+                let viewer = Viewer(call.subject) {
                     call.allows(.describe, on: $0, $1)
                 }
                 let found = await self.reports.topics(query, for: viewer)

@@ -111,9 +111,7 @@ package final class Call: Sendable {
 
     // MARK: Access
 
-    package var subject: Authorizer.Subject {
-        Authorizer.Subject(principal: self.caller.principal, host: self.caller.address)
-    }
+    package var subject: Authorizer.Subject { self.caller.subject }
 
     /// Whether the ACLs allow an operation. A denial is not logged, so use it to filter lists.
     package func allows(

@@ -54,7 +54,7 @@ struct GroupRoutes: Sendable {
                 var query = GroupQuery()
                 (query.search, query.order, query.isDescending) = (call[search], call[sort], call[isDescending])
                 if let name = call[topic] { query.topic = try call.topic(named: name).name }
-                let viewer = Viewer(principal: call.caller.principal, address: call.caller.address) {
+                let viewer = Viewer(call.subject) {
                     call.allows(.describe, on: $0, $1)
                 }
                 let (groups, figures) = await self.reports.groups(query, for: viewer)

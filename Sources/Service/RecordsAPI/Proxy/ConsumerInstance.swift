@@ -42,6 +42,8 @@ final class ConsumerInstance: Sendable {
         /// What the instance holds of the `SubscriptionBudget`.
         var subscriptionSize = 0
         var member: InstanceMember?
+        /// The groups of the caller's token, with which the member acts. It must not keep rights that the caller has lost.
+        var callerGroups: [String] = []
         /// Of the member's assignment that `positions` has.
         var assignment = 0
         var positions = InstancePositions()
@@ -110,7 +112,9 @@ final class ConsumerInstance: Sendable {
             state.subscriptionSize = size
             state.source = source
             let failure = state.member?.standing.failure
-            let hasChanged = topics != state.member?.topics ?? [] || failure != nil
+            let hasOtherRights = state.callerGroups != call.caller.groups
+            state.callerGroups = call.caller.groups
+            let hasChanged = topics != state.member?.topics ?? [] || failure != nil || hasOtherRights
             let former = hasChanged ? state.member.take() : nil
             if hasChanged, !topics.isEmpty, failure == nil {
                 let node = call.node
