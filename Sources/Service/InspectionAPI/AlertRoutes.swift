@@ -117,7 +117,8 @@ struct AlertRoutes: Sendable {
                     throw APIError.invalid("give either group or group_prefix", field: "group")
                 }
                 var rule = AlertRule(
-                    name: call[name], owner: call.owner, group: id, measure: call[measure], threshold: call[threshold])
+                    name: call[name], owner: try call.ownerWithGroups(), group: id, measure: call[measure],
+                    threshold: call[threshold])
                 (rule.isPrefix, rule.topic, rule.duration) = (
                     call[prefix] != nil, call[topic], .seconds(Int64(call[duration]))
                 )

@@ -1,6 +1,7 @@
 import Alerts
 import ApusCore
 import Authorization
+import ClusterMetadata
 package import Inspection
 import Inspector
 package import ManagementAPI
@@ -33,6 +34,21 @@ extension InspectorService? {
 extension Call {
     var owner: AlertRule.Owner {
         AlertRule.Owner(principal: self.caller.principal.description, host: self.caller.address.bytes)
+    }
+
+    /// The owner of a new rule, which is evaluated with the rights of these groups.
+    func ownerWithGroups() throws(APIError) -> AlertRule.Owner {
+        let list = self.node.image.accessControl
+        var owner = self.owner
+        owner.groups = self.caller.groups.filter { list.mentions(group: $0) }
+        // All rules travel in one response between brokers.
+        let bytesMax = 2048
+        guard owner.groups.joined(separator: ",").utf8.count <= bytesMax else {
+            throw APIError.invalid(
+                "a rule stores your groups that have ACLs or roles, and their names exceed \(bytesMax) bytes; "
+                    + "create it as a user with fewer groups")
+        }
+        return owner
     }
 
     /// - Throws: 403 unless the caller is that owner, the account above it, or an operator.

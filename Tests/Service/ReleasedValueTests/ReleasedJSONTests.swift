@@ -82,7 +82,9 @@ struct ReleasedJSONTests {
     }
 
     private func check<Value: StoredValue>(_: Value.Type, _ released: String) {
-        let withLaterMembers = released.replacing(
+        let owner = #/"principal":"p",\s*"host":\[[^\]]*\]/#
+        let withGroups: String = released.replacing(owner) { String($0.output) + #","groups":[]"# }
+        let withLaterMembers = withGroups.replacing(
             #""tenant":"n""#, with: #""tenant":"n","volume":null,"stopsReplicas":false"#)
         #expect(Value(stored: [0] + released.utf8)?.json == JSONValue(Array(withLaterMembers.utf8)) ?? .null)
     }

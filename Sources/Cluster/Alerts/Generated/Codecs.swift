@@ -48,11 +48,13 @@ extension AlertRule.Owner: StoredValue {
         self.principal = principal
         guard let host = json.value("host") as [UInt8]? else { return nil }
         self.host = host
+        self.groups = (json.value("groups") as [String]?) ?? []
     }
     package var json: JSONValue {
         .object([
             "principal": self.principal.json,
             "host": self.host.json,
+            "groups": self.groups.json,
         ])
     }
 }

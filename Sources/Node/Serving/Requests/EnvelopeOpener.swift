@@ -83,8 +83,7 @@ package struct EnvelopeOpener: Sendable {
         }
         return CallerIdentity(
             principal: Principal(type: principal.type, name: principal.name), groups: groups, address: address,
-            listener: listener,
-            isTokenAuthenticated: usesToken, access: self.access)
+            listener: listener, isTokenAuthenticated: usesToken, access: self.access)
     }
 
     private func request(
@@ -112,7 +111,7 @@ package struct EnvelopeOpener: Sendable {
 }
 
 extension EnvelopeSender {
-    /// The version of a principal with groups or roles: Kafka's version 0, a 16-bit count, and the groups. It is no tagged
+    /// The version of a principal with groups or roles: Kafka's version 0, a 16-bit count, and the groups. It is not a tagged
     /// field, because a node that would ignore their denials must reject the request.
     fileprivate static let membershipVersion: Int16 = 0x4150
 

@@ -10,6 +10,8 @@ final class OwnersRights: RuleContext {
     private let authorizer: Authorizer?
     private var layers: ConfigLayers
     private var retentions: [String: Retention] = [:]
+    /// A rule asks about many resources in a row.
+    private var latest: Authorizer.Subject?
 
     init(_ image: MetadataImage, authorizer: Authorizer?, configuration: BrokerConfiguration) {
         self.image = image
@@ -32,11 +34,18 @@ final class OwnersRights: RuleContext {
         -> Bool
     {
         guard let authorizer = self.authorizer else { return true }
-        guard let principal = Principal(owner.principal), let host = HostAddress(bytes: owner.host) else {
-            return false
-        }
-        let subject = Authorizer.Subject(principal: principal, host: host)
+        guard let subject = self.subject(of: owner) else { return false }
         return authorizer.operations(allowedTo: subject, on: type, name, in: self.image.accessControl).allows(operation)
+    }
+
+    private func subject(of owner: AlertRule.Owner) -> Authorizer.Subject? {
+        guard let principal = Principal(owner.principal), let host = HostAddress(bytes: owner.host) else { return nil }
+        var subject = Authorizer.Subject(principal: principal, host: host, groups: owner.groups)
+        if subject != self.latest {
+            subject.resolve(in: self.image.accessControl)
+            self.latest = subject
+        }
+        return self.latest
     }
 
     func retention(of topic: String) -> Retention {

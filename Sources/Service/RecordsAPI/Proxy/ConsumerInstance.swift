@@ -7,6 +7,7 @@ import ManagementAPI
 import Networking
 import RegularExpressions
 import ServiceContext
+import Serving
 import Synchronization
 
 /// A consumer of REST Proxy v2. It has positions and a place in its group, and holds no records. Thread-safe.

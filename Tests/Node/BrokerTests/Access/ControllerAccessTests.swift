@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaStoredMessages
@@ -85,6 +86,48 @@ import Testing
         #expect(try Self.innerError(try broker.ask(fromStranger)) == .topicAuthorizationFailed)
         try guarded.node.permit(.create, on: .topic, "forwarded", from: GuardedNode.stranger)
         #expect(try guarded.settles { try Self.innerError(try broker.ask(fromStranger)) != .topicAuthorizationFailed })
+    }
+
+    @Test("Changing a role needs Alter on the cluster, and the role holds for the groups in an envelope")
+    func rolesAndGroups() throws {
+        let guarded = try GuardedNode(seed: 24)
+        defer { guarded.close() }
+        let broker = try ControllerClient(guarded.node, on: "127.0.0.1")
+        defer { broker.close() }
+        var denial = CreateAclsRequest.AclCreation()
+        denial.resourceType = ResourceType.topic.rawValue
+        denial.resourceName = "forwarded"
+        denial.resourcePatternType = PatternType.literal.rawValue
+        denial.principal = "Role:guest"
+        denial.host = "*"
+        denial.operation = AccessOperation.create.rawValue
+        denial.permissionType = AccessPermission.deny.rawValue
+        var acls = CreateAclsRequest()
+        acls.creations = [denial]
+        _ = try guarded.node.ask(acls)
+        try guarded.node.permit(.create, on: .topic, "forwarded", from: GuardedNode.stranger)
+
+        var member = IncrementalAlterConfigsRequest.AlterableConfig()
+        member.name = "Group:g"
+        member.value = ""
+        var role = IncrementalAlterConfigsRequest.AlterConfigsResource()
+        role.resourceType = ConfigResource.Kind.role.rawValue
+        role.resourceName = "guest"
+        role.configs = [member]
+        var change = IncrementalAlterConfigsRequest()
+        change.resources = [role]
+        let steps: [(AccessOperation, ErrorCode)] = [(.alterConfigs, .clusterAuthorizationFailed), (.alter, .noError)]
+        for (operation, expected) in steps {
+            try guarded.node.permit(operation, on: .cluster, ResourceType.clusterName, from: GuardedNode.stranger)
+            #expect(try guarded.node.ask(change, through: guarded.client).responses.first?.errorCode == expected)
+        }
+
+        func create(in group: String) throws -> ErrorCode? {
+            let principal = ByteSlice(Array("AP\u{5}User\u{4}bob\0\0\0\u{1}\u{2}\(group)".utf8))
+            return try Self.innerError(try broker.ask(Self.envelope(from: GuardedNode.stranger, principal: principal)))
+        }
+        #expect(try create(in: "g") == .topicAuthorizationFailed)
+        #expect(try create(in: "h") != .topicAuthorizationFailed)
     }
 
     @Test("An envelope that cannot be opened is refused with the reason")

@@ -1,0 +1,79 @@
+import ApusCore
+import Authorization
+import ClusterMetadata
+import Controller
+import KafkaProtocol
+import StateMachine
+import Testing
+
+@Suite struct RoleMemberTests {
+    @Test("Members are stored exactly, once, and all or none") func changes() throws {
+        var test = try TestController()
+        let members = ["Group:\u{301} a:%2E+", "User:cafe\u{301}", "User:caf\u{E9}"]
+        for member in members { #expect(try test.changeMembers([member]) == .noError) }
+        let count = test.log.count
+        #expect(try test.changeMembers([members[0]]) == .noError)
+        for invalid in ["bob", "Role:other", "User:*", "User:"] {
+            #expect(try test.changeMembers(["User:new", invalid]) == .invalidRequest)
+        }
+        #expect(try test.changeMembers(["User:new"], of: "a:b") == .invalidRequest)
+        #expect(try test.changeMembers((2..<RoleMember.countMax).map { "User:\($0)" }) == .policyViolation)
+        #expect(test.log.count == count)
+        let stored = try test.replay().accessControl.members(ofRole: "ops")
+        #expect(stored == members.compactMap { Principal($0) })
+    }
+
+    @Test("Roles and brokers of earlier releases exclude each other") func earlierBrokers() throws {
+        var test = try TestController()
+        #expect(try test.changeMembers(["User:ann"]) == .noError)
+        #expect(try test.enroll(1, with: []) == .unsupportedVersion)
+        #expect(try test.enroll(2, with: [RoleFeature.name]) == .noError)
+        #expect(try test.changeMembers(["User:ann"], adds: false) == .noError)
+        #expect(try test.enroll(1, with: []) == .noError)
+        #expect(try test.changeMembers(["User:ann"]) == .policyViolation)
+    }
+
+    @Test("With sign-on, an earlier broker can restart during the upgrade, but not return after it") func signOn()
+        throws
+    {
+        var test = try TestController()
+        #expect(try test.enroll(1, with: []) == .noError)
+        #expect(try test.enroll(2, with: [RoleFeature.name, RoleFeature.signOnName]) == .noError)
+        #expect(try test.enroll(1, with: []) == .noError)
+        #expect(RoleFeature.refusal(in: test.image) != nil)
+        #expect(try test.enroll(1, with: [RoleFeature.name]) == .noError)
+        #expect(RoleFeature.refusal(in: test.image) == nil)
+        #expect(try test.enroll(1, with: []) == .unsupportedVersion)
+    }
+}
+
+extension TestController {
+    fileprivate mutating func changeMembers(_ members: [String], of role: String = "ops", adds: Bool = true) throws
+        -> ErrorCode?
+    {
+        var target = IncrementalAlterConfigsRequest.AlterConfigsResource()
+        target.resourceType = ConfigResource.Kind.role.rawValue
+        target.resourceName = role
+        for member in members {
+            var config = IncrementalAlterConfigsRequest.AlterableConfig()
+            config.name = member
+            config.value = ""
+            config.configOperation = adds ? 0 : 1
+            target.configs.append(config)
+        }
+        var request = IncrementalAlterConfigsRequest()
+        request.resources = [target]
+        return try self.run { $0.alterConfigs(request, context: $1) }.response.responses.first?.errorCode
+    }
+
+    fileprivate mutating func enroll(_ broker: NodeID, with features: [String]) throws -> ErrorCode {
+        var request = Self.registration(broker)
+        for name in features {
+            var feature = BrokerRegistrationRequest.Feature()
+            feature.name = name
+            feature.maxSupportedVersion = 1
+            request.features.append(feature)
+        }
+        return try self.run { $0.registerBroker(request, context: $1) }.response.errorCode
+    }
+}
