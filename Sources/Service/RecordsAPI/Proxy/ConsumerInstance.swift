@@ -7,6 +7,7 @@ import ManagementAPI
 import Networking
 import RegularExpressions
 import ServiceContext
+import Serving
 import Synchronization
 
 /// A consumer of REST Proxy v2. It has positions and a place in its group, and holds no records. Thread-safe.
@@ -42,6 +43,8 @@ final class ConsumerInstance: Sendable {
         /// What the instance holds of the `SubscriptionBudget`.
         var subscriptionSize = 0
         var member: InstanceMember?
+        /// The groups of the caller's token, with which the member acts. It must not keep rights that the caller has lost.
+        var callerGroups: [String] = []
         /// Of the member's assignment that `positions` has.
         var assignment = 0
         var positions = InstancePositions()
@@ -110,7 +113,9 @@ final class ConsumerInstance: Sendable {
             state.subscriptionSize = size
             state.source = source
             let failure = state.member?.standing.failure
-            let hasChanged = topics != state.member?.topics ?? [] || failure != nil
+            let hasOtherRights = state.callerGroups != call.caller.groups
+            state.callerGroups = call.caller.groups
+            let hasChanged = topics != state.member?.topics ?? [] || failure != nil || hasOtherRights
             let former = hasChanged ? state.member.take() : nil
             if hasChanged, !topics.isEmpty, failure == nil {
                 let node = call.node
