@@ -9,6 +9,8 @@ package struct LoggedIn: Hashable, Sendable {
     package var usesToken: Bool
     /// The groups that its token names.
     package var groups: [String]
+    /// Whether its token stems from a single sign-on.
+    package var isSignedOn = false
 
     package init(name: String, expiry: Timestamp? = nil, usesToken: Bool = false, groups: [String] = []) {
         self.name = name

@@ -6,7 +6,7 @@ package import SASL
 /// Logins by the digest of the secret that proves them, until they are too old or were not used for too long.
 package struct LoginTable: Sendable {
     private struct Entry {
-        let login: WebLogin
+        var login: WebLogin
         let account: Account
         let began: Instant
         var used: Instant
@@ -53,6 +53,14 @@ package struct LoginTable: Sendable {
         self.entries[secret]?.used = now
         return entry.login
     }
+
+    /// Whether the login of a secret lasts. This does not count as a use.
+    package func contains(_ secret: SecretDigest, now: Instant) -> Bool {
+        self.entries[secret].map { self.lasts($0, at: now) } ?? false
+    }
+
+    /// Replaces a login by a newer one of the same user. It neither counts as a use nor restores a removed login.
+    package mutating func update(_ secret: SecretDigest, to login: WebLogin) { self.entries[secret]?.login = login }
 
     package mutating func remove(_ secret: SecretDigest) { self.entries[secret] = nil }
 

@@ -4,7 +4,9 @@ import Logins
 import Networking
 import SASL
 import Serving
+import SignOn
 import Synchronization
+import Telemetry
 
 /// Takes the requests of one management listener through its checks to the console's files or to the API. Only on the loop.
 final class ManagementListener: Sendable {
@@ -12,6 +14,8 @@ final class ManagementListener: Sendable {
     private let site: SitePolicy
     private let logins: RequestLogins
     private let requests: ActiveRequests
+    /// Nil without single sign-on.
+    private let signOn: SignOnRequests?
     private let access: AccessControl
     private let content: ManagementServer.Content
     /// Whether the broker has the current users, ACLs and address lists.
@@ -30,12 +34,13 @@ final class ManagementListener: Sendable {
 
     init(
         nodeID: NodeID, site: SitePolicy, logins: RequestLogins, loop: EventLoop, access: AccessControl,
-        content: ManagementServer.Content
+        content: ManagementServer.Content, log: Logger
     ) {
         self.nodeID = nodeID
         self.site = site
         self.logins = logins
         self.requests = ActiveRequests(logins: logins, loop: loop)
+        self.signOn = logins.security.signOn.map { SignOnRequests($0, logins: logins, loop: loop, log: log) }
         self.access = access
         self.content = content
     }
@@ -69,6 +74,7 @@ final class ManagementListener: Sendable {
             _ = exchange.loop.schedule(after: .milliseconds(50)) { self.authenticate(exchange, until: deadline) }
             return
         }
+        if let path = SignOnCall.Path(rawValue: exchange.head.path) { return self.serveSignOn(exchange, at: path) }
         self.logins.authenticate(exchange) { result in
             switch result {
             case .failure(let refusal): self.refuse(exchange, refusal)
@@ -92,6 +98,24 @@ final class ManagementListener: Sendable {
         self.content.api(exchange, Caller(identity: identity, clientID: nil))
     }
 
+    private func serveSignOn(_ exchange: HTTPExchange, at path: SignOnCall.Path) {
+        guard let signOn = self.signOn else {
+            return self.refuse(
+                exchange, Refusal(404, "Single sign-on is off. It needs apus.oidc.issuer and a listener with SASL."))
+        }
+        let methods: [String] = path == .oidc ? ["GET", "POST"] : ["POST"]
+        guard methods.contains(exchange.head.method) else {
+            return self.refuseMethod(exchange, allowing: methods.joined(separator: ", "))
+        }
+        if let refusal = SitePolicy.refusal(ofBodyOf: exchange.head) { return self.refuse(exchange, refusal) }
+        signOn.serve(exchange, at: path) { result in
+            switch result {
+            case .failure(let refusal): self.refuse(exchange, refusal)
+            case .success(let response): exchange.respond(response.0, response.1)
+            }
+        }
+    }
+
     private func serveSession(_ exchange: HTTPExchange, of user: RequestLogin) {
         let principal = JSONValue.string(user.login.principal.description)
         switch exchange.head.method {
@@ -102,6 +126,7 @@ final class ManagementListener: Sendable {
                     "principal": principal, "method": .string(user.login.method.rawValue),
                     "listener": .string(exchange.connection.listenerName),
                     "node_id": .integer(Int64(self.nodeID.rawValue)),
+                    "groups": JSONValue(texts: user.login.principal.groups),
                 ]))
         case "POST":
             guard user.session == nil else {
@@ -109,7 +134,7 @@ final class ManagementListener: Sendable {
                     exchange, Refusal(403, "A session cannot be extended. Log in with your credentials."))
             }
             guard let token = self.logins.beginSession(of: user.login) else {
-                return self.refuse(exchange, Refusal(429, "This node has too many sessions. Try again later."))
+                return self.refuse(exchange, .tooManySessions)
             }
             exchange.respond(201, .object(["token": .string(token), "principal": principal]))
         case "DELETE":

@@ -54,7 +54,7 @@ package final class ManagementServer: NodeComponent {
                 let requests = ManagementListener(
                     nodeID: configuration.nodeID, site: site,
                     logins: RequestLogins(security, loop: loop, hashing: hashing),
-                    loop: loop, access: access, content: content)
+                    loop: loop, access: access, content: content, log: log)
                 let socket = try security.listen(HTTPServer(rules: rules, memory: memory) { requests.serve($0) })
                 listeners.append(
                     (socket, requests, "\(endpoint.securityProtocol.usesTLS ? "https" : "http")://\(socket.address)/"))

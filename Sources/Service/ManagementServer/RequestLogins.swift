@@ -90,17 +90,13 @@ final class RequestLogins: @unchecked Sendable {
         let refusalTime = self.loop.now + self.security.failureDelay
         let isAccepted = self.hashing.submit {
             guard !exchange.isGone else { return }
-            let found: WebLogin? =
-                switch credential {
-                case .password(let user, let password): self.security.login(user: user, password: password)
-                case .bearer(let token): self.security.login(bearer: token, now: self.loop.clock.wall)
-                case .session, nil: nil
-                }
+            let found = self.login(with: credential)
             self.loop.execute {
-                guard let login = found, self.isCurrent(RequestLogin(login: login)) else {
-                    self.security.noteFailure(
-                        on: exchange.connection, "HTTP: the credentials are wrong or have expired")
-                    let refusal = Refusal(401, "The user or the password is wrong, or the token is not accepted.")
+                guard let login = found.login, self.isCurrent(RequestLogin(login: login)) else {
+                    let reason = found.problem ?? "the credentials are wrong or have expired"
+                    self.security.noteFailure(on: exchange.connection, "HTTP: \(reason)")
+                    let general = "The user or the password is wrong, or the token is not accepted."
+                    let refusal = Refusal(401, found.problem == nil ? general : "The login is refused: \(reason).")
                     _ = self.loop.schedule(at: refusalTime) { completion(.failure(refusal)) }
                     return
                 }
@@ -113,19 +109,37 @@ final class RequestLogins: @unchecked Sendable {
         if !isAccepted { completion(.failure(Refusal(503, "Too many logins are waiting. Try again later."))) }
     }
 
-    private func admit(_ user: RequestLogin, _ exchange: HTTPExchange) -> Result<RequestLogin, Refusal> {
-        guard self.security.admits(user.login, on: exchange.connection) else {
-            return .failure(Refusal(403, "This user must not connect from this address."))
+    /// Runs on the hashing thread. The problem is one that the client may learn.
+    private func login(with credential: Credential?) -> (login: WebLogin?, problem: String?) {
+        let login: WebLogin?
+        do throws(LoginFailure) {
+            switch credential {
+            case .password(let user, let password): login = self.security.login(user: user, password: password)
+            case .bearer(let token): login = try self.security.login(bearer: token, now: self.loop.clock.wall)
+            case .session, nil: login = nil
+            }
+        } catch {
+            return (nil, error.answer)
         }
+        return (login, nil)
+    }
+
+    private func admit(_ user: RequestLogin, _ exchange: HTTPExchange) -> Result<RequestLogin, Refusal> {
+        guard self.security.admits(user.login, on: exchange.connection) else { return .failure(.deniedAddress) }
         return .success(user)
     }
 
     /// Whether the credential and the session of a request still count. This keeps the session from being idle.
     func isCurrent(_ user: RequestLogin) -> Bool {
-        let isValid = self.security.isCurrent(user.login, now: self.loop.clock.wall)
-        guard let session = user.session else { return isValid }
-        if !isValid { self.sessions.remove(session) }
-        return self.sessions.use(session, now: self.loop.now) != nil
+        let now = self.loop.clock.wall
+        guard let session = user.session else { return self.security.isCurrent(user.login, now: now) }
+        guard let latest = self.sessions.use(session, now: self.loop.now), self.security.isCurrent(latest, now: now)
+        else {
+            self.sessions.remove(session)
+            return false
+        }
+        // A stream must not keep the groups that a renewal has changed.
+        return latest.principal == user.login.principal
     }
 
     /// Returns the token of a new session; nil if there are too many.
@@ -133,6 +147,10 @@ final class RequestLogins: @unchecked Sendable {
         let token = Self.sessionPrefix + SecretDigest.randomSecret()
         return self.sessions.add(login, for: SecretDigest(token), now: self.loop.now) ? token : nil
     }
+
+    func hasSession(_ session: SecretDigest) -> Bool { self.sessions.contains(session, now: self.loop.now) }
+
+    func updateSession(_ session: SecretDigest, to login: WebLogin) { self.sessions.update(session, to: login) }
 
     func endSession(_ session: SecretDigest) { self.sessions.remove(session) }
 }

@@ -92,6 +92,9 @@ package struct Refusal: Error, Hashable, Sendable {
     package let status: Int
     package let message: String
 
+    static let deniedAddress = Refusal(403, "This user must not connect from this address.")
+    static let tooManySessions = Refusal(429, "This node has too many sessions. Try again later.")
+
     init(_ status: Int, _ message: String) {
         self.status = status
         self.message = message

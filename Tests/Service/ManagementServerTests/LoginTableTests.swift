@@ -19,6 +19,21 @@ import Testing
             [29, 58, 88, 89].map { table.use(self.secret, now: self.minute($0)) } == [self.alice, self.alice, nil, nil])
     }
 
+    @Test("a renewal changes the groups of a session, but neither keeps it from being idle nor restores it")
+    func renewal() {
+        var table = LoginTable.sessions
+        let renewed = WebLogin(certified: PeerPrincipal(name: "alice", groups: ["ops"]))
+        _ = table.add(self.alice, for: self.secret, now: self.minute(0))
+        table.update(self.secret, to: renewed)
+        let lasts: [Bool] = [29, 30].map { table.contains(self.secret, now: self.minute($0)) }
+        #expect(lasts == [true, false])
+        let before = table.use(self.secret, now: self.minute(1))
+        table.remove(self.secret)
+        table.update(self.secret, to: renewed)
+        let after = table.use(self.secret, now: self.minute(1))
+        #expect([before, after] == [renewed, nil])
+    }
+
     @Test("a session in use ends after 12 hours, and a checked password after a minute")
     func lifetime() {
         for (var table, step, lifetime) in [(LoginTable.sessions, 60, 43_200), (LoginTable.credentials, 1, 60)] {

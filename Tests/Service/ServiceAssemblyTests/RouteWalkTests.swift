@@ -60,7 +60,7 @@ struct RouteWalkTests {
     private static let bodies: KeyValuePairs = [
         "/mirrors": #"{"name":"new","source":"source.properties"}"#, "{mirror}": "{}", "/promote": "{}",
         "/failover": "{}", "/failback": #"{"dry_run":true}"#, "/reverse": #"{"dry_run":true}"#,
-        "/peer": #"{"payload":"00"}"#, "/redrive": #"{"all":true}"#,
+        "/peer": #"{"payload":"00"}"#, "/redrive": #"{"all":true}"#, "/roles": #"{"add":["User:other"]}"#,
         "v1/topics": #"{"name":"acme.a"}"#, "/topics": #"{"topic_name":"acme.b"}"#, "{topic}": #"{"partitions":2}"#,
         "{topic_name}": #"{"partitions_count":2}"#, "/delete-records": #"{"all":true}"#, "/records": "{}",
         ":batch": #"{"entries":[{"id":"a"}]}"#, "/abort-transaction": #"{"start_offset":1}"#,
@@ -97,6 +97,7 @@ struct RouteWalkTests {
         "getClientMetrics": 404, "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400,
         "removeVoter": 400, "answerMirrorPeer": 409, "redriveLetters": 400,
         "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400,
+        "getSignOn": 404, "signOn": 404, "beginDeviceLogin": 404, "getLoginToken": 404, "revokeLogin": 404,
     ]
 
     /// These come last and in this order, because they take away what others need.

@@ -32,5 +32,33 @@ extension BrokerConfigs {
         ConfigKey(
             "apus.management.connections.max", .int, "1024", valid: .atLeast(1), .low,
             "The maximum number of connections of each management listener; further clients wait."),
+        ConfigKey(
+            "apus.oidc.issuer", .string, nil, .medium,
+            "The URL of the OpenID Connect provider for single sign-on, exactly as in its tokens. Set it on all nodes."),
+        ConfigKey("apus.oidc.client.id", .string, nil, .medium, "The id under which the provider knows Apus."),
+        ConfigKey(
+            "apus.oidc.client.secret", .password, nil, .medium, "The secret of that client, unless it is public."),
+        ConfigKey(
+            "apus.oidc.redirect.urls", .list, "", .medium,
+            "The URLs of the console as browsers see them. The console offers single sign-on only at these."),
+        ConfigKey(
+            "apus.oidc.signing.key", .password, nil, .medium,
+            "At least 32 random bytes, equal on all brokers, that sign the tokens of 'apus login'. With it, the SASL "
+                + "listeners for clients accept those tokens by OAUTHBEARER."),
+        ConfigKey(
+            "apus.oidc.scopes", .list, "openid", .low,
+            "The scopes to ask for. Some providers renew a login only with offline_access."),
+        ConfigKey(
+            "apus.oidc.user.claim", .string, "sub", .low,
+            "The claim that names the user. Choose one that users cannot edit; email counts only if it is verified."),
+        ConfigKey(
+            "apus.oidc.groups.claim", .string, "groups", .low,
+            "The name or the dotted path of the claim with the user's groups; empty for no groups."),
+        ConfigKey(
+            "apus.oidc.refresh.interval.ms", .int, "300000", valid: .atLeast(1000), .low,
+            "How often the provider is asked to confirm a login and its groups."),
+        ConfigKey(
+            "apus.oidc.ca.file", .string, nil, .low,
+            "A PEM file with the certificate authorities of the provider, in place of the system's."),
     ]
 }

@@ -30,7 +30,7 @@ extension ListenerSecurity {
             at: AddressGuard.Place(
                 listener: listener.name, isForClients: self.configuration.listeners.isForClients(listener),
                 network: network, metrics: registry))
-        configuration.denial = { addresses.refusal(of: $0, user: $1) }
+        configuration.denial = self.denial(by: addresses)
         let metrics = LoginMetrics(
             registry: registry, listener: listener.name, log: self.log, clock: network.loops.loops[0].clock)
         var handler = handler
@@ -57,9 +57,10 @@ extension ListenerSecurity {
         if let known = self.policies.withLock({ $0[listener.name] }) { return known }
         let tokens = BearerConfiguration(
             configuration: self.configuration, listener: listener, javaOptions: JavaOption.ofProcess,
-            threads: network.downloads, loop: network.loops.loops[0], log: self.log)
+            threads: network.downloads, loop: network.loops.loops[0], log: self.log, metadata: credentials.metadata)
         let policy = try LoginPolicy(
-            listener, self.configuration, file: try LoginFile.ofProcess(), credentials: credentials
+            listener, self.configuration, file: try LoginFile.ofProcess(), credentials: credentials,
+            signOn: self.signOn
         ) { module throws(StartError) in try tokens.rules(module) }
         self.policies.withLock { $0[listener.name] = policy }
         return policy

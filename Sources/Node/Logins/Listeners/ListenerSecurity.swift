@@ -3,8 +3,10 @@ import ClusterMetadata
 package import Configuration
 import EventLoop
 package import Networking
+import SASL
 import SecurityConfigs
 package import Serving
+import SignOn
 import Synchronization
 package import Telemetry
 
@@ -19,6 +21,8 @@ package final class ListenerSecurity: Sendable {
     let log: Logger
     let connections: ConnectionLimits
     package let addresses: AddressGuard
+    /// Nil without single sign-on.
+    let signOn: SignOnSettings?
     /// By listener name.
     let policies = Mutex<[String: LoginPolicy]>([:])
     private let state: Mutex<State>
@@ -45,6 +49,7 @@ package final class ListenerSecurity: Sendable {
         self.log = log
         self.connections = try ConnectionLimits(configuration, log: log)
         self.addresses = try AddressGuard(configuration, log: audit)
+        self.signOn = try SignOnSettings.read(configuration)
         self.state = Mutex(State(layers: configuration.layers))
     }
 
@@ -67,6 +72,17 @@ package final class ListenerSecurity: Sendable {
         let context = try TLSInUse(listener, side: side, configuration: self.configuration)
         self.state.withLock { $0.contexts.append(context) }
         return context.source
+    }
+
+    /// Refuses a connection by its address, and then by the user of its certificate.
+    func denial(by addresses: AddressCheck) -> @Sendable (SocketAddress, String?) -> CloseReason? {
+        let hasSignOn = self.signOn != nil
+        return { peer, user in
+            if hasSignOn, let user, SignOnName.isReserved(user) {
+                return CloseReason.authenticationFailed(SignOnName.refusal)
+            }
+            return addresses.refusal(of: peer, user: user)
+        }
     }
 
     /// Maps a certificate subject to a principal name for this listener.

@@ -1,16 +1,18 @@
 package import ApusCore
+import ClusterMetadata
 package import Configuration
 import EventLoop
 package import Networking
-import SASL
+package import SASL
 import SecurityConfigs
 import Serving
+package import SignOn
 package import Telemetry
 
 /// An authenticated user of a management listener.
 package struct WebLogin: Hashable, Sendable {
     package enum Method: String, Hashable, Sendable {
-        case password, bearer, certificate, anonymous
+        case password, bearer, certificate, anonymous, oidc
     }
 
     /// What must still hold for the login to count.
@@ -31,6 +33,11 @@ package struct WebLogin: Hashable, Sendable {
         self.init(principal, principal == .anonymous ? .anonymous : .certificate, .constant)
     }
 
+    /// The login of a single sign-on.
+    package init(_ grant: SignOnGrant) {
+        self.init(PeerPrincipal(name: grant.user, groups: grant.groups), .oidc, .bearer(expiry: grant.expiry))
+    }
+
     init(_ principal: PeerPrincipal, _ method: Method, _ basis: Basis) {
         self.principal = principal
         self.method = method
@@ -42,6 +49,8 @@ package struct WebLogin: Hashable, Sendable {
 package struct WebListenerSecurity: Sendable {
     /// The ways to log in.
     package let methods: [WebLogin.Method]
+    /// Nil if the listener has no single sign-on.
+    package let signOn: SignOnSettings?
     private let configuration: ListenerConfiguration
     /// Nil without SASL.
     private let policy: LoginPolicy?
@@ -72,8 +81,9 @@ package struct WebListenerSecurity: Sendable {
                 listener: listener.name, isForClients: isForClients, network: network, metrics: registry))
         var configuration = try ListenerConfiguration(listener, security)
         configuration.security = listener.securityProtocol.usesTLS ? .ssl : .plaintext
+        let denial = security.denial(by: addresses)
         // With SASL, each request has its own user.
-        configuration.denial = { addresses.refusal(of: $0, user: usesSASL ? nil : $1) }
+        configuration.denial = { denial($0, usesSASL ? nil : $1) }
         configuration.budget = ConnectionLimit(
             security.configuration.management.connectionsMax, within: security.connections.ofBroker)
         configuration.handshakeMax = Self.handshakeMax
@@ -84,10 +94,15 @@ package struct WebListenerSecurity: Sendable {
         self.metrics = LoginMetrics(
             registry: registry, listener: listener.name, log: security.log, clock: network.loops.loops[0].clock)
         self.policy = usesSASL ? try security.policy(of: listener, on: kafka, credentials: credentials) : nil
-        if let mechanisms = self.policy?.entries.map(\.mechanism) {
-            self.methods =
-                (mechanisms.contains { $0 != .oauthBearer } ? [.password] : [])
-                + (mechanisms.contains(.oauthBearer) ? [.bearer] : [])
+        self.signOn = usesSASL ? security.signOn : nil
+        if usesSASL {
+            // The policy may have OAUTHBEARER only for `apus login`, whose tokens are not for pasting.
+            let names = ConfigValue.entries(security.configuration.value("sasl.enabled.mechanisms", listener: listener))
+            var methods: [WebLogin.Method] = []
+            if names.contains(where: { $0 != Mechanism.oauthBearer.rawValue }) { methods.append(.password) }
+            if names.contains(Mechanism.oauthBearer.rawValue) { methods.append(.bearer) }
+            if security.signOn?.redirectURLs.isEmpty == false { methods.append(.oidc) }
+            self.methods = methods
         } else {
             self.methods =
                 switch try security.clientAuthentication(on: listener) {
@@ -103,6 +118,11 @@ package struct WebListenerSecurity: Sendable {
 
     /// `connection.failed.authentication.delay.ms`
     package var failureDelay: Interval { self.policy?.failureDelay ?? .zero }
+
+    /// Why the cluster is not ready for single sign-on; nil if it is.
+    package var signOnRefusal: String? {
+        self.policy.flatMap { RoleFeature.refusal(in: $0.credentials.metadata.current.image) }
+    }
 
     /// Binds the address.
     package func listen(_ server: HTTPServer) throws(StartError) -> Networking.Listener {
@@ -120,6 +140,7 @@ package struct WebListenerSecurity: Sendable {
     /// milliseconds, so do not call it on a loop.
     package func login(user: String, password: String) -> WebLogin? {
         guard let policy = self.policy, self.methods.contains(.password) else { return nil }
+        precondition(!SignOnName.isReserved(user), "the user of basic authentication has no colon")
         for entry in policy.entries {
             if let login = entry.passwords?.login(user: user, password: password) {
                 return WebLogin(PeerPrincipal(name: login.name), .password, .constant)
@@ -139,11 +160,15 @@ package struct WebListenerSecurity: Sendable {
     }
 
     /// The subject of an OAuth token. It checks a signature, so do not call it on a loop.
-    package func login(bearer token: String, now: Timestamp) -> WebLogin? {
-        guard let login = self.policy?.entries.compactMap(\.bearer).first?.login(token: token, now: now),
-            let expiry = login.expiry
+    ///
+    /// - Throws: if the token is valid, but its name or its groups cannot be used.
+    package func login(bearer token: String, now: Timestamp) throws(LoginFailure) -> WebLogin? {
+        guard let policy = self.policy, let rules = policy.entries.compactMap(\.bearer).first,
+            let login = try rules.check(Array(token.utf8)[...], now: now), let expiry = login.expiry
         else { return nil }
-        return WebLogin(PeerPrincipal(name: login.name), .bearer, .bearer(expiry: expiry))
+        if let failure = policy.refusal(of: login) { throw failure }
+        let principal = PeerPrincipal(name: login.name, groups: login.groups)
+        return WebLogin(principal, login.isSignedOn ? .oidc : .bearer, .bearer(expiry: expiry))
     }
 
     /// Whether the credential of a login is unchanged and has not expired. It takes a lookup.

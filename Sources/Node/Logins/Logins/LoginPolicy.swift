@@ -1,6 +1,7 @@
 package import ApusCore
 import Configuration
 package import SASL
+import SignOn
 
 /// The SASL configuration of a listener.
 package final class LoginPolicy: Sendable {
@@ -32,11 +33,21 @@ package final class LoginPolicy: Sendable {
     let credentials: ScramCredentials
     /// The delay of the response to a failed authentication, which slows down password guessing.
     let failureDelay: Interval
+    /// Whether single sign-on is configured.
+    private let hasSignOn: Bool
 
-    package init(entries: [Entry], credentials: ScramCredentials, failureDelay: Interval) {
+    package init(entries: [Entry], credentials: ScramCredentials, failureDelay: Interval, hasSignOn: Bool = false) {
+        self.hasSignOn = hasSignOn
         self.entries = entries
         self.credentials = credentials
         self.failureDelay = failureDelay
+    }
+
+    /// Refuses a user who has valid credentials, but could be taken for a user of single sign-on. A delegation token acts for
+    /// its owner, who may be one.
+    func refusal(of login: LoggedIn) -> LoginFailure? {
+        guard self.hasSignOn, SignOnName.isReserved(login.name), !login.isSignedOn, !login.usesToken else { return nil }
+        return LoginFailure(SignOnName.refusal, answer: SignOnName.refusal)
     }
 
     /// Names are compared exactly, as in Kafka.
@@ -57,7 +68,7 @@ extension LoginPolicy {
     /// - Parameter bearer: creates the rules of OAUTHBEARER.
     convenience init(
         _ listener: ListenerEndpoint, _ configuration: BrokerConfiguration, file: LoginFile,
-        credentials: ScramCredentials,
+        credentials: ScramCredentials, signOn: SignOnSettings?,
         bearer: (LoginModule?) throws(StartError) -> BearerRules
     ) throws(StartError) {
         let name = "sasl.enabled.mechanisms"
@@ -71,8 +82,18 @@ extension LoginPolicy {
             entries.append(try Self.entry(mechanism, listener, configuration, file, bearer))
         }
         guard !entries.isEmpty else { throw StartError(.listener, "listener \(listener.name): \(name) is empty") }
+        let isManaged = configuration.management.listeners.contains { $0.name == listener.name }
+        if let key = signOn?.key, isManaged || configuration.listeners.isForClients(listener) {
+            if !entries.contains(where: { $0.mechanism == .oauthBearer }) {
+                var entry = Entry(mechanism: .oauthBearer, bearer: BearerRules(.signOnOnly))
+                entry.sessionMax = entries.compactMap(\.sessionMax).min()
+                entries.append(entry)
+            }
+            for index in entries.indices { entries[index].bearer?.signOnKey = key }
+        }
         self.init(
-            entries: entries, credentials: credentials, failureDelay: configuration.network.failedAuthenticationDelay)
+            entries: entries, credentials: credentials, failureDelay: configuration.network.failedAuthenticationDelay,
+            hasSignOn: signOn != nil)
     }
 
     private static func entry(

@@ -180,6 +180,7 @@ package struct ServerLogin: Sendable {
         case .failure(let failure):
             return self.refuse(failure, entry, request)
         case .success(let loggedIn, let last):
+            if let failure = self.policy.refusal(of: loggedIn) { return self.refuse(failure, entry, request) }
             let login = Renewed(mechanism: entry.mechanism, name: loggedIn.name)
             if let renewed = self.renewed, ExactText(renewed.name) != ExactText(login.name) {
                 let text =

@@ -7,6 +7,8 @@ package struct BearerRules: Sendable {
         case required(KeySource)
         /// Unsigned tokens are accepted. Only for tests, and only if configured explicitly.
         case none
+        /// Only the tokens of `signOnKey` are accepted.
+        case signOnOnly
     }
 
     package var signatures: Signatures
@@ -27,6 +29,8 @@ package struct BearerRules: Sendable {
     package var groupsRefusal: @Sendable () -> String? = { nil }
     /// `super.users`. They log in despite such a refusal, without groups, so that the nodes still reach each other.
     package var superUsers: Set<ExactText> = []
+    /// The tokens that it has signed are accepted besides, whatever the other rules say.
+    package var signOnKey: SignOnKey?
 
     package init(_ signatures: Signatures) {
         self.signatures = signatures
@@ -38,6 +42,7 @@ package struct BearerRules: Sendable {
     ///
     /// - Throws: if the token is valid, but its groups cannot be used. The client may learn the reason.
     package func check(_ text: ArraySlice<UInt8>, now: Timestamp) throws(LoginFailure) -> LoggedIn? {
+        if let login = self.signOnKey?.login(token: text, now: now) { return login }
         guard let token = WebToken(text), self.isSigned(token) else { return nil }
         let claims = token.claims
         guard let name = claims[self.subjectClaim]?.string, !name.isEmpty,
@@ -66,6 +71,7 @@ package struct BearerRules: Sendable {
         switch self.signatures {
         case .required(let source): source.hasSigned(token)
         case .none: token.algorithm == "none" && token.signature.isEmpty
+        case .signOnOnly: false
         }
     }
 

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 
 // Logins of protocols such as HTTP, whose clients send the secret itself instead of taking part in an exchange.
 
@@ -9,17 +9,6 @@ extension PlainPasswords {
             case .success(let login, _) = self.check([0] + user.utf8 + [0] + password.utf8)
         else { return nil }
         return login
-    }
-}
-
-extension BearerRules {
-    /// The subject of a token; nil if the token is invalid, or its groups cannot be used.
-    package func login(token: String, now: Timestamp) -> LoggedIn? {
-        do throws(LoginFailure) {
-            return try self.check(Array(token.utf8)[...], now: now)
-        } catch {
-            return nil
-        }
     }
 }
 

@@ -1,0 +1,318 @@
+"""What brokers accept from an identity provider. A fake one sends what a real one would not."""
+
+import base64
+import contextlib
+import hashlib
+import hmac
+import http.client
+import http.server
+import json
+import secrets
+import ssl
+import subprocess
+import threading
+import urllib.parse
+
+import pytest
+from cluster import free_port, log, wait_until
+from confluent_kafka import KafkaError
+from confluent_kafka.admin import AdminClient, NewTopic
+from oauth import MODULE, OAUTH, Issuer, encode
+from secured import AUTHORIZER, SECRETS, SecuredCluster, jaas
+
+CLIENT_SECRET, KEY, CONSOLE = "client s3cret+", "key-s3cret-" * 3, "https://console.example/kafka/"
+# The offsets of the ports.
+WEB, WEB_BEARERS, WEB_CERTIFICATES, CERTIFICATES = 150, 160, 170, 180
+
+
+class Person:
+    """A login at the provider. A test changes its fields to change the next responses."""
+
+    def __init__(self, subject="ann", **claims):
+        self.subject, self.claims, self.code = subject, claims, "code-s3cret-" + secrets.token_hex(8)
+        self.profile = (200, {"sub": subject})
+        self.failure = self.refresh_token = None
+        self.alter = lambda token: token
+        self.requests = 0
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()))
+        status, body = self.server.answer(self.path, form, self.headers.get("Authorization", ""))
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+    do_POST = do_GET
+
+    def log_message(self, *arguments):
+        pass
+
+
+class Provider(http.server.ThreadingHTTPServer):
+    def __init__(self, folder):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url, self.issuer, self.people = f"http://127.0.0.1:{self.server_port}", Issuer(folder), {}
+        self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys"} | {
+            f"{name}_endpoint": f"{self.url}/{name}"
+            for name in ("authorization", "token", "userinfo", "device_authorization", "revocation")}
+
+    def add(self, *arguments, **claims):
+        person = Person(*arguments, **claims)
+        self.people[person.code] = person
+        return person
+
+    def id_token(self, person):
+        return self.issuer.token(person.subject, **{"iss": self.url, "aud": "apus", "nonce": "n"} | person.claims)[0]
+
+    def answer(self, path, form, login):
+        if path == "/.well-known/openid-configuration":
+            return 200, self.discovery
+        if path == "/keys":
+            return 200, json.loads(self.issuer.keys.read_text())
+        if path == "/userinfo":
+            return self.people[login.removeprefix("Bearer ")].profile
+        if login != basic("apus", urllib.parse.quote(CLIENT_SECRET)):
+            return 401, {"error": "invalid_client"}
+        if path == "/device_authorization":
+            return 200, {"device_code": self.add().code, "user_code": "AB", "verification_uri": self.url, "expires_in": 60}
+        if path == "/revocation":
+            self.people[form["token"].split("/")[0]].refresh_token = None
+            return 200, {}
+        return self.tokens(form)
+
+    def tokens(self, form):
+        person = self.people[(form.get("code") or form.get("device_code") or form["refresh_token"]).split("/")[0]]
+        person.requests += 1
+        if person.failure:
+            return person.failure
+        # A code and a refresh token count only once.
+        if form.get("refresh_token") != person.refresh_token or (
+                "code" in form and (form["code_verifier"], form["redirect_uri"]) != ("v", CONSOLE)):
+            return 400, {"error": "invalid_grant", "error_description": person.code}
+        person.refresh_token = f"{person.code}/{person.requests}"
+        return 200, {"access_token": person.code, "refresh_token": person.refresh_token, "expires_in": 600,
+                     "id_token": person.alter(self.id_token(person))}
+
+
+@pytest.fixture(scope="module")
+def provider(tmp_path_factory):
+    with Provider(tmp_path_factory.mktemp("provider")) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, provider, tmp_path_factory):
+    folder, port = tmp_path_factory.mktemp("sign-on"), free_port()
+    for name in ("sso:ann", "bob"):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+                        f"/CN={name}", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.pem"],
+                       check=True, capture_output=True)
+    (folder / "users.pem").write_text((folder / "sso:ann.pem").read_text() + (folder / "bob.pem").read_text())
+
+    def configs(node):
+        def at(**offsets):
+            return ",".join(f"{name}://127.0.0.1:{port + offset + node}" for name, offset in offsets.items())
+
+        clients = at(SASL_PLAINTEXT=0, SASL_SSL=50, INTERNAL=200, SSL=CERTIFICATES)
+        return [
+            f"listeners={clients},{at(CONTROLLER=100)}", f"advertised.listeners={clients}",
+            ("listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL,INTERNAL:SASL_PLAINTEXT,"
+             "CONTROLLER:SASL_PLAINTEXT,SSL:SSL"),
+            f"apus.management.listeners={at(SASL_PLAINTEXT=WEB, SASL_SSL=WEB_BEARERS, SSL=WEB_CERTIFICATES)}",
+            "listener.name.sasl_ssl.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER",
+            f"listener.name.sasl_ssl.oauthbearer.sasl.jaas.config={jaas(MODULE)}",
+            ("listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class="
+             f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"),
+            "listener.name.ssl.ssl.client.auth=required", "ssl.truststore.type=PEM", f"ssl.truststore.location={folder}/users.pem",
+            "listener.name.ssl.ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",
+            AUTHORIZER, "super.users=User:admin", "apus.inspection.enable=false",
+            f"apus.oidc.issuer={provider.url}", "apus.oidc.client.id=apus", f"apus.oidc.client.secret={CLIENT_SECRET}",
+            f"apus.oidc.redirect.urls={CONSOLE}", f"apus.oidc.signing.key={KEY}",
+            # Only node 1 renews often.
+            f"apus.oidc.refresh.interval.ms={1000 if node == 1 else 300000}",
+        ]
+
+    cluster = SecuredCluster(apus, folder, port, extra=configs, scram=["SCRAM-SHA-256=[name=sso:ann,password=p]"])
+    try:
+        cluster.start()
+        wait_until(lambda: all(call(cluster, "login/oidc", node=node)[0] == 200 for node in range(3)), 60, "sign-on is offered")
+        yield cluster
+    finally:
+        codes = cluster.stop()
+    assert set(codes.values()) == {0}
+    assert [node for node in range(3) if "s3cret" in log(cluster, node)] == []
+
+
+def basic(user, password):
+    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+
+
+def call(cluster, path, body=None, login=None, node=0, listener=WEB, certificate=None):
+    connection = http.client.HTTPConnection("127.0.0.1", cluster.port + listener + node, timeout=60)
+    if listener != WEB:
+        context = ssl.create_default_context(cafile=cluster.authority)
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        if certificate:
+            context.load_cert_chain(cluster.folder / f"{certificate}.pem", cluster.folder / f"{certificate}.key")
+        connection = http.client.HTTPSConnection(connection.host, connection.port, timeout=60, context=context)
+    with contextlib.closing(connection):
+        connection.request("GET" if body is None else "POST", f"/apus/v1/{path}", None if body is None else json.dumps(body),
+                           {"Content-Type": "application/json"} | ({"Authorization": login} if login else {}))
+        response = connection.getresponse()
+        return response.status, json.loads(response.read() or "null")
+
+
+def sign_on(cluster, person, node=0, **changes):
+    return call(cluster, "login/oidc", {"code": person.code, "verifier": "v", "nonce": "n", "redirect_url": CONSOLE} | changes,
+                node=node)
+
+
+def who(cluster, token, **where):
+    """The principal and the groups, or the status of the refusal."""
+    status, body = call(cluster, "session", login=f"Bearer {token}", **where)
+    return (body["principal"], body["groups"]) if status == 200 else status
+
+
+def assert_refused(response, status, words):
+    assert response[0] == status and words in response[1]["message"] and "s3cret" not in response[1]["message"], response
+
+
+def resigned(token, algorithm):
+    message = encode(json.dumps({"alg": algorithm, "kid": "1"}).encode()) + "." + token.split(".")[1]
+    signature = b"" if algorithm == "none" else hmac.digest(CLIENT_SECRET.encode(), message.encode(), hashlib.sha256)
+    return f"{message}.{encode(signature)}"
+
+
+def test_a_code_begins_one_session(cluster, provider):
+    assert call(cluster, "login") == (200, {"methods": ["password", "oidc"]})
+    url = f"{provider.url}/authorization?client_id=apus&code_challenge_method=S256&response_type=code&scope=openid"
+    assert call(cluster, "login/oidc") == (200, {"issuer": provider.url, "authorization_url": url, "redirect_urls": [CONSOLE]})
+    groups = [f"/company/team-{index:03}/ops" for index in range(500)]
+    person = provider.add("ann.lee@a.example", groups=groups)
+    assert_refused(sign_on(cluster, person, verifier="w"), 401, "invalid_grant")
+    assert_refused(sign_on(cluster, person, redirect_url=CONSOLE + "x"), 400, "apus.oidc.redirect.urls")
+    assert_refused(sign_on(cluster, person, nonce=""), 400, "nonce")
+    assert who(cluster, sign_on(cluster, person)[1]["token"]) == ("User:sso:ann%2Elee@a%2Eexample", groups)
+    assert_refused(sign_on(cluster, person), 401, "invalid_grant")
+    assert who(cluster, provider.id_token(person)) == 401
+
+
+@pytest.mark.parametrize("claims, words", [
+    ({"iss": "other"}, "another issuer"), ({"aud": "other"}, "another client"), ({"azp": "other"}, "another client"),
+    ({"nonce": "other"}, "nonce"), ({"lifetime": -1}, "expired"), ({"exp": 1e300}, "valid sub, iat or exp"),
+    ({"sub": "a" * 256}, "255 bytes"), ({"_claim_names": {"groups": "src1"}}, "too many groups"),
+    ({"groups": [str(index) for index in range(501)]}, "500 groups")])
+def test_bad_claims_are_refused(cluster, provider, claims, words):
+    assert_refused(sign_on(cluster, provider.add(**claims)), 401, words)
+
+
+@pytest.mark.parametrize("algorithm", ["none", "HS256", "RS256"])
+def test_bad_signatures_are_refused(cluster, provider, algorithm):
+    person = provider.add()
+    person.alter = lambda token: resigned(token, algorithm)
+    assert_refused(sign_on(cluster, person), 401, "signature")
+
+
+def test_a_new_key_counts_at_once(cluster, provider, tmp_path):
+    assert sign_on(cluster, provider.add())[0] == 201
+    provider.issuer = Issuer(tmp_path)
+    assert sign_on(cluster, provider.add())[0] == 201
+
+
+@pytest.mark.parametrize("name, words", [("issuer", "apus.oidc.issuer"), ("jwks_uri", "jwks_uri")])
+def test_passwords_work_while_discovery_is_wrong(cluster, provider, monkeypatch, name, words):
+    monkeypatch.setitem(provider.discovery, name, "other")
+    assert_refused(call(cluster, "login/oidc"), 503, words)
+    assert call(cluster, "session", login=basic("alice", SECRETS["alice"]))[0] == 200
+
+
+def test_missing_groups_must_come_from_the_userinfo(cluster, provider):
+    def with_profile(status, **profile):
+        person = provider.add()
+        person.profile = (status, profile)
+        return sign_on(cluster, person)
+
+    assert who(cluster, with_profile(200, sub="ann", groups="ops")[1]["token"]) == ("User:sso:ann", ["ops"])
+    assert_refused(with_profile(200, sub="bob", groups="ops"), 401, "different users")
+    assert_refused(with_profile(500), 503, "userinfo")
+
+
+def test_a_session_follows_the_provider(cluster, provider):
+    person = provider.add(groups=["ops"])
+    token = sign_on(cluster, person, node=1)[1]["token"]
+    # The provider replaces the refresh token, and fails afterwards.
+    person.profile, person.claims, before = (503, {}), {}, person.requests
+    wait_until(lambda: person.requests > before + 2, 60, "renewals fail")
+    assert who(cluster, token, node=1) == ("User:sso:ann", ["ops"])
+    person.claims = {"groups": ["dev"]}
+    wait_until(lambda: who(cluster, token, node=1) == ("User:sso:ann", ["dev"]), 60, "the groups change")
+    person.failure = (400, {"error": "invalid_grant"})
+    wait_until(lambda: who(cluster, token, node=1) == 401, 60, "the session ends")
+
+
+def test_a_session_ends_with_its_token_in_an_outage(cluster, provider):
+    person = provider.add(lifetime=8)
+    token = sign_on(cluster, person)[1]["token"]
+    person.failure = (503, {})
+    wait_until(lambda: who(cluster, token) == 401, 60, "the session ends")
+
+
+@pytest.mark.parametrize("told, groups", [({"groups": ["ops"]}, []), ({}, ["ops"])])
+def test_a_userinfo_takes_groups_away_only_if_it_had_them(cluster, provider, told, groups):
+    person = provider.add(groups=["ops"])
+    person.profile = (200, {"sub": "ann"} | told)
+    renewal = call(cluster, "login/token", {"device_code": person.code})[1]["renewal"]
+    person.profile, person.alter = (200, {"sub": "ann"}), lambda token: None
+    assert call(cluster, "login/token", {"renewal": renewal})[1]["groups"] == groups
+
+
+def test_a_device_is_the_same_user_on_every_broker(cluster, provider):
+    device = {"device_code": call(cluster, "login/device", {})[1]["device_code"]}
+    person = provider.people[device["device_code"]]
+    person.failure = (400, {"error": "authorization_pending"})
+    assert call(cluster, "login/token", device) == (200, {"status": "pending"})
+    person.failure, person.claims = None, {"groups": ["ops"]}
+    login = call(cluster, "login/token", device)[1]
+    assert [who(cluster, login["token"], node=2, listener=each) for each in (WEB, WEB_BEARERS)] == [("User:sso:ann", ["ops"])] * 2
+    assert [who(cluster, bad) for bad in (login["renewal"], resigned(login["token"], "none"))] == [401, 401]
+
+    acl = {"principal": "Group:ops", "operation": "CREATE", "resource_type": "TOPIC", "resource_name": "ops", "host": "*",
+           "pattern_type": "LITERAL", "permission": "ALLOW"}
+    assert call(cluster, "acls", {"acls": [acl]}, basic("admin", SECRETS["admin"]))[0] < 300
+    expiry = json.loads(base64.urlsafe_b64decode(login["token"].split(".")[1] + "=="))["exp"]
+    admin = AdminClient({"bootstrap.servers": cluster.plain, "security.protocol": "SASL_PLAINTEXT",
+                         "sasl.mechanism": "OAUTHBEARER", "oauth_cb": lambda _: (login["token"], expiry)})
+    admin.poll(1)
+    created = admin.create_topics([NewTopic("ops", 1), NewTopic("other", 1)])
+    assert created["ops"].exception(60) is None
+    assert created["other"].exception(60).args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
+
+    person.claims = {"groups": ["dev"]}
+    login = call(cluster, "login/token", {"renewal": login["renewal"]}, node=2)[1]
+    assert who(cluster, login["token"]) == ("User:sso:ann", ["dev"])
+    assert call(cluster, "login/revocation", {"renewal": login["renewal"]}) == (200, {"revoked": True})
+    assert_refused(call(cluster, "login/token", {"renewal": login["renewal"]}), 401, "Log in again")
+
+
+def test_no_other_login_gets_such_a_name(cluster, provider):
+    assert "reserved" in cluster.kcat("-L", "-m", "5", settings=cluster.settings("sso:ann", "SCRAM-SHA-256", "p")).stderr
+    tokens = [resigned(provider.id_token(Person(name)), "none") for name in ("bob", "sso:ann", "sso:ann.reports")]
+    assert [who(cluster, token, listener=WEB_BEARERS) for token in tokens] == [("User:bob", []), 401, 401]
+    assert call(cluster, "session", listener=WEB_CERTIFICATES, certificate="bob")[1]["principal"] == "User:bob"
+    with pytest.raises(OSError):
+        call(cluster, "session", listener=WEB_CERTIFICATES, certificate="sso:ann")
+
+
+@pytest.mark.parametrize("line, words", [
+    ("issuer=", "issuer is missing"), ("issuer=nowhere", "https://"), ("client.id=", "client.id is missing"),
+    ("signing.key=short", "32 bytes"), ("redirect.urls=http://console.example/", "https://"),
+    ("ca.file=/missing", "cannot be read")])
+def test_bad_configs_are_named(cluster, tmp_path, line, words):
+    (tmp_path / "node").write_text(f"{(cluster.folder / '0/server.properties').read_text()}\napus.oidc.{line}\n")
+    out = subprocess.run([cluster.program, "server", "--check", tmp_path / "node"], capture_output=True, text=True, timeout=60,
+                         check=False)
+    assert out.returncode != 0 and words in out.stdout + out.stderr
