@@ -54,7 +54,7 @@ let cold: Set = [
     "Alerts", "Applying", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration",
     "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
     "KafkaAdmin", "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient",
-    "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "StorageFormat", "StoreAdministration",
+    "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "SignOn", "StorageFormat", "StoreAdministration",
     "StoreKeeping", "ThroughputAPI", "TimeZones", "YAML",
 ]
 
@@ -319,12 +319,13 @@ let targets: [Target] =
                     "ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "Networking", "SASL", "Telemetry",
                     "WebClient",
                 ]),
+            target("SignOn", ["ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "SASL", "WebClient"]),
             target(
                 "Logins",
                 [
                     "ApusCore", "Authorization", "SecurityConfigs", "ClusterMetadata", "Configuration", "EventLoop",
                     "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL", "Serving", "Telemetry",
-                    "AccessRequests",
+                    "AccessRequests", "SignOn",
                 ]),
             target(
                 "NodeConfigs",
@@ -469,7 +470,10 @@ let targets: [Target] =
                 ]),
             target(
                 "ManagementServer",
-                ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
+                [
+                    "ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "SignOn",
+                    "Telemetry",
+                ]),
             target(
                 "SchemaAPI",
                 [
@@ -774,6 +778,7 @@ let targets: [Target] =
                 ]),
             tests("CoordinatorRuntime", ["ApusCore", "EventLoop", "StateMachine"]),
             tests("SASL", ["ApusCore"]),
+            tests("SignOn", ["ApusCore", "SASL"]),
             tests(
                 "SchemaCatalog",
                 ["ApusCore", "ProtobufFormat", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "KafkaPrimitives"]),
