@@ -45,7 +45,7 @@ struct ClientSession: Sendable {
         // The demos kill the nodes of their own clusters.
         if bootstrapServers == nil { configuration.notice = { Terminal.standard.complain($0) } }
         let told = try properties.tls()
-        configuration.login = try properties.login()
+        configuration.login = try connection.login()
         if told != nil || options.asksForTLS {
             var tls = told ?? TLSConfiguration()
             if let authority = options.authority { tls.trust = .pemFile(path: authority) }

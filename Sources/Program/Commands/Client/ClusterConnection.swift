@@ -2,6 +2,7 @@ import ApusCore
 import ClientFiles
 import CommandLineArguments
 import KafkaClient
+import SASL
 
 /// The cluster that a command uses: from its options, from the environment, or from a saved context.
 ///
@@ -12,12 +13,14 @@ struct ClusterConnection {
     private(set) var properties: ClientProperties
     /// The variable or the context that was applied, for errors.
     private var source: String?
+    /// What `apus login` has saved in the context, unless the command has a login of its own.
+    private var signOn: (context: String, login: StoredLogin)?
 
     static let contextOption = OptionDeclaration(
         "--context", value: "NAME",
         "Use the options that 'apus context set' has saved; default: APUS_CONTEXT, or the current context.")
     private static let serverVariable = "APUS_BOOTSTRAP_SERVER"
-    private static let contextVariable = "APUS_CONTEXT"
+    static let contextVariable = "APUS_CONTEXT"
 
     /// Those of the two variables that are set.
     static var variables: [String: String] {
@@ -63,12 +66,20 @@ struct ClusterConnection {
         }
     }
 
+    /// The SASL login, or nil without SASL. It may wait for the renewal of a token.
+    func login() throws -> ClientLogin? {
+        guard let signOn = self.signOn else { return try self.properties.login() }
+        return try signOn.login.credentials(inContext: signOn.context)
+    }
+
     private var servers: String? { self.options.bootstrapServers ?? self.properties["bootstrap.servers"] }
 
     /// The command's own options and configs replace those of the context. A key store or a trust store of its own
     /// replaces all configs of the context's, because their types and passwords may differ.
     private mutating func apply(_ name: String) throws {
-        let context = try ContextStore().options(of: name)
+        let stored = try ContextStore().context(name)
+        if let login = stored.login, !self.properties.hasAny(of: ["sasl."]) { self.signOn = (name, login) }
+        let context = stored.options
         let source = "context '\(name)'"
         let saved: ClientProperties
         do {

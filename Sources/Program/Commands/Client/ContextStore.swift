@@ -6,16 +6,17 @@ import LocalCluster
 
 /// The saved contexts of a user, in `~/.config/apus/contexts`.
 ///
-/// `NAME.json` has the options of a context, and `current` the name of the current one. Only the user can open the
-/// directory, because options may contain passwords. Each file is replaced atomically: after kill -9 or a power loss
+/// `NAME.json` has the options and the login of a context, and `current` the name of the current one. Only the user
+/// can open the directory, because it has secrets. Each file is replaced atomically: after kill -9 or a power loss
 /// it has its old contents or the new ones.
 struct ContextStore {
     /// Nil if the user has no home directory.
     private let folder: String?
 
-    private struct StoredContext: Codable {
+    struct Context: Codable {
         var version = 1
         var options: ConnectionOptions
+        var login: StoredLogin?
     }
 
     private static let nameBytesMax = 100
@@ -42,27 +43,37 @@ struct ContextStore {
         return name.isEmpty ? nil : name
     }
 
-    func options(of name: String) throws -> ConnectionOptions {
+    func context(_ name: String) throws -> Context {
         let file = try self.existingFile(of: name)
         let contents = try Data(contentsOf: URL(filePath: file))
         do {
-            let stored = try JSONDecoder().decode(StoredContext.self, from: contents)
-            if stored.version == 1 { return stored.options }
+            let stored = try JSONDecoder().decode(Context.self, from: contents)
+            if stored.version == 1 { return stored }
         } catch {
             // The decoder's message could quote a password.
         }
         throw CommandFailure("\(file) is damaged or from a later release; replace it with 'apus context set \(name)'")
     }
 
+    /// Removes the context's login, because the options may be those of another cluster.
     func save(_ options: ConnectionOptions, as name: String) throws {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        try self.write(encoder.encode(StoredContext(options: options)), to: self.file(of: name))
+        let file = try self.file(of: name)
+        try self.locked { try self.write(Context(options: options), to: file) }
+    }
+
+    /// Reads a context, and saves what `body` makes of it. Other commands wait with their changes meanwhile.
+    func change<Value>(_ name: String, _ body: (inout Context) throws -> Value) throws -> Value {
+        try self.locked { () throws -> Value in
+            var context = try self.context(name)
+            let value = try body(&context)
+            try self.write(context, to: self.file(of: name))
+            return value
+        }
     }
 
     /// - Parameter name: nil for no current context.
     func setCurrent(_ name: String?) throws {
-        if let name { _ = try self.options(of: name) }
+        if let name { _ = try self.context(name) }
         try self.write(Data("\(name ?? "")\n".utf8), to: "\(self.requiredFolder())/current")
     }
 
@@ -70,7 +81,19 @@ struct ContextStore {
     func delete(_ name: String) throws {
         let file = try self.existingFile(of: name)
         if try self.current() == name { try self.setCurrent(nil) }
-        try FileManager.default.removeItem(atPath: file)
+        try self.locked { try FileManager.default.removeItem(atPath: file) }
+    }
+
+    private func locked<Value>(_ body: () throws -> Value) throws -> Value {
+        let folder = try self.requiredFolder()
+        // Without the directory, there is no login that a command could be renewing.
+        guard FileManager.default.fileExists(atPath: folder) else { return try body() }
+        guard let lock = FolderLock(folder, waits: true) else {
+            let cause = String(cString: strerror(errno))
+            throw CommandFailure("cannot lock \(folder): \(cause)")
+        }
+        defer { lock.release() }
+        return try body()
     }
 
     private func existingFile(of name: String) throws -> String {
@@ -96,6 +119,12 @@ struct ContextStore {
             throw CommandFailure("contexts need a directory; set HOME or XDG_CONFIG_HOME to an absolute path")
         }
         return folder
+    }
+
+    private func write(_ context: Context, to file: String) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        try self.write(encoder.encode(context), to: file)
     }
 
     private func write(_ contents: Data, to file: String) throws {

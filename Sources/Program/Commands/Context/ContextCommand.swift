@@ -68,7 +68,7 @@ enum ContextCommand {
     }
 
     /// The absolute path of a file that a later command can read too.
-    private static func lastingPath(_ path: String) throws(CommandFailure) -> String {
+    static func lastingPath(_ path: String) throws(CommandFailure) -> String {
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, !path.hasPrefix("/dev/fd/"),
             path != "/dev/stdin"
@@ -92,7 +92,7 @@ enum ContextCommand {
         var status: Int32 = 0
         for name in try store.names() {
             do {
-                let options = try store.options(of: name)
+                let options = try store.context(name).options
                 table.add([
                     name == current ? "*" : "", name, options.bootstrapServers ?? "", options.commandConfig ?? "",
                 ])
@@ -119,7 +119,7 @@ enum ContextCommand {
         return 0
     }
 
-    private static func warnOfVariables(_ terminal: Terminal) {
+    static func warnOfVariables(_ terminal: Terminal) {
         for (variable, value) in ClusterConnection.variables.sorted(by: <) {
             terminal.complain("warning: \(variable)=\(value) takes precedence over the current context")
         }
