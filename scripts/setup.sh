@@ -23,6 +23,8 @@ libraries=$(sed -n 's/^ *library(.*package: "\([^"]*\)".*/\1/p' Package.swift)
 # A KDC for the tests, and what kcat and the Python clients need to log in with Kerberos.
 kerberos="krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi"
 tools="git python3-venv shellcheck kcat groff-base chromium-headless-shell nginx $kerberos prometheus prometheus-alertmanager"
+# An identity provider. Without the first package, it would be set up for MySQL.
+tools+=" dbconfig-sqlite3 glewlwyd"
 bundle="binutils patchelf python3"
 release="$bundle buildah dpkg-dev git make"
 packagers=
@@ -50,7 +52,7 @@ if [ ${#missing[@]} -gt 0 ]; then
     # The tests need only the programs of these packages. Their services would listen on all interfaces.
     services=()
     for package in "${missing[@]}"; do
-        if [[ ($package == prometheus* || $package == nginx) && -d /run/systemd/system ]]; then services+=("$package"); fi
+        if [[ ($package == prometheus* || $package == nginx || $package == glewlwyd) && -d /run/systemd/system ]]; then services+=("$package"); fi
     done
     [ ${#services[@]} -eq 0 ] || $as_root systemctl mask "${services[@]}"
     $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${missing[@]}"
