@@ -215,7 +215,9 @@ def test_a_password_and_a_stored_login_outlast_an_outage_of_the_provider(site, b
 
     def has_lost_the_group():
         laptop.age()
-        return not laptop.sees("ops-events")
+        result = laptop.run("topics list", code=None)
+        # The provider omits the claim now. Brokers may take that as no groups, or ask for a new login.
+        return "the login has ended" in result.stderr if result.returncode else "ops-events" not in result.stdout
 
     wait_until(has_lost_the_group, 60, "the provider is asked again", pause=0.5)
 
