@@ -14,6 +14,7 @@ package enum ApusProgram {
         [
             ServerCommand.command, DevCommand.command, HealthCommand.command, SettingsCommand.command,
             StorageCommand.command, ClusterCommand.command, ContextCommand.command,
+            LoginCommand.login, LoginCommand.logout,
             TopCommand.command, InspectCommand.command, ReportCommand.command,
             AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
