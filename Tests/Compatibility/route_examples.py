@@ -91,6 +91,7 @@ EXAMPLES = {operation: examples for operations, *examples in [
     ("getMirrorHashes", {"max_bytes": 1 << 20}),
     ("answerMirrorPeer", {"payload": "00"}),
     ("deleteUser", {"name": "dora"}),
+    ("changeRole", {"name": "grown", "add": f"User:{SERIAL}", "remove": f"Group:{SERIAL}"}),
     ("setAddressList", {"account": "erin", "allow": ADDRESSES, "deny": ADDRESSES}),
     ("changeQuotas", {"user": "erin", "values": {"producer_byte_rate": 1}}),
     ("deleteAcls deleteKafkaAcls", {"principal": "User:dora"}),
@@ -116,7 +117,8 @@ EXAMPLES = {operation: examples for operations, *examples in [
 OBSTACLES = dict.fromkeys(["addVoter", "removeVoter", "drainZone", "emptyLogDir", "decommissionBrokers", "unregisterBroker",
                            "redriveLetters"], 400) \
     | dict.fromkeys(["getClientMetrics", "getDecommission", "getKafkaReassignment", "getTransaction", "abortTransaction",
-                     "getKafkaConsumer", "listKafkaConsumerAssignment", "getKafkaConsumerAssignment", "getVersionWithMetadata"], 404) \
+                     "getKafkaConsumer", "listKafkaConsumerAssignment", "getKafkaConsumerAssignment", "getVersionWithMetadata",
+                     "deleteRole"], 404) \
     | {"answerMirrorPeer": 409}
 
 # These routes come last and in this order, because they take away what others need.

@@ -247,8 +247,10 @@ def test_users_tokens_accounts_and_why_access_is_denied(cluster, api):
     assert Client(cluster, token["id"], password=token["hmac"]).get("session")["principal"] == "User:acme.reports"
     assert api.list("tokens") == [{name: value for name, value in token.items() if name != "hmac"}]
     assert api.list("accounts", search="acme") == [
-        {"name": "acme", "parent": None, "has_password": True, "tokens": 0, "acls": 0, "allow": ["127.0.0.0/8"], "deny": []},
-        {"name": "acme.reports", "parent": "acme", "has_password": False, "tokens": 1, "acls": 2, "allow": [], "deny": []}]
+        {"name": "acme", "parent": None, "has_password": True, "tokens": 0, "acls": 0, "roles": [],
+         "allow": ["127.0.0.0/8"], "deny": []},
+        {"name": "acme.reports", "parent": "acme", "has_password": False, "tokens": 1, "acls": 2, "roles": [],
+         "allow": [], "deny": []}]
 
     def explain(operation, topic, **more):
         return api.get("acls/explain", **acl("acme.reports", operation, "TOPIC", topic, **more))

@@ -460,6 +460,29 @@ def test_a_revoked_permission_does_not_return_with_a_turn(east, west, there, bac
 
 
 @configured(with_logins)
+def test_the_members_of_a_role_follow_there_and_back(east, west, there, back):
+    topic = begin(there, "--acls")
+
+    def await_members(broker, *members):
+        wait_until(lambda: [role["members"] for role in broker.shell.json("roles list")] == [list(members)], 10,
+                   f"the members are {members}", pause=0.3)
+
+    east.shell.run(f"acls add --allow-principal Role:readers --operation Read --topic {topic}")
+    east.shell.run("roles add readers Group:staff User:bob User:eve")
+    await_members(west, "Group:staff", "User:bob", "User:eve")
+    east.shell.run("roles remove readers User:eve")
+    await_members(west, "Group:staff", "User:bob")
+    there.run("failover")
+    west.shell.run("roles remove readers User:bob")
+    west.shell.run("roles add readers User:carol")
+    await_members(west, "Group:staff", "User:carol")
+
+    assert "User:bob in Role:readers" in str(back.turn("failback", "--dry-run")["omissions"])
+    back.turn("failback")
+    await_members(east, "Group:staff", "User:carol")
+
+
+@configured(with_logins)
 def test_the_turns_need_the_rights_that_the_manual_names(east, west, there, back):
     grant = "acls add --allow-principal User:alice"
     for mirror in (there, back):

@@ -274,6 +274,22 @@ def await_uploads(cluster):
                "the first records of the tiered topic are only in the store", 0.5)
 
 
+def test_a_role_gets_members_only_after_the_last_node_is_upgraded(cluster):
+    shell = cluster.shell(cluster.new)
+    cluster.shell(cluster.old).run("acls add --allow-principal Role:readers --operation read --topic guarded")
+    create_topics(cluster, cluster.old, {"guarded": []})
+    for node in NODES:
+        assert "changing role 'readers'" in shell.error("roles add readers User:alice")
+        assert [(role["name"], role["members"]) for role in shell.json("roles list")] == [("readers", [])]
+        assert "guarded" not in cluster.topics(node, "alice")
+        cluster.leave(node)
+        cluster.programs[node] = cluster.new
+        cluster.resume(node)
+
+    wait_until(lambda: shell.run("roles add readers User:alice", code=None).returncode == 0, 20, "alice is added", 0.5)
+    wait_until(lambda: all("guarded" in cluster.topics(node, "alice") for node in NODES), 20, "alice sees the topic", 0.2)
+
+
 def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):
     with contextlib.ExitStack() as stack:
         load = start_load(cluster)

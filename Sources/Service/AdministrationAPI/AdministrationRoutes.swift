@@ -11,7 +11,8 @@ package enum AdministrationRoutes {
             TopicRoutes(reports: reports, notes: notes).all,
             PartitionRoutes(reports: reports).all, ConfigRoutes.all, BrokerRoutes.all, LogDirectoryRoutes.all,
             ReassignmentRoutes.all, BalancerRoutes.all, QuorumRoutes.all, TransactionRoutes.all, UserRoutes.all,
-            AccountRoutes.all, ACLRoutes.all, QuotaRoutes.all, V3ClusterRoutes(topicCounts: topicCounts).all,
+            AccountRoutes.all, ACLRoutes.all, RoleRoutes.all, QuotaRoutes.all,
+            V3ClusterRoutes(topicCounts: topicCounts).all,
             V3TopicRoutes(topicCounts: topicCounts).all, V3PartitionRoutes(topicCounts: topicCounts).all,
             V3ConfigRoutes(topicCounts: topicCounts).all, V3ACLRoutes.all, V3GroupRoutes.all,
         ]

@@ -103,6 +103,8 @@ struct AdministrationRouteTests {
                     -> 200 allowed=true; reason=acl; acl.operation=READ
                 GET acls/explain?principal=User:acme&operation=WRITE&resource_type=TOPIC&resource_name=orders
                     -> 200 allowed=false; reason=no_acl_allows
+                PATCH roles?name=r {"add":["Group:g"]} -> 204
+                PATCH roles?name=r {"add":["Group:g"],"remove":["Group:g"]} -> 400
                 # An empty name, as from an unset variable, must not remove everything.
                 DELETE acls?resource_type=TOPIC&resource_name= -> 200 data=[]
                 DELETE acls?resource_type=TOPIC -> 200 data.resource_name=[orders]

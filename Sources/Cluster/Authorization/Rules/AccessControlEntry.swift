@@ -30,6 +30,12 @@ package struct AccessControlEntry: Hashable, Sendable {
         self.permission = permission
     }
 
+    /// The role that the principal names; nil for other principals, and for a name that no role can have.
+    package var role: String? {
+        guard let principal = Principal(self.principal), principal.type == Principal.roleType else { return nil }
+        return RoleMember.problem(withRole: principal.name) == nil ? principal.name : nil
+    }
+
     /// False if a field has an invalid code.
     package var isKnown: Bool {
         self.resourceType.isKnown && self.patternType.isKnown && self.operation.isKnown && self.permission.isKnown

@@ -419,6 +419,10 @@ extension MirrorChange: ReportPart {
             let entries = try [AccessControlEntry](from: &reader)
             let link = try Int64(from: &reader)
             self = .adopt(entries, link: link)
+        case 11:
+            let members = try [String](from: &reader)
+            let link = try Int64(from: &reader)
+            self = .enroll(members, link: link)
         default: throw reader.unknownLayout
         }
     }
@@ -465,6 +469,10 @@ extension MirrorChange: ReportPart {
         case let .adopt(entries, link: link):
             (10 as Int).encode(into: &writer)
             (entries as [AccessControlEntry]).encode(into: &writer)
+            (link as Int64).encode(into: &writer)
+        case let .enroll(members, link: link):
+            (11 as Int).encode(into: &writer)
+            (members as [String]).encode(into: &writer)
             (link as Int64).encode(into: &writer)
         }
     }

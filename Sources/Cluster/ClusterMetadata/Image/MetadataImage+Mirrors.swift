@@ -70,6 +70,15 @@ extension MetadataImage {
 }
 
 extension MirrorLink {
+    /// The origin of the role members that the link has copied.
+    package var memberOrigin: String { "mirror \(self.id)" }
+
+    /// The role members that the link has copied, sorted.
+    package func members(in image: MetadataImage) -> [RoleMember] {
+        let origin = self.memberOrigin
+        return image.accessControl.members.filter { $0.value == origin }.map(\.key).sorted()
+    }
+
     /// Whether all of `entries` exist, and the link has added no others.
     package func hasGranted(_ entries: [AccessControlEntry], in image: MetadataImage) -> Bool {
         let wanted = Set(entries)

@@ -55,6 +55,9 @@ extension Controller {
         case .adopt(let entries, let id):
             let link = try draft.link(id)
             try self.adopt(entries, for: link, in: &draft)
+        case .enroll(let members, let id):
+            let link = try draft.link(id)
+            try Self.enroll(members, for: link, in: &draft)
         }
     }
 
@@ -80,6 +83,29 @@ extension Controller {
             .policyViolation,
             "\(name) of this topic follows the source of mirror '\(mirror.link)'. Change it there, or promote the topic."
         )
+    }
+
+    /// This many role members with the longest names fit into a batch.
+    private static let enrolledMax = 4000
+
+    /// Makes the link the owner of exactly these role members.
+    private static func enroll(_ texts: [String], for link: MirrorLink, in draft: inout RecordDraft)
+        throws(ControllerError)
+    {
+        guard link.state == .active || link.state == .turning else {
+            throw ControllerError(.policyViolation, "the mirror is \(link.state)")
+        }
+        let members = texts.compactMap { RoleMember($0) }
+        guard members.count == texts.count else { throw ControllerError(.invalidRequest, "a role member is invalid") }
+        let wanted = Set(members)
+        let gone = link.members(in: draft.image).filter { !wanted.contains($0) }
+        // Removals come first, so that a refused addition does not hold up a revocation.
+        for member in gone + members {
+            guard draft.records.count < Self.enrolledMax else {
+                throw ControllerError(.throttlingQuotaExceeded, "further role members follow in the next attempt")
+            }
+            try draft.set(member, origin: wanted.contains(member) ? link.memberOrigin : nil)
+        }
     }
 
     /// Gives ACLs new ids. Each is removed and added in the same batch, so no broker is ever without it.
@@ -139,7 +165,7 @@ extension MirrorChange {
         case .follow(let topics, let link): topics.map { .follow([$0], link: link) }
         case .move(let topics, let link): topics.map { .move([$0], link: link) }
         case .stop(let topics, let link): topics.map { .stop([$0], link: link) }
-        case .create, .replace, .delete, .grant, .note, .beginTurn, .release, .adopt: [self]
+        case .create, .replace, .delete, .grant, .note, .beginTurn, .release, .adopt, .enroll: [self]
         }
     }
 }

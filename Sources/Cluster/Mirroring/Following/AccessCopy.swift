@@ -7,6 +7,8 @@ import KafkaPrimitives
 package struct AccessCopy: Equatable, Sendable {
     package private(set) var entries: [AccessControlEntry] = []
     package private(set) var omissions: [Omission] = []
+    /// The roles with a copied ACL on a promoted topic. They keep their members, as the topic keeps its ACLs.
+    private(set) var promotedRoles: Set<String> = []
 
     /// - Parameters:
     ///   - new: the topics that the link is about to create.
@@ -31,6 +33,9 @@ package struct AccessCopy: Equatable, Sendable {
                         || entry.resourceType == .topic && entry.firstCovered(among: promoted) != nil)
             }.map(\.value))
         self.entries = kept.sorted()
+        for entry in kept where entry.resourceType == .topic && entry.firstCovered(among: promoted) != nil {
+            if let role = entry.role { self.promotedRoles.insert(role) }
+        }
         for entry in source where !kept.contains(entry) {
             var reason: String?
             switch entry.resourceType {

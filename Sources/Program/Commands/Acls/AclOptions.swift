@@ -20,7 +20,8 @@ package struct AclOptions {
 
     static let rules: [OptionDeclaration] = [
         OptionDeclaration(
-            "--allow-principal", value: "TYPE:NAME", repeated: true, "The allowed principal; User:* means everyone."),
+            "--allow-principal", value: "TYPE:NAME", repeated: true,
+            "The allowed User:, Group: or Role:; User:* means everyone."),
         OptionDeclaration("--deny-principal", value: "TYPE:NAME", repeated: true, "The denied principal."),
         OptionDeclaration(
             "--allow-host", value: "HOST", repeated: true,

@@ -53,12 +53,14 @@ enum AclsCommand {
             OptionDeclaration(
                 "--host", value: "ADDRESS", "The address of the client; default: 127.0.0.1."),
             OptionDeclaration(
+                "--member-of", value: "GROUP", repeated: true, "A group of the user's login, without Group:."),
+            OptionDeclaration(
                 "--server-config", value: "FILE", completion: .files,
                 "The configuration of a node, for super.users and allow.everyone.if.no.acl.found."),
             ClientSession.jsonOption, ClientSession.timeoutOption,
         ] + ClientSession.options,
         operands: [
-            OperandDeclaration("PRINCIPAL", "Such as User:bob."),
+            OperandDeclaration("PRINCIPAL", "Such as User:bob, Group:ops or Role:support."),
             OperandDeclaration("OPERATION", "Such as read, write, describe, alter-configs."),
             OperandDeclaration(
                 "RESOURCE",
@@ -117,12 +119,20 @@ enum AclsCommand {
         let authorizer = Authorizer(
             superUsers: (settings?.superUsers ?? []).compactMap { Principal($0) },
             allowsWithoutEntries: settings?.allowsEveryoneWithoutACL ?? false)
-        let entries = try ClientSession.administer(parsed) { try await $0.accessControlEntries() }
-        let decision = authorizer.explain(
-            operation, by: Authorizer.Subject(principal: principal, host: host), on: type, name,
-            in: AccessControlList(entries))
+        let list = try ClientSession.administer(parsed) { admin -> AccessControlList in
+            let entries = try await admin.accessControlEntries()
+            var known = AccessControlList(entries)
+            guard entries.contains(where: { $0.role != nil }) else { return known }
+            for member in try await admin.roleMembers() { known.set(member, origin: "") }
+            return known
+        }
+        let subject = Authorizer.Subject(principal: principal, host: host, groups: parsed.values("--member-of"))
+        let decision = authorizer.explain(operation, by: subject, on: type, name, in: list)
         let outcome = decision.isAllowed ? "allowed" : "denied"
-        let json = JSONValue.object(["outcome": .string(outcome), "rule": .string("\(decision.reason)")])
+        let json = JSONValue.object([
+            "outcome": .string(outcome), "rule": .string("\(decision.reason)"),
+            "decidingPrincipal": AdminOutput.json(text: decision.principal),
+        ])
         AdminOutput.show(json, or: ["\(outcome): \(decision.reason)"], parsed, terminal)
         return 0
     }

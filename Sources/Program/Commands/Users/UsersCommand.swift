@@ -48,7 +48,8 @@ enum UsersCommand {
 
     private static let deleteDeclaration = CommandDeclaration(
         "delete", "Delete the credentials of users.",
-        discussion: "Their ACLs, quotas and open connections remain. Exits with 3 if only some users were deleted.",
+        discussion:
+            "Their ACLs, roles, quotas and open connections remain. Exits with 3 if only some users were deleted.",
         options: [Self.mechanismOption, .flag("--if-exists", "Succeed if a user does not exist.")]
             + AdminOutput.options,
         operands: [OperandDeclaration("USER", repeated: true, "The name, without User:.")])

@@ -117,6 +117,30 @@ struct AdminClient {
         self.ask(CreateAclsRequest([entry]), completion) { $0.results.first?.errorCode }
     }
 
+    /// Opens a topic to all but the role of the same name, and then makes anonymous clients its members.
+    func forbidByRole(_ topic: String, _ completion: @escaping Completion) {
+        let allowed = AccessControlEntry(
+            resourceType: .topic, resourceName: topic, patternType: .literal,
+            principal: AccessControlEntry.everyPrincipal, host: AccessControlEntry.wildcard, operation: .all,
+            permission: .allow)
+        var denied = allowed
+        denied.principal = Principal(type: Principal.roleType, name: topic).description
+        denied.permission = .deny
+        let join: Completion = { code in
+            guard code == .noError else { return completion(code) }
+            self.changeMembership(.set, of: topic, completion)
+        }
+        self.ask(CreateAclsRequest([allowed, denied]), join) { $0.results.last?.errorCode }
+    }
+
+    /// Adds anonymous clients to a role, or removes them.
+    func changeMembership(_ operation: SettingChange.Operation, of role: String, _ completion: @escaping Completion) {
+        let change = SettingChange(operation, Principal.anonymous.description, operation == .set ? "" : nil)
+        var request = IncrementalAlterConfigsRequest()
+        request.resources = [IncrementalAlterConfigsRequest.AlterConfigsResource([change], ofRole: role)]
+        self.ask(request, completion) { $0.responses.first?.errorCode }
+    }
+
     /// Allows a principal everything on the cluster, which takes that from all others but the super users.
     func makeOperator(_ principal: String, _ completion: @escaping Completion) {
         let entry = AccessControlEntry(

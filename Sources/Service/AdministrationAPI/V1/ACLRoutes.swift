@@ -15,6 +15,7 @@ enum ACLRoutes {
         var text: String
         var entry: AccessControlEntry?
         var addressRefusal: String?
+        var roles: [String] = []
     }
 
     private enum Reason: String, CaseIterable, Sendable {
@@ -35,6 +36,8 @@ enum ACLRoutes {
         o.field("reason", .cases()) { $0.reason }
         o.field("explanation", .string) { $0.text }
         o.field("acl", ACLWords.output.orNull, "The ACL that decides.") { $0.entry }
+        o.field("deciding_principal", .string.orNull, "The user, group or role of that ACL.") { $0.entry?.principal }
+        o.field("roles", .string.list, "The roles of the principal and of its groups.") { $0.roles }
         o.field("address_refusal", .string.orNull, "Why the user cannot connect from the host. Needs DescribeConfigs.")
         {
             $0.addressRefusal
@@ -62,8 +65,9 @@ enum ACLRoutes {
     /// Refuses an ACL that can never match. Kafka stores it, and the mistake shows only as a denial.
     private static func effective(_ entry: AccessControlEntry) throws(APIError) -> AccessControlEntry {
         let type = entry.principal.prefix { $0 != ":" }
-        if type != Principal.userType, type.lowercased() == Principal.userType.lowercased() {
-            throw .invalid("must begin with User:, in this spelling", field: "principal")
+        for known in [Principal.userType, Principal.groupType, Principal.roleType]
+        where type != known && type.lowercased() == known.lowercased() {
+            throw .invalid("must begin with \(known):, in this spelling", field: "principal")
         }
         if entry.host != AccessControlEntry.wildcard, HostAddress(String(entry.host.prefix { $0 != "/" })) == nil {
             throw .invalid("must be * or a numeric address, because host names never match", field: "host")
@@ -88,7 +92,9 @@ enum ACLRoutes {
     private static let explain = V1.route(
         .get, "/acls/explain", id: "explainAccess", tag: "Access", "Show why an operation is allowed or denied."
     ) { r in
-        let principal = r.query("principal", Inputs.principal, "Such as User:bob.")
+        let principal = r.query("principal", Inputs.principal, "Such as User:bob, Group:ops or Role:support.")
+        let groups = r.query(
+            "groups", optional: .string, "The groups of its login, one a line; default: none, or the caller's own.")
         let (operation, type) = (
             r.query("operation", ACLWords.operation), r.query("resource_type", ACLWords.resourceType)
         )
@@ -104,11 +110,15 @@ enum ACLRoutes {
                 throw APIError.invalid("is required", field: "resource_name")
             }
             try call.require(.describe, on: .cluster)
-            let subject = Authorizer.Subject(principal: call[principal], host: call[host] ?? call.subject.host)
+            var names = call[principal] == call.subject.principal ? call.subject.groups : []
+            if let lines = call[groups] { names = lines.split(whereSeparator: \.isNewline).map { String($0) } }
+            let subject = Authorizer.Subject(
+                principal: call[principal], host: call[host] ?? call.subject.host, groups: names)
             let decision = call.node.authorizer?
                 .explain(call[operation], by: subject, on: call[type], name, in: call.node.image.accessControl)
             var explanation = Self.explanation(of: decision)
-            if call.allows(.describeConfigs, on: .cluster) {
+            explanation.roles = call.node.image.accessControl.roles(of: subject)
+            if subject.principal.type == Principal.userType, call.allows(.describeConfigs, on: .cluster) {
                 explanation.addressRefusal = try await AddressLists(call).refusal(of: subject)
             }
             return explanation

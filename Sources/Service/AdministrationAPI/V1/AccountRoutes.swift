@@ -14,6 +14,7 @@ enum AccountRoutes {
         var hasPassword = false
         var tokens = 0
         var acls = 0
+        var roles: [String] = []
         var lists = AddressRules.Lists()
     }
 
@@ -28,6 +29,7 @@ enum AccountRoutes {
         o.field("has_password", .bool) { $0.value.hasPassword }
         o.field("tokens", .int, "Its tokens that the caller may describe.") { $0.value.tokens }
         o.field("acls", .int) { $0.value.acls }
+        o.field("roles", .string.list, "The roles that have it as a member.") { $0.value.roles }
         o.include(Self.lists) { $0.value.lists }
     }
 
@@ -41,7 +43,7 @@ enum AccountRoutes {
 
     private static let list = V1.route(
         .get, "/accounts", id: "listAccounts", tag: "Access",
-        "List all users that have a password, token, ACL or address list."
+        "List all users that have a password, token, ACL, role or address list."
     ) { r in
         let (search, paging) = (r.search(), r.paging())
         return r.returns(Self.account.page("AccountPage")) { call in
@@ -71,6 +73,9 @@ enum AccountRoutes {
         }
         let entries = call.node.authorizer == nil ? [] : try await call.admin.accessControlEntries()
         for name in entries.compactMap({ name($0.principal) }) { accounts[name, default: Account()].acls += 1 }
+        for one in try await call.admin.roleMembers() where one.member.type == Principal.userType {
+            accounts[ExactText(one.member.name), default: Account()].roles.append(one.role)
+        }
         do {
             for name in try await call.admin.tokens().compactMap({ name($0.owner) }) {
                 accounts[name, default: Account()].tokens += 1

@@ -290,11 +290,26 @@ struct LinkRound {
             isGroup: Self.matcher(self.link.groups))
         self.report.omissions += copy.omissions
         await self.findMissingUsers()
+        // Members come first, so that a role's denial holds as soon as the permission that it limits.
+        try await self.copyRoles(for: copy)
         let copied = copy.entries
         guard self.kind != .dryRun, !self.link.hasGranted(copied, in: self.mirrors.image),
             case let refusal?? = try await self.mirrors.send(.grant(copied, link: self.link.id)).first
         else { return }
         self.report.omissions.append(Omission(.acl, "some", refusal.description, isFault: true))
+    }
+
+    private mutating func copyRoles(for acls: AccessCopy) async throws {
+        let image = self.mirrors.image
+        let owned = self.link.members(in: image)
+        guard !owned.isEmpty || acls.entries.contains(where: { $0.role != nil }) else { return }
+        let source = try await self.clients.source.roleMembers()
+        let roles = RoleCopy(source, for: acls, of: self.link, ours: image.accessControl)
+        self.report.omissions += roles.omissions
+        guard self.kind != .dryRun, roles.members != owned else { return }
+        let change = MirrorChange.enroll(roles.members.map(\.description), link: self.link.id)
+        guard case let refusal?? = try await self.mirrors.send(change).first else { return }
+        self.report.omissions.append(Omission(.acl, "members of roles", refusal.description, isFault: true))
     }
 
     private mutating func findMissingUsers() async {

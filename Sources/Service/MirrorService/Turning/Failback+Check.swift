@@ -26,7 +26,7 @@ extension Failback {
         // It fails without the right to describe configs.
         _ = try await clients.source.setting("cleanup.policy", of: names)
         try await self.checkRound(plan, source, clients)
-        _ = try await self.adoptedACLs(plan, clients)
+        _ = try await self.adoptions(plan, clients)
         try await self.checkStarts(of: plan.pairs.filter { $0.mirror == nil }, lineage, plan.link, clients)
         guard self.turn.peer == nil else {
             return self.turn.note(topics: names.map { TurnedTopic(name: $0, action: .resume) })
@@ -114,8 +114,8 @@ extension Failback {
         return ranges.filter { name, range in range.contains(oldest[name]?.offset ?? Offset.unknown) }
     }
 
-    /// Our ACLs that the link takes over. Those that only we have are listed in the progress.
-    func adoptedACLs(_ plan: FailbackPlan, _ clients: LinkClients) async throws -> [AccessControlEntry] {
+    /// The changes that give the link our ACLs and role members. Those that only we have are listed in the progress.
+    func adoptions(_ plan: FailbackPlan, _ clients: LinkClients) async throws -> [MirrorChange] {
         guard plan.link.copiesACLs else { return [] }
         let source: [AccessControlEntry]
         do throws(ClientError) {
@@ -131,7 +131,17 @@ extension Failback {
             adopting: ours, source: source, of: plan.link, turned: plan.pairs.map(\.topic.name),
             among: image.topicIDs.sortedKeys(), isGroup: LinkRound.matcher(plan.link.groups))
         self.turn.note(omissions: adoption.omissions)
-        return adoption.entries
+        var changes: [MirrorChange] = []
+        for start in stride(from: 0, to: adoption.entries.count, by: MirrorChange.topicsMax) {
+            changes.append(.adopt(Array(adoption.entries[start...].prefix(MirrorChange.topicsMax)), link: plan.link.id))
+        }
+        guard !image.accessControl.members.isEmpty else { return changes }
+        let members = try await clients.source.roleMembers()
+        let roles = RoleCopy(
+            adopting: image.accessControl, source: members, for: adoption, of: plan.link, others: others)
+        self.turn.note(omissions: roles.omissions)
+        changes.append(.enroll(roles.members.map(\.description), link: plan.link.id))
+        return changes
     }
 
     /// Finds missing rights and conflicts of schemas, and lists the topics that do not turn.

@@ -148,11 +148,7 @@ struct Failback {
             }
         }
         self.turn.note(omissions: try await groups.correctAll())
-        let adopted = try await self.adoptedACLs(plan, clients)
-        for start in stride(from: 0, to: adopted.count, by: MirrorChange.topicsMax) {
-            let part = Array(adopted[start...].prefix(MirrorChange.topicsMax))
-            try await self.mirrors.commit(.adopt(part, link: plan.link.id))
-        }
+        for change in try await self.adoptions(plan, clients) { try await self.mirrors.commit(change) }
         let time = self.mirrors.time
         let moves = plan.pairs.map { MovedTopic($0.topic.id, .join(safeSince: min($0.copy.safeSince, time))) }
         try await self.turn.move(moves, of: plan.link, since: image)

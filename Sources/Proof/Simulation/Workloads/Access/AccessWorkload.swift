@@ -1,6 +1,7 @@
 package import ApusCore
 import Authorization
 import ClusterMetadata
+import KafkaAdmin
 
 /// An operator who forbids topics with ACLs, and clients that try to use these topics.
 ///
@@ -13,6 +14,8 @@ package final class AccessWorkload: Workload, @unchecked Sendable {
     private let context: WorkloadContext
     private let requests: RandomRequests
     private let probes: [AccessProbe]
+    /// Whether a topic is forbidden by the membership in a role of its name. The role's ACLs then stay.
+    private let usesRoles: Bool
     /// The lasting topics whose ACL was acknowledged.
     private var acknowledged: Set<String> = []
 
@@ -21,6 +24,8 @@ package final class AccessWorkload: Workload, @unchecked Sendable {
 
     package init(_ context: WorkloadContext, pause: Interval) {
         self.context = context
+        var random = context.random("roles")
+        self.usesRoles = Int.random(in: 0..<4, using: &random) == 0
         self.requests = RandomRequests(context, of: "warden", purpose: "access", pause: pause)
         let client = context.makeClient("intruder")
         self.probes = context.cluster.shape.brokers.map { AccessProbe(client, broker: $0.id) }
@@ -42,7 +47,9 @@ package final class AccessWorkload: Workload, @unchecked Sendable {
 
     /// The topics that the committed metadata forbids.
     private var committed: Set<String> {
-        Set(self.context.watch.memory.metadata.accessControl.entries.map(\.value.resourceName))
+        let list = self.context.watch.memory.metadata.accessControl
+        let topics = Set(list.entries.map(\.value.resourceName))
+        return self.usesRoles ? topics.intersection(list.members.keys.map(\.role)) : topics
     }
 
     private var deviatingProbe: AccessProbe? {
@@ -56,13 +63,15 @@ package final class AccessWorkload: Workload, @unchecked Sendable {
         if self.acknowledged.contains(topic) {
             self.tryToGrow(topic, admin)
         } else if !isLasting, self.committed.contains(topic) {
-            admin.permit(topic, self.requests.start("permitting \(topic)"))
+            let done = self.requests.start("permitting \(topic)")
+            if self.usesRoles { admin.changeMembership(.delete, of: topic, done) } else { admin.permit(topic, done) }
         } else {
             let done = self.requests.start("forbidding \(topic)")
-            admin.forbid(topic) { code in
+            let note: AdminClient.Completion = { code in
                 done(code)
                 if isLasting, code == .noError { self.acknowledged.insert(topic) }
             }
+            if self.usesRoles { admin.forbidByRole(topic, note) } else { admin.forbid(topic, note) }
         }
     }
 

@@ -1,0 +1,201 @@
+"""Roles and groups in ACLs: on the Kafka protocol, over HTTP, and for requests that go on to the controller."""
+
+import contextlib
+import json
+import time
+import uuid
+
+import pytest
+from cluster import wait_until
+from command_line import Shell
+from confluent_kafka import KafkaError, Producer
+from managed import Client, managed_cluster
+from messages import Connection
+from oauth import MODULE, OAUTH, encode
+from proxy import connection_to
+from records import consume, deliver
+from secured import PLAIN, SECRETS, jaas
+
+NODES = range(3)
+USERS = ["viewer", "developer", "operator", "writer", "tuner"]
+PASSWORD = "role-s3cret"
+LISTENER = "listener.name.sasl_plaintext"
+DENIED = KafkaError.TOPIC_AUTHORIZATION_FAILED
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, request):
+    users = jaas(PLAIN, user_admin=SECRETS["admin"], **{f"user_{user}": PASSWORD for user in USERS})
+    with managed_cluster(apus, request, [
+        f"{LISTENER}.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", f"{LISTENER}.plain.sasl.jaas.config={users}",
+        f"{LISTENER}.oauthbearer.sasl.jaas.config={jaas(MODULE)}", "apus.sasl.oauthbearer.groups.claim.name=groups",
+        (f"{LISTENER}.oauthbearer.sasl.server.callback.handler.class="
+         f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"),
+    ]) as cluster:
+        shell(cluster).run("topics create --topic orders --partitions 1")
+        yield cluster
+
+
+def shell(cluster, user="admin"):
+    file = cluster.client_file(user, password=SECRETS.get(user, PASSWORD))
+    return Shell(cluster.program, "-b", cluster.plain, "--command-config", file)
+
+
+def change(cluster, *lines):
+    """Runs commands, and waits until all brokers know the result: one that knows a later topic also knows that."""
+    marker = f"marker-{uuid.uuid4().hex}"
+    for line in (*lines, f"topics create --topic {marker} --partitions 1"):
+        shell(cluster).run(line)
+    wait_until(lambda: all(marker in Client(cluster, node=node).list("topics", "name") for node in NODES), 20,
+               "all brokers know the change", 0.1)
+
+
+def token(groups):
+    parts = [{"alg": "none"}, {"sub": "olga", "exp": time.time() + 600, "groups": groups}]
+    return "".join(encode(json.dumps(part).encode()) + "." for part in parts)
+
+
+@contextlib.contextmanager
+def logged_in(cluster, node, groups):
+    with Connection(cluster.port + node) as connection:
+        connection.ask("SaslHandshake", 1, Mechanism="OAUTHBEARER")
+        login = f"n,,\x01auth=Bearer {token(groups)}\x01\x01".encode()
+        assert connection.ask("SaslAuthenticate", 2, AuthBytes=login)["ErrorCode"] == 0
+        yield connection
+
+
+def test_a_role_gives_its_acls_to_its_members(cluster):
+    def write():
+        return deliver(Producer(cluster.settings("writer", password=PASSWORD)), "orders", [b"record"])
+
+    admin = shell(cluster)
+    change(cluster, "acls add --allow-principal Role:writers --producer --topic orders", "roles add writers User:writer")
+    assert write() == [None]
+    [role] = admin.json("roles list writers")
+    assert (role["members"], len(role["acls"])) == (["User:writer"], 3)
+    assert admin.json("acls explain User:writer write topic:orders")["decidingPrincipal"] == "Role:writers"
+    assert "is not in role" in admin.error("roles remove writers User:Writer")
+
+    change(cluster, "roles remove writers User:writer")
+    assert write() == [DENIED]
+    change(cluster, "roles delete writers")
+    assert "does not exist" in admin.error("roles list writers")
+
+
+@pytest.mark.http
+def test_groups_hold_at_brokers_at_the_controller_and_over_http(cluster):
+    def outcomes(node, groups):
+        with logged_in(cluster, node, groups) as connection:
+            described = connection.ask("Metadata", 9, Topics=[{"Name": "team.a"}])
+            topic = {"Name": "team.b", "NumPartitions": 1, "ReplicationFactor": 1}
+            created = connection.ask("CreateTopics", 5, Topics=[topic], timeoutMs=30_000, validateOnly=True)
+        with connection_to(Client(cluster, node=node).port, timeout=60) as connection:
+            connection.request("POST", "/apus/v1/topics", json.dumps({"name": "team.b", "validate_only": True}),
+                               {"Authorization": f"Bearer {token(groups)}", "Content-Type": "application/json"})
+            status = connection.getresponse().status
+        return described["Topics"][0]["ErrorCode"], created["Topics"][0]["ErrorCode"], "ok" if status < 300 else status
+
+    names = "--topic team. --resource-pattern-type prefixed"
+    change(cluster, "topics create --topic team.a", "roles add team Group:staff --preset developer --prefix team.",
+           f"acls add --allow-principal Group:guests --deny-principal Group:leavers --deny-principal Role:blocked {names}",
+           "roles add blocked Group:interns")
+    # The user is always the same, so that a cache by its name would show.
+    for groups, is_allowed in [(["staff"], True), ([], False), (["guests"], True), (["staff", "leavers"], False),
+                               (["guests", "interns"], False), (["Staff"], False), (["team"], False)]:
+        expected = (0, 0, "ok") if is_allowed else (DENIED, DENIED, 403)
+        assert [outcomes(node, groups) for node in NODES] == [expected] * 3, groups
+
+    found = Client(cluster).get("acls/explain", principal="User:olga", groups="staff\ninterns", operation="READ",
+                                resource_type="TOPIC", resource_name="team.a")
+    assert (found["allowed"], found["deciding_principal"], found["roles"]) == (False, "Role:blocked", ["blocked", "team"])
+    line = shell(cluster).run("acls explain User:olga read topic:team.a --member-of staff --member-of leavers").stdout
+    assert line.startswith("denied: ACL: DENY ALL to Group:leavers")
+
+
+@pytest.mark.http
+def test_a_viewer_sees_all_but_records_and_changes_nothing(cluster):
+    change(cluster, "roles add viewers User:viewer --preset viewer")
+    api = Client(cluster, "viewer", password=PASSWORD)
+    for path in ["overview", "brokers", "topics/orders", "topics/orders/partitions", "configs?type=topic&name=orders", "groups",
+                 "transactions", "quorum", "log-dirs", "reassignments", "zones", "clients", "accounts", "acls", "roles",
+                 "quotas", "balancer", "throughput", "findings"]:
+        wait_until(lambda path=path: api.request("GET", path)[0] == 200, 30, f"a viewer gets {path}", 0.2)
+    refused = [api.request("GET", "records", topic="orders"), api.request("POST", "topics", {"name": "seen"}),
+               api.request("DELETE", "topics/orders"), api.request("DELETE", "roles", name="viewers"),
+               api.request("PATCH", "roles", {"preset": "operator"}, name="viewers")]
+    assert [status for status, _ in refused] == [403] * 5
+
+
+def test_a_delegation_token_does_not_escape_the_denial_of_a_group(cluster):
+    def create(groups):
+        with logged_in(cluster, 0, groups) as connection:
+            return connection.ask("CreateDelegationToken", 2, Renewers=[], MaxLifetimeMs=-1)["ErrorCode"]
+
+    change(cluster, "acls add --deny-principal Group:contractors --topic salaries")
+    assert [create(["employees"]), create(["contractors"])] == [0, KafkaError.DELEGATION_TOKEN_AUTHORIZATION_FAILED]
+
+
+def test_a_developer_works_within_its_prefix(cluster):
+    change(cluster, "roles add shop User:developer --preset developer --prefix shop.")
+    developer = shell(cluster, "developer")
+    settings = cluster.settings("developer", password=PASSWORD)
+    developer.run("topics create --topic shop.carts --partitions 1")
+    change(cluster)
+    developer.run("configs set --topic shop.carts retention.ms=30d")
+    producer = Producer(settings | {"transactional.id": "shop.checkout"})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    assert deliver(producer, "shop.carts", [b"cart"]) == [None]
+    producer.commit_transaction(60)
+    assert consume(settings | {"group.id": "shop.billing"}, "shop.carts", 1) == [b"cart"]
+    api = Client(cluster, "developer", password=PASSWORD)
+    api("POST", "group/offsets", {"offsets": [{"topic": "shop.carts", "partition": 0, "offset": 1}]}, id="shop.billing")
+    assert api.list("topics", "name") == ["shop.carts"]
+    assert [api.request("POST", "topics", {"name": "shopping"})[0], api.request("GET", "roles")[0]] == [403, 403]
+    developer.run("topics delete --topic shop.carts")
+
+
+@pytest.mark.http
+def test_an_operator_administers_but_is_no_broker(cluster):
+    Client(cluster)("PATCH", "roles", {"preset": "operator", "add": ["User:operator"]}, name="operators")
+    change(cluster)
+    api = Client(cluster, "operator", password=PASSWORD)
+    api("POST", "topics", {"name": "operated"})
+    api("PATCH", "quotas", {"user": "erin", "values": {"producer_byte_rate": 1000}})
+    api("POST", "elections", {"all": True})
+    api("PUT", "users", {"password": PASSWORD}, name="erin")
+    api("PATCH", "roles", {"add": ["User:erin"]}, name="helpers")
+    api("DELETE", "users", name="erin")
+    change(cluster)
+    assert [(one["has_password"], one["roles"]) for one in api.list("accounts") if one["name"] == "erin"] == [(False, ["helpers"])]
+    assert not api.get("acls/explain", principal="User:operator", operation="CLUSTER_ACTION", resource_type="CLUSTER")["allowed"]
+
+
+@pytest.mark.http
+def test_a_preset_does_not_close_an_open_cluster(apus, request):
+    with managed_cluster(apus, request, ["allow.everyone.if.no.acl.found=true"]) as cluster:
+        status, error = Client(cluster).request("PATCH", "roles", {"preset": "viewer"}, name="viewers")
+    assert (status, "lock out" in error["message"]) == (409, True)
+
+
+def test_the_right_to_change_configs_does_not_change_roles(cluster):
+    change(cluster, "acls add --allow-principal User:tuner --operation alter-configs --cluster")
+    assert "changing role 'tuned'" in shell(cluster, "tuner").error("roles add tuned User:tuner")
+
+
+@pytest.mark.http
+def test_mistakes_are_refused_and_change_nothing(cluster):
+    api = Client(cluster)
+    for body, field in [
+        ({}, "body"), ({"add": ["bob"]}, "add[0]"), ({"add": ["Role:other"]}, "add[0]"), ({"add": ["User:*"]}, "add[0]"),
+        ({"preset": "owner"}, "preset"), ({"preset": "viewer", "prefix": "a"}, "prefix"),
+        ({"add": ["User:a"], "prefix": "a"}, "prefix"), ({"add": ["User:a"], "preset": "developer"}, "prefix"),
+        *(({"preset": "developer", "prefix": prefix}, "prefix") for prefix in ["", "a*", "_", "__c"]),
+    ]:
+        status, error = api.request("PATCH", "roles", body, name="wrong")
+        assert (status, error["field"]) == (400, field), body
+    for options, words in [("", "is required"), ("bob", "User:NAME"), ("User:a --preset developer", "needs a prefix"),
+                           ("User:a --prefix a", "requires --preset"), ("User:a --preset owner", "viewer")]:
+        assert words in shell(cluster).error(f"roles add wrong {options}", code=None)
+    change(cluster)
+    assert api.request("DELETE", "roles", name="wrong")[0] == 404
