@@ -637,7 +637,7 @@ let targets: [Target] =
                     "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
                     "KafkaRecords", "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering",
                     "Monitoring", "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling",
-                    "RecordsAPI", "ByteSlices", "Digests", "Rollout",
+                    "RecordsAPI", "ByteSlices", "Digests", "Rollout", "AdministrationAPI",
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",

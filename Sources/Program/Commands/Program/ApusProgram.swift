@@ -19,7 +19,7 @@ package enum ApusProgram {
             AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             SchemasCommand.command, MirrorCommand.command, ApplyCommand.command, ExportCommand.command,
-            AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
+            AclsCommand.command, RolesCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
             ThroughputCommand.command, UsageCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
