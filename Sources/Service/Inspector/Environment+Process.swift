@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 package import Configuration
+import ConnectClient
 package import EventLoop
 package import Inspection
 package import Reporting
@@ -27,6 +28,9 @@ extension InspectorParts.Environment {
         let file = SavedStateFile(
             in: configuration.metadataLog.directory, files: platform.fileSystem, pool: platform.pool, log: log)
         self.savedState = InspectorParts.SavedState(contents: file.read()) { file.write($0) }
+        if !configuration.connectAllowedURLs.isEmpty {
+            self.connect = WebConnectTransport(allowedURLs: configuration.connectAllowedURLs)
+        }
     }
 
     private static func calendar(named name: String) throws(StartError) -> ReportCalendar {

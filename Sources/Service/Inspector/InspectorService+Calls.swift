@@ -46,7 +46,7 @@ extension InspectorService {
         }
         let (kind, timeout): (NodeCallKind, Interval) =
             switch call {
-            case .state, .notes: (.inspectorRead, max(.milliseconds(500), deadline - loop.now))
+            case .state, .notes, .connectors: (.inspectorRead, max(.milliseconds(500), deadline - loop.now))
             case .setNote, .addRule, .removeRule, .addSilence, .removeSilence: (.inspectorWrite, Self.callTimeout)
             }
         self.parts.calls.call(kind, ByteSlice(call.stored), to: inspector, timeout: timeout) { result in
@@ -109,6 +109,14 @@ extension InspectorService {
         let image = self.parts.image
         guard image.topic(id: id) != nil else { throw InspectorError(.notFound, "the topic no longer exists") }
         try await self.call(.setNote(StoredNote(topic: id, note: note, existedAt: image.lastOffset)))
+    }
+
+    // MARK: - Connectors
+
+    /// By the name of the connector. Fails within a second if there is no inspector.
+    package func connectorHistories(of cluster: String) async throws(InspectorError) -> [String: ConnectorHistory] {
+        let response = try await self.call(.connectors(cluster: cluster), patience: .zero)
+        return [String: ConnectorHistory](json: response) ?? [:]
     }
 
     // MARK: - History

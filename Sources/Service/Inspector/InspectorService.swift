@@ -2,6 +2,7 @@ import Alerts
 package import ApusCore
 package import ClusterMetadata
 import Configuration
+import Connectors
 package import Coordinators
 import EventLoop
 package import Inspection
@@ -91,7 +92,7 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
     /// The names of all checks, in ascending order.
     package var checks: [String] {
         Set(
-            ClusterChecks.names + [AlertRule.check]
+            ClusterChecks.names + [AlertRule.check, ConnectorSupervisor.check]
                 + (self.inspector.sources.all + self.watch.sources.all).flatMap(\.checks)
         ).sorted()
     }
@@ -123,6 +124,11 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
             self.every(self.parts.pace.interval) {
                 self.watch.examine()
                 self.inspector.intervalElapsed()
+            }
+            if let connectors = self.inspector.connectors {
+                self.every(ConnectorSupervisor.pollInterval(self.parts.pace)) {
+                    connectors.intervalElapsed(isInspector: self.isInspector)
+                }
             }
             self.every(min(Self.lookInterval, self.parts.pace.interval)) {
                 self.topics.complete(self.parts.image)
@@ -211,6 +217,8 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
                     result.map { machine in (ids?.compactMap { machine.notes[$0] } ?? Array(machine.notes.values)).json
                     })
             }
+        case .connectors(let cluster):
+            shard.read { result in finish(result.map { ($0.connectors[cluster] ?? [:]).json }) }
         case .setNote(let note): change { $0.set(note).replacing(response: nil) }
         case .addRule(let rule, let isOperator): change { $0.add(rule, isOperator: isOperator) }
         case .removeRule(let rule): change { $0.remove(rule).replacing(response: nil) }

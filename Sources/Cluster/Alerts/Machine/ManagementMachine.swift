@@ -2,7 +2,7 @@ package import ApusCore
 package import Inspection
 package import StateMachine
 
-/// The state of the inspector: findings, rules, silences, unsent notifications and the notes of topics.
+/// The state of the inspector: findings, rules, silences, unsent notifications, the notes of topics and the histories of connectors.
 ///
 /// It has no timers. Its driver runs the inspections and sends the notifications.
 package struct ManagementMachine: CoordinatorMachine {
@@ -28,6 +28,8 @@ package struct ManagementMachine: CoordinatorMachine {
     package private(set) var rules: [String: AlertRule] = [:]
     package private(set) var silences: [String: Silence] = [:]
     package private(set) var notes: [TopicID: StoredNote] = [:]
+    /// By Connect cluster and connector.
+    package private(set) var connectors: [String: [String: ConnectorHistory]] = [:]
     /// The keys of the open findings, by id.
     private var keys: [String: FindingKey] = [:]
 
@@ -53,6 +55,11 @@ package struct ManagementMachine: CoordinatorMachine {
         case .rule: self.rules[record.id] = value()
         case .silence: self.silences[record.id] = value()
         case .topicNote: if let id = KafkaUUID(record.id) { self.notes[TopicID(id)] = value() }
+        case .connector:
+            let cluster = String(decoding: record.id.utf8.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
+            let name = String(decoding: record.id.utf8.dropFirst(cluster.utf8.count + 1), as: UTF8.self)
+            self.connectors[cluster, default: [:]][name] = value()
+            if self.connectors[cluster]?.isEmpty == true { self.connectors[cluster] = nil }
         case .openFinding:
             if let key = self.keys.removeValue(forKey: record.id), self.open[key]?.id == record.id {
                 self.open[key] = nil
@@ -82,6 +89,15 @@ package struct ManagementMachine: CoordinatorMachine {
     }
 
     func isOrphan(_ finding: Finding) -> Bool { finding.observation.rule.map { self.rules[$0] == nil } ?? false }
+
+    /// Stores the histories of some connectors. An empty history deletes.
+    package func set(_ histories: [String: ConnectorHistory], ofCluster cluster: String) -> Outcome<NoResponse> {
+        let records = histories.sorted { $0.key < $1.key }.map { name, history -> ManagementRecord in
+            let id = "\(cluster)/\(name)"
+            return history == ConnectorHistory() ? Record(deleting: .connector, id) : Record(.connector, id, history)
+        }
+        return Outcome(records: records, response: NoResponse(), isAtomic: false)
+    }
 
     // MARK: - Changes by users
 

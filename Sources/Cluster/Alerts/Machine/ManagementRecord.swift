@@ -17,6 +17,8 @@ package struct ManagementRecord: CoordinatorRecord, Hashable {
         case rule = 5
         case silence = 6
         case topicNote = 7
+        /// The id is the name of the Connect cluster, a slash, and the name of the connector.
+        case connector = 8
     }
 
     package var kind: Kind

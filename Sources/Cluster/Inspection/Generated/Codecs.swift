@@ -399,3 +399,22 @@ extension DailyReport.Point: StoredValue {
         ])
     }
 }
+
+extension ConnectorHistory: StoredValue {
+    package init?(json: JSONValue) {
+        guard json.layoutVersion == 0 else { return nil }
+        guard let restarts = json.count("restarts") as Int? else { return nil }
+        self.restarts = restarts
+        self.restartedAt = json.value("restarted") as Timestamp?
+        self.scaledAt = json.value("scaled") as Timestamp?
+        self.scaling = json.value("scaling") as String?
+    }
+    package var json: JSONValue {
+        .object([
+            "restarts": self.restarts.json,
+            "restarted": Stored.value(self.restartedAt),
+            "scaled": Stored.value(self.scaledAt),
+            "scaling": Stored.value(self.scaling),
+        ])
+    }
+}

@@ -2,6 +2,7 @@ import Alerts
 import ApusCore
 import ClusterMetadata
 import Configuration
+import ConnectClient
 import EventLoop
 import Inspection
 import Inspector
@@ -20,9 +21,30 @@ final class SimulatedEnvironment: @unchecked Sendable {
     var receive: (Notification) -> PostOutcome = { _ in .delivered }
     /// The groups that inspections see without `collected`.
     var groups = GroupsView([], isComplete: true)
+    /// The model of Kafka Connect.
+    var connect: (ConnectRequest) -> Result<ConnectResponse, ConnectFailure>? = { _ in nil }
+    /// The group of its sink, which inspections see besides `groups`.
+    var sinkGroup: () -> GroupsView.Group? = { nil }
     /// What each broker keeps across restarts.
     private var savedStates: [NodeID: [UInt8]] = [:]
     private var random: SeededRandom
+
+    private struct Transport: ConnectTransport {
+        let environment: SimulatedEnvironment
+        let loop: EventLoop
+
+        func send(
+            _ request: ConnectRequest, to cluster: ConnectCluster,
+            completion: @escaping @Sendable (Result<ConnectResponse, ConnectFailure>) -> Void
+        ) {
+            self.environment.soon(on: self.loop, millisecondsMax: 20) {
+                let result = self.environment.connect(request)
+                self.environment.soon(on: self.loop, millisecondsMax: 20) {
+                    completion(result ?? .failure(ConnectFailure("there is no worker")))
+                }
+            }
+        }
+    }
 
     init(in world: World) {
         self.random = world.random.branch("environment").generator
@@ -46,7 +68,11 @@ final class SimulatedEnvironment: @unchecked Sendable {
             sample.directories = [directory]
             completion(sample)
         } collect: { completion in
-            guard self.collected != nil else { return completion(ReportedFigures(groups: self.groups)) }
+            guard self.collected != nil else {
+                var all = self.groups.groups
+                if let group = self.sinkGroup() { all.append(group) }
+                return completion(ReportedFigures(groups: GroupsView(all, isComplete: self.groups.isComplete)))
+            }
             reports.collect { groups, image in
                 self.collected?(groups, image)
                 completion(ReportedFigures(groups: groups))
@@ -55,11 +81,14 @@ final class SimulatedEnvironment: @unchecked Sendable {
         environment.savedState = InspectorParts.SavedState(contents: self.savedStates[broker] ?? []) {
             self.savedStates[broker] = $0
         }
+        if !node.configuration.connectAllowedURLs.isEmpty {
+            environment.connect = Transport(environment: self, loop: loop)
+        }
         return environment
     }
 
-    private func soon(on loop: EventLoop, _ work: @escaping @Sendable () -> Void) {
-        let delay = Interval.milliseconds(Int64.random(in: 1...200, using: &self.random))
+    private func soon(on loop: EventLoop, millisecondsMax: Int64 = 200, _ work: @escaping @Sendable () -> Void) {
+        let delay = Interval.milliseconds(Int64.random(in: 1...millisecondsMax, using: &self.random))
         loop.execute { _ = loop.schedule(after: delay, work) }
     }
 }

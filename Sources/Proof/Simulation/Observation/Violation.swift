@@ -130,6 +130,10 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case keptCeiling = "kept-ceiling"
     /// An account at its limits leaves others room for their rules and silences.
     case keptShares = "kept-shares"
+    /// The restarts of a failing connector keep their back-off, also when the inspector moves.
+    case keptBackOff = "kept-back-off"
+    /// Scaling changes only `tasks.max`, within bounds and partitions, and a paused connector gets no request.
+    case boundedConnectors = "bounded-connectors"
     /// A node can start again after any fault.
     case startsAgain = "starts-again"
     /// A node never touches foreign files, keeps records that it cannot explain, and refuses to start with two copies.

@@ -36,6 +36,7 @@ extension Invariant {
         case .trueLedger: has("throughput")
         case .keptCeiling: has("throughput", "tenant-traffic")
         case .keptShares: has("tenant-alerts")
+        case .keptBackOff, .boundedConnectors: has("connectors")
         case .agreedDirectories: has("log directories", "disk swaps")
         case .durableRecords: has("cloud")
         case .wholeManifest, .exactSnapshot, .justifiedDeletion: has("store")

@@ -16,7 +16,7 @@ extension SeedPlan {
         if !self.isTogether { self.shareMembers = 0 }
     }
 
-    /// One in twelve of the other seeds that could inspect themselves has a greedy tenant.
+    /// One in twelve of the other seeds that could inspect themselves has a greedy tenant. Half of them have connectors.
     mutating func drawTenants(_ tree: RandomTree) {
         var random = tree.generator
         guard Int.random(in: 0..<12, using: &random) == 0, !self.shape.hasOnlyCloudTopics, self.shape.voterPlan == nil,
@@ -25,6 +25,7 @@ extension SeedPlan {
         self.hasTenants = true
         self.turnOnInspection()
         self.shape = self.shape.withTenants
+        if Bool.random(using: &random) { self.shape = self.shape.withConnectors }
         // That workload expects no ACLs but its own.
         self.accessPause = nil
     }

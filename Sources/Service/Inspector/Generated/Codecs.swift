@@ -78,6 +78,9 @@ extension InspectorCall: StoredValue {
         case "remove-silence":
             guard let value = json.value("value") as String? else { return nil }
             self = .removeSilence(id: value)
+        case "connectors":
+            guard let value = json.value("value") as String? else { return nil }
+            self = .connectors(cluster: value)
         default: return nil
         }
     }
@@ -117,6 +120,11 @@ extension InspectorCall: StoredValue {
         case let .removeSilence(id: value):
             .object([
                 "call": .string("remove-silence"),
+                "value": value.json,
+            ])
+        case let .connectors(cluster: value):
+            .object([
+                "call": .string("connectors"),
                 "value": value.json,
             ])
         }

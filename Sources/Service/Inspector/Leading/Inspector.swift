@@ -61,6 +61,8 @@ final class Inspector: @unchecked Sendable {
     let sources = FindingSources()
     let shard: ManagementShard
     let notificationSender: NotificationSender
+    /// Nil unless this broker may reach Connect clusters.
+    let connectors: ConnectorDriver?
     var events: MetadataEvents
     private let parts: InspectorParts
     private let history: HistoryLog
@@ -86,6 +88,7 @@ final class Inspector: @unchecked Sendable {
         self.history = history
         self.reports = reports
         self.quorum = quorum
+        self.connectors = parts.environment.connect.map { ConnectorDriver(parts, shard: shard, transport: $0) }
         self.events = MetadataEvents(pace: parts.pace)
         self.schedule = InspectionSchedule(pace: parts.pace)
         self.term = InspectorTerm(pace: parts.pace)
@@ -147,18 +150,22 @@ final class Inspector: @unchecked Sendable {
             if self.term.inspections == 0 { self.notificationSender.work() }
             let (rules, progress) = (machine.rules.values.sorted { $0.name < $1.name }, machine.progress)
             self.term.begin(after: progress, at: self.parts.loop.clock.wall)
-            self.gather(run.scope) { self.judge($0, rules: rules, progress: progress, run) }
+            self.gather(run.scope, after: machine) { self.judge($0, rules: rules, progress: progress, run) }
         }
     }
 
     // MARK: - Gathering
 
-    private func gather(_ scope: InspectionSchedule.Scope, completion: @escaping @Sendable (Gathered) -> Void) {
+    private func gather(
+        _ scope: InspectionSchedule.Scope, after machine: ManagementMachine,
+        completion: @escaping @Sendable (Gathered) -> Void
+    ) {
         let (loop, image) = (self.parts.loop, self.parts.image)
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
-        let others = self.sources.observe(at: loop.clock.wall)
+        var others = self.sources.observe(at: loop.clock.wall)
+        if let connectors = self.connectors { others.add(connectors.results(after: machine)) }
         let count = brokers.count + (scope == .whole ? 3 : 2)
-        let collected = CollectedParts<Gathered.Part>(count: count, within: Self.patience, on: loop) {
+        let collected = CollectedParts<Gathered.Part>(count: count, within: Self.patience, on: loop) { [others] in
             completion(Gathered($0, scope, others: others))
         }
         for (index, broker) in brokers.enumerated() {
@@ -314,6 +321,7 @@ final class Inspector: @unchecked Sendable {
     /// Moves resolved findings to the history, closes one day that is over, and deletes the notes of deleted topics.
     private func tidy(_ machine: ManagementMachine) {
         let image = self.parts.image
+        self.connectors?.tidy(machine)
         if !machine.notes.isEmpty {
             self.shard.run({ machine, _ in
                 machine.forgetNotes(metadataOffset: image.lastOffset) { image.topic(id: $0) != nil }

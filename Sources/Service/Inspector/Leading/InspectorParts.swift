@@ -3,6 +3,7 @@ package import ApusCore
 package import Authorization
 package import ClusterMetadata
 package import Configuration
+package import ConnectClient
 package import EventLoop
 package import Inspection
 package import Serving
@@ -83,6 +84,8 @@ package struct InspectorParts: Sendable {
         var calendar: ReportCalendar
         /// Without one, a call for help ends with its process.
         package var savedState: SavedState?
+        /// Without one, connectors are not supervised.
+        package var connect: (any ConnectTransport)?
 
         package init(
             calendar: ReportCalendar, post: @escaping Post,

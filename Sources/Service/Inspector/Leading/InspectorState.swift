@@ -58,4 +58,6 @@ package enum InspectorCall: Sendable {
     case removeRule(AlertRule)
     case addSilence(Silence, isOperator: Bool)
     case removeSilence(id: String)
+    /// Answered with the `ConnectorHistory` of each connector that has one, by name.
+    case connectors(cluster: String)
 }
