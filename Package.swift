@@ -52,6 +52,7 @@ let hot: Set = [
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
 let cold: Set = [
     "Alerts", "Applying", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration",
+    "Connectors",
     "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
     "KafkaAdmin", "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient",
     "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "SignOn", "StorageFormat", "StoreAdministration",
@@ -251,6 +252,7 @@ let targets: [Target] =
                     "StateMachine",
                 ], exclude: ["Schemas"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
+            target("Connectors", ["ApusCore", "Inspection"]),
             target(
                 "Mirroring",
                 [
@@ -459,7 +461,7 @@ let targets: [Target] =
                     "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
-                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness",
+                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness", "ConnectClient", "Connectors",
                 ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
@@ -593,7 +595,7 @@ let targets: [Target] =
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "RegistryClient",
-                    "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering", "Applying",
+                    "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering", "Applying", "ConnectClient",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["ApusCore", "Configuration", "CSystem"]),
@@ -764,6 +766,7 @@ let targets: [Target] =
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "Configuration", "Replication", "KafkaPrimitives", "StoredObjects"]),
+            tests("Connectors", ["ApusCore", "Inspection"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
             tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
