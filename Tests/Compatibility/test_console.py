@@ -42,6 +42,7 @@ PAGES = [
     ("group", {"id": "billing", "tab": "configs"}, "consumer.session.timeout.ms"),
     ("schemas", {}, "No schemas yet"),
     ("transactions", {}, "Transactions"),
+    ("connectors", {}, "No Connect cluster"),
     ("mirrors", {}, "Mirroring is off"),
     ("brokers", {}, "Moves in progress"),
     ("brokers", {"tab": "configs"}, "Set config"),
@@ -53,6 +54,7 @@ PAGES = [
     ("clients", {}, "Clients"),
     ("clients", {"tab": "metrics"}, "No metrics are requested"),
     ("access", {}, "Add user"),
+    ("access", {"tab": "roles"}, "Add viewer"),
     ("access", {"tab": "acls"}, "User:alice"),
     ("access", {"tab": "explain"}, "Ask about one request"),
     ("access", {"tab": "quotas"}, "Add quota"),
@@ -171,13 +173,13 @@ def walk(console, is_checked):
             console.check_accessibility()
 
 
-def test_the_program_serves_the_files_of_the_tree_within_376_kb(site, console):
+def test_the_program_serves_the_files_of_the_tree_within_its_budget(site, console):
     folder = ROOT / "Sources/Service/Console/Site"
     files = {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*.*")}
     for name, content in files.items():
         response = console.context.request.get(site.url + ("/" if name == "index.html" else f"/console/{name}"))
         assert response.body() == content, name
-    assert sum(map(len, files.values())) <= 376_000
+    assert sum(map(len, files.values())) <= 396_000
     assert "require-trusted-types-for 'script'" in response.headers["content-security-policy"]
 
 
@@ -450,6 +452,29 @@ def test_a_user_gets_access_and_sees_only_that(site, console, new_tab):
     erin.forgive("401|403")
     console.click("Delete erin")
     console.complete("Deleted")
+
+
+@pytest.mark.long
+def test_a_ready_made_role_is_added_explained_changed_and_deleted(site, console):
+    console.open("access", tab="roles")
+    console.click("Add developer")
+    console.complete("Saved", name="till", prefix="till.", members=f"sso:ann\nGroup:cn=ops, o=a\nGroup:{MARKUP}")
+    console.sees("User:sso:ann", MARKUP)
+    question = {"tab": "explain", "principal": "bob", "operation": "WRITE", "resource_type": "TOPIC", "resource_name": "till.a"}
+    console.open("access", **question)
+    console.sees("Denied.")
+    console.fill({"groups": "sales\ncn=ops, o=a"}, console.main)
+    console.click("Explain")
+    console.sees("Allowed.", "Roles: till", "Role:till")
+
+    console.open("access", tab="roles")
+    console.click("Change the members of till")
+    console.complete("Saved", members="User:sso:ann\nbob")
+    expect(console.row("till").locator("td").nth(1)).to_have_text("User:bob, User:sso:ann")
+    console.click("Delete till")
+    console.complete("Deleted")
+    console.sees("No roles")
+    assert site.api("GET", "acls", search="Role:till")["data"] == []
 
 
 @pytest.mark.long

@@ -37,6 +37,9 @@ static const unsigned char core_router_js[] = {
 static const unsigned char core_session_js[] = {
 #embed "../Console/Site/core/session.js"
 };
+static const unsigned char core_signon_js[] = {
+#embed "../Console/Site/core/signon.js"
+};
 static const unsigned char core_units_js[] = {
 #embed "../Console/Site/core/units.js"
 };
@@ -72,6 +75,9 @@ static const unsigned char pages_access_presets_js[] = {
 };
 static const unsigned char pages_access_quotas_js[] = {
 #embed "../Console/Site/pages/access/quotas.js"
+};
+static const unsigned char pages_access_roles_js[] = {
+#embed "../Console/Site/pages/access/roles.js"
 };
 static const unsigned char pages_access_tokens_js[] = {
 #embed "../Console/Site/pages/access/tokens.js"
@@ -111,6 +117,12 @@ static const unsigned char pages_clients_js[] = {
 };
 static const unsigned char pages_configs_js[] = {
 #embed "../Console/Site/pages/configs.js"
+};
+static const unsigned char pages_connectors_form_js[] = {
+#embed "../Console/Site/pages/connectors/form.js"
+};
+static const unsigned char pages_connectors_pages_js[] = {
+#embed "../Console/Site/pages/connectors/pages.js"
 };
 static const unsigned char pages_destinations_js[] = {
 #embed "../Console/Site/pages/destinations.js"
@@ -302,6 +314,7 @@ static const apus_console_file files[] = {
     {"core/rights.js", core_rights_js, sizeof core_rights_js},
     {"core/router.js", core_router_js, sizeof core_router_js},
     {"core/session.js", core_session_js, sizeof core_session_js},
+    {"core/signon.js", core_signon_js, sizeof core_signon_js},
     {"core/units.js", core_units_js, sizeof core_units_js},
     {"core/wording.js", core_wording_js, sizeof core_wording_js},
     {"core/zone.js", core_zone_js, sizeof core_zone_js},
@@ -314,6 +327,7 @@ static const apus_console_file files[] = {
     {"pages/access/page.js", pages_access_page_js, sizeof pages_access_page_js},
     {"pages/access/presets.js", pages_access_presets_js, sizeof pages_access_presets_js},
     {"pages/access/quotas.js", pages_access_quotas_js, sizeof pages_access_quotas_js},
+    {"pages/access/roles.js", pages_access_roles_js, sizeof pages_access_roles_js},
     {"pages/access/tokens.js", pages_access_tokens_js, sizeof pages_access_tokens_js},
     {"pages/access/users.js", pages_access_users_js, sizeof pages_access_users_js},
     {"pages/alerts/page.js", pages_alerts_page_js, sizeof pages_alerts_page_js},
@@ -327,6 +341,8 @@ static const apus_console_file files[] = {
     {"pages/brokers/picture.js", pages_brokers_picture_js, sizeof pages_brokers_picture_js},
     {"pages/clients.js", pages_clients_js, sizeof pages_clients_js},
     {"pages/configs.js", pages_configs_js, sizeof pages_configs_js},
+    {"pages/connectors/form.js", pages_connectors_form_js, sizeof pages_connectors_form_js},
+    {"pages/connectors/pages.js", pages_connectors_pages_js, sizeof pages_connectors_pages_js},
     {"pages/destinations.js", pages_destinations_js, sizeof pages_destinations_js},
     {"pages/elections.js", pages_elections_js, sizeof pages_elections_js},
     {"pages/findings.js", pages_findings_js, sizeof pages_findings_js},

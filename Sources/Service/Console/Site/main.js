@@ -4,6 +4,7 @@ import { ApiError, onLoginEnded } from "./core/api.js";
 import { h } from "./core/dom.js";
 import { loadRights } from "./core/rights.js";
 import { loginMethods, resume } from "./core/session.js";
+import { finishSignOn } from "./core/signon.js";
 import { frame } from "./shell/frame.js";
 import { logInAgain, loginPage } from "./shell/login.js";
 import { applyTheme } from "./shell/theme.js";
@@ -11,13 +12,14 @@ import { failure } from "./ui/states.js";
 
 async function start() {
   try {
+    const problem = await finishSignOn();
     const methods = await loginMethods();
     const session = await resume(methods);
     if (session) {
       onLoginEnded(() => logInAgain(methods));
       await loadRights();
     }
-    document.body.replaceChildren(session ? frame(session) : loginPage(methods, start));
+    document.body.replaceChildren(session ? frame(session) : loginPage(methods, start, problem));
     if (!session) document.querySelector("input")?.focus();
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -188,3 +188,22 @@ type Button = (label: string, onclick: () => unknown) => HTMLButtonElement;
 
 /** A destination before its section has added the defaults. */
 type SectionPage = Omit<Destination, "section" | "title" | "icon"> & { title?: string; icon?: Icon };
+
+type ConnectCluster = API.Resources["connect/{cluster}"];
+type Connector = ConnectCluster["connectors"][number];
+
+/** A config key of a plugin, as Kafka Connect describes it. */
+interface Definition {
+  name: string;
+  type?: string;
+  required?: boolean;
+  importance?: string;
+  default_value?: string | null;
+  documentation?: string;
+}
+
+/** Kafka Connect's response to a validation. */
+type Validation = { configs: { value: { name: string; errors: string[] } | null }[] };
+
+/** The traces in Kafka Connect's status of a connector. */
+type Traces = { connector: { trace?: string }; tasks: { trace?: string }[] };

@@ -11,7 +11,7 @@ const quoted = (word) => `'${word.replaceAll("'", "'\\''")}'`;
 function login() {
   const current = session();
   if (current?.method === "password") return [`-u ${quoted(current.principal.replace(/^User:/, ""))}`];
-  if (current?.method === "bearer") return ['-H "Authorization: Bearer $TOKEN"'];
+  if (current?.method === "bearer" || current?.method === "oidc") return ['-H "Authorization: Bearer $TOKEN"'];
   return current?.method === "certificate" ? ["--cert client.pem"] : [];
 }
 

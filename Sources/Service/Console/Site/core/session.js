@@ -56,8 +56,11 @@ export async function resume(methods) {
 export async function logIn({ user, password, bearer }) {
   if (bearer && !/^[\x21-\x7e]+$/.test(bearer.trim())) throw new ApiError(401, "This is not an access token.");
   const authorization = bearer ? `Bearer ${bearer.trim()}` : `Basic ${base64(`${user}:${password}`)}`;
-  /** @type {{ token: string }} */
-  const answer = await send({ method: "POST", path: "session" }, { authorization });
+  adopt(await send({ method: "POST", path: "session" }, { authorization }));
+}
+
+/** @param {API.NewSession} answer */
+export function adopt(answer) {
   takeOffer = null;
   token.set(answer.token);
   offerLogin();

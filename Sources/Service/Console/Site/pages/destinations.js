@@ -7,6 +7,7 @@ import { alertsPage } from "./alerts/page.js";
 import { brokerPage } from "./brokers/broker.js";
 import { brokersPage } from "./brokers/list.js";
 import { clientsPage } from "./clients.js";
+import { connectorPage, connectorsPage } from "./connectors/pages.js";
 import { lossesPage } from "./elections.js";
 import { findingsPage } from "./findings.js";
 import { groupPage } from "./groups/group.js";
@@ -43,6 +44,7 @@ export const destinations = [
       render: transactionsPage,
       detail: { path: "transaction", render: transactionPage },
     },
+    { path: "connectors", key: "n", render: connectorsPage, detail: { path: "connector", render: connectorPage } },
     {
       path: "mirrors",
       icon: "copy",

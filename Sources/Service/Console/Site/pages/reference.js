@@ -142,7 +142,7 @@ export function referencePage(view) {
     }),
     toolbar(
       searchField(view, "Filter routes"),
-      choice(view, "api", "API", [["", "/apus/v1"], ["v3", "Confluent REST v3"]]),
+      choice(view, "api", "API", [["", "/apus/v1"], ["v3", "Confluent REST v3"], ["connect", "Kafka Connect"]]),
     ),
     list,
   ];

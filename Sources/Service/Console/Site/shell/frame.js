@@ -75,6 +75,7 @@ export function frame(session) {
   const setMenu = (/** @type {boolean} */ isOpen) =>
     toggle.setAttribute("aria-expanded", String(sidebar.classList.toggle("open", isOpen)));
   const shortcut = /Mac|iP/.test(navigator.platform) ? "⌘K" : "Ctrl K";
+  const title = [session.principal, ...session.groups ?? []].join("\nGroup:");
   const sidebar = h(
     "aside.sidebar",
     h("button.skip.button", { type: "button", onclick: () => main.focus() }, "Skip to the page"),
@@ -85,7 +86,7 @@ export function frame(session) {
       "div.user",
       h(
         "div",
-        h("b", { title: session.principal }, session.principal.replace(/^User:/, "")),
+        h("b", { title }, session.principal.replace(/^User:/, "")),
         `on node ${session.node_id}`,
       ),
       zoneSwitch(),

@@ -1,13 +1,14 @@
-// The page that asks for a password or an access token.
+// The page that asks for a password or an access token, or offers single sign-on.
 
 import { ApiError, get, optional, token } from "../core/api.js";
 import { fill, h } from "../core/dom.js";
 import { borrowLogin, forget, logIn, session } from "../core/session.js";
+import { beginSignOn } from "../core/signon.js";
 import { fields } from "../ui/form.js";
-import { notice } from "../ui/widgets.js";
+import { button, notice } from "../ui/widgets.js";
 
-/** @param {string[]} methods What the listener accepts. @param {string} text @param {() => unknown} done */
-function loginForm(methods, text, done) {
+/** @param {string[]} methods What the listener accepts. @param {string} text @param {() => unknown} done @param {Child} [problem] */
+function loginForm(methods, text, done, problem) {
   borrowLogin(done);
   /** @type {Choices} */
   const all = [["password", "User and password"], ["bearer", "Access token"]];
@@ -22,14 +23,18 @@ function loginForm(methods, text, done) {
   ]);
   form.element.querySelector("[name=user]")?.setAttribute("autocomplete", "username");
   form.element.querySelector("[name=password]")?.setAttribute("autocomplete", "current-password");
-  const outcome = h("div.slot", { role: "alert" });
+  const outcome = h("div.slot", { role: "alert" }, problem && notice("bad", problem));
 
   /** @param {Event} event */
-  async function onsubmit(event) {
+  function onsubmit(event) {
     event.preventDefault();
+    report(logIn(form.read()).then(done));
+  }
+
+  /** @param {Promise<unknown>} attempt */
+  async function report(attempt) {
     try {
-      await logIn(form.read());
-      done();
+      await attempt;
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       fill(outcome, notice("bad", error.message));
@@ -41,16 +46,22 @@ function loginForm(methods, text, done) {
     { onsubmit, oninput: form.read },
     h("img", { src: "console/icon.svg", alt: "", width: 40, height: 40 }),
     h("div", h("h1", "Log in to Apus"), h("p.muted", text)),
+    methods.includes("oidc") && button("Single sign-on", () => report(beginSignOn())),
     options.length > 0
       ? [form.element, outcome, h("button.button.primary", { type: "submit" }, "Log in")]
+      : methods.includes("oidc")
+      ? outcome
       : notice("info", "This listener needs a client certificate. Install one in the browser and reload the page."),
   );
 }
 
-/** @param {string[]} methods What the listener accepts. @param {() => unknown} done */
-export function loginPage(methods, done) {
+/** @param {string[]} methods What the listener accepts. @param {() => unknown} done @param {Child} problem */
+export function loginPage(methods, done, problem) {
   document.title = "Log in · Apus";
-  return h("main.entrance", loginForm(methods, "Use the credentials of your Kafka clients.", done));
+  const text = `Use ${
+    methods.includes("oidc") ? "your company's account, or " : ""
+  }the credentials of your Kafka clients.`;
+  return h("main.entrance", loginForm(methods, text, done, problem));
 }
 
 /** The login that all requests wait for. @type {Promise<void> | null} */
@@ -67,7 +78,8 @@ export function logInAgain(methods) {
       renewal = null;
       resolve();
     }
-    const text = "Your session has ended. The page and its forms stay as you left them.";
+    const unless = methods.includes("oidc") ? ", unless you use single sign-on in this tab" : "";
+    const text = `Your session has ended. The page and its forms stay as you left them${unless}.`;
     const cover = h(
       "dialog.cover",
       { "aria-label": "Log in" },

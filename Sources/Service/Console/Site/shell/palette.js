@@ -6,6 +6,7 @@ import { h, patch } from "../core/dom.js";
 import { may, mayCreateTopics } from "../core/rights.js";
 import { go } from "../core/router.js";
 import { addAcl } from "../pages/access/acls.js";
+import { accessTabs } from "../pages/access/page.js";
 import { grantAccess } from "../pages/access/presets.js";
 import { setPassword } from "../pages/access/users.js";
 import { openDestinations } from "../pages/destinations.js";
@@ -25,11 +26,7 @@ function localEntries(search) {
   const brokers = search === "" ? [] : cluster.overview?.brokers ?? [];
   return [
     ...openDestinations().map((page) => entry(page.title, "Page", page.icon, () => go(page.path))),
-    may.onCluster("DESCRIBE") && entry("Users", "Page", "access", () => go("access")),
-    may.onCluster("DESCRIBE") && entry("ACLs", "Page", "access", () => go("access", { tab: "acls" })),
-    may.onCluster("DESCRIBE_CONFIGS") && entry("Quotas", "Page", "access", () => go("access", { tab: "quotas" })),
-    may.onCluster("DESCRIBE") &&
-    entry("Why was this denied?", "Page", "access", () => go("access", { tab: "explain" })),
+    ...accessTabs().map(([tab, title]) => entry(title, "Page", "access", () => go("access", { tab }))),
     mayCreateTopics() && entry("Create a topic", "Action", "plus", createTopic),
     may.onCluster("ALTER") && entry("Add a user", "Action", "plus", () => setPassword()),
     may.onCluster("ALTER") && entry("Grant access", "Action", "plus", () => grantAccess()),

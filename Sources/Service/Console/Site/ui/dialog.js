@@ -44,9 +44,12 @@ export function copyable(text, label, shown = text) {
 }
 
 /** Offers a response as a file. A link could not carry the login. @param {string} name @param {Call} call */
-export async function saveResponse(name, call) {
+export const saveResponse = (name, call) => withLoaded(name, () => sendForText(call), (text) => download(name, text));
+
+/** Loads what a click needs, or says why it cannot. @template T @param {string} name @param {() => Promise<T>} load @param {(loaded: T) => void} use */
+export async function withLoaded(name, load, use) {
   try {
-    download(name, await sendForText(call));
+    use(await load());
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     openDialog(`${name} could not be loaded`, "form", h("div.body", notice("bad", error.message)));

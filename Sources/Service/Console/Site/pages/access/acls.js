@@ -7,7 +7,7 @@ import { change, post } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
 import { actionsColumn, column, listTab, minor, pageQuery, textColumn } from "../../ui/table.js";
 import { addButton, badge, button, iconButton, mono, muted, name } from "../../ui/widgets.js";
-import { grantAccess, principal } from "./presets.js";
+import { grantAccess, PRINCIPAL, principal } from "./presets.js";
 
 /** @param {string} names @returns {Choices} */
 const options = (names) => names.split(" ").map((one) => [one, words(one)]);
@@ -26,7 +26,7 @@ export function addAcl(given = {}) {
   const isNamed = (/** @type {Values} */ values) => values.resource_type !== "CLUSTER";
   /** @type {Field[]} */
   const all = [
-    { name: "principal", label: "Principal", placeholder: "User:alice", required: true },
+    PRINCIPAL,
     { name: "permission", label: "Permission", options: options("ALLOW DENY"), short: true },
     { name: "operation", label: "Operation", options: [...OPERATIONS, ["ALL", "All"]], short: true },
     { name: "host", label: "From host", placeholder: "Any", short: true },
@@ -98,12 +98,15 @@ export const aclColumns = [
   ),
 ];
 
+export const aclsOff = () =>
+  empty("ACLs are off", "Every client may do everything. Set authorizer.class.name on all nodes to use ACLs.");
+
 /** @param {View} view */
 export function aclsTab(view) {
   const none = (/** @type {API.AclPage} */ { enabled }) =>
     enabled
       ? empty("No ACLs", "Without ACLs only super users have access, unless allow.everyone.if.no.acl.found is set.")
-      : empty("ACLs are off", "Every client may do everything. Set authorizer.class.name on all nodes to use ACLs.");
+      : aclsOff();
   const add = may.onCluster("ALTER") &&
     [button("Add ACL", () => addAcl()), addButton("Grant access", () => grantAccess())];
   return listTab(view, "ACLs", () => get("acls", pageQuery(view, "search")), aclColumns, none, add);

@@ -9,11 +9,11 @@ import { empty } from "../../ui/states.js";
 import { tableCard } from "../../ui/table.js";
 import { button, notice } from "../../ui/widgets.js";
 import { aclColumns, addAcl, OPERATIONS, RESOURCE_TYPES, resourceName } from "./acls.js";
-import { principal } from "./presets.js";
+import { PRINCIPAL, principal } from "./presets.js";
 
 /** @type {Field[]} */
 const QUESTION = [
-  { name: "principal", label: "Principal", placeholder: "User:alice", required: true, short: true },
+  { ...PRINCIPAL, short: true },
   { name: "operation", label: "Operation", options: OPERATIONS, short: true },
   { name: "resource_type", label: "Resource type", options: RESOURCE_TYPES, short: true },
   {
@@ -24,13 +24,15 @@ const QUESTION = [
     when: (values) => values.resource_type !== "CLUSTER",
   },
   { name: "host", label: "From host", placeholder: "Optional", short: true },
+  { name: "groups", label: "Member of groups", placeholder: "One a line", type: "lines", rows: 1, short: true },
 ];
 
 /** @param {API.AccessExplanation} answer @param {Values} question */
-function verdict({ allowed, explanation, acl, address_refusal }, question) {
+function verdict({ allowed, explanation, acl, address_refusal, roles }, question) {
   return [
     notice(allowed ? "good" : "bad", h("strong", allowed ? "Allowed. " : "Denied. "), explanation),
     address_refusal && notice("warn", address_refusal),
+    roles?.length > 0 && h("p", `Roles: ${roles.join(", ")}`),
     acl && tableCard("The ACL that decides", null, [acl], aclColumns),
     !allowed && !acl && !address_refusal &&
     may.onCluster("ALTER") && h("div", button("Add an ACL that allows it", () => addAcl(question), { icon: "plus" })),
@@ -45,7 +47,8 @@ export function explainTab(view) {
     const question = asked();
     if (question.principal === "") return null;
     const exact = { principal: principal(question.principal), resource_name: resourceName(question) };
-    return await get("acls/explain", { ...question, ...exact, host: question.host || undefined });
+    const groups = question.groups || undefined;
+    return await get("acls/explain", { ...question, ...exact, groups, host: question.host || undefined });
   }
   const onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();

@@ -6,13 +6,20 @@ import { change, post } from "../../ui/change.js";
 const ROLES = [["producer", "Producer"], ["consumer", "Consumer"], ["producer consumer", "Producer and consumer"]];
 
 /** A name alone means a user. @param {string} text */
-export const principal = (text) => text.includes(":") ? text : `User:${text}`;
+export const principal = (text) => text.includes(":") && !text.startsWith("sso:") ? text : `User:${text}`;
+
+export const PRINCIPAL = {
+  name: "principal",
+  label: "Principal",
+  placeholder: "User:, Group: or Role:",
+  required: true,
+};
 
 /** @param {boolean} isOptional Whether the role may be none. @returns {Field[]} */
 export function presetFields(isOptional) {
   const hasRole = (/** @type {Values} */ { role }) => role !== "";
   return [
-    { name: "role", label: "Role", half: true, options: isOptional ? [["", "No rights yet"], ...ROLES] : ROLES },
+    { name: "role", label: "Rights", half: true, options: isOptional ? [["", "No rights yet"], ...ROLES] : ROLES },
     {
       name: "pattern",
       label: "Match names by",
@@ -61,10 +68,7 @@ export function grantAccess(who) {
   change({
     title: "Grant access",
     text: "A producer may write and create the topics. A consumer may read them in the groups.",
-    fields: [
-      { name: "principal", label: "Principal", placeholder: "User:alice", value: who, required: true },
-      ...presetFields(false),
-    ],
+    fields: [{ ...PRINCIPAL, value: who }, ...presetFields(false)],
     submit: "Grant access",
     call: (values) => presetCall(principal(values.principal), values),
     done: (_, values) => `Granted access to ${principal(values.principal)}.`,

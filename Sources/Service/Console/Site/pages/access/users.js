@@ -2,7 +2,7 @@
 
 import { get } from "../../core/api.js";
 import { may } from "../../core/rights.js";
-import { change } from "../../ui/change.js";
+import { change, deletion } from "../../ui/change.js";
 import { empty } from "../../ui/states.js";
 import { actionsColumn, column, listTab, minor, pageQuery, wideColumn } from "../../ui/table.js";
 import { addButton, badge, iconButton, link, name } from "../../ui/widgets.js";
@@ -34,17 +34,7 @@ export function setPassword(user) {
   });
 }
 
-/** @param {string} user */
-function deleteUser(user) {
-  change({
-    title: `Delete ${name(user)}`,
-    text: "The user cannot log in with a password any more. The user's ACLs and quotas remain.",
-    submit: "Delete user",
-    destructive: true,
-    call: () => ({ method: "DELETE", path: "users", query: { name: user } }),
-    done: () => `Deleted ${user}.`,
-  });
-}
+const deleteUser = deletion("user", "users", "The password stops working. The user's ACLs, roles and quotas remain.");
 
 /** @type {Column<API.User>[]} */
 const columns = [

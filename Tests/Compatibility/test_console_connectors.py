@@ -1,0 +1,104 @@
+"""A browser manages connectors through a node, on a fake worker of Kafka Connect."""
+
+import pytest
+from browser import Console, call, chromium, expect
+from cluster import free_port, wait_until
+from fake_connect import FakeWorker
+from proxy import browser_configs, url_of
+from single_node import Node, serving
+
+pytestmark = pytest.mark.http
+
+MARKUP = '<img src=x onerror="alert(1)">'
+PIN = "pin-s3cret"
+CONFIG = {"connector.class": "example.DatabaseSink", "topics": "orders", "host": "db", "pin": PIN}
+
+
+@pytest.fixture
+def worker():
+    with FakeWorker() as worker:
+        yield worker
+
+
+@pytest.fixture
+def console(apus, worker, tmp_path):
+    """A tab on a node that knows `worker` as the cluster `shop`."""
+    port = free_port()
+    configs = [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}", f"apus.connect.allowed.urls={worker.url}",
+               "offsets.topic.replication.factor=1", *browser_configs()]
+    with serving(Node(apus, tmp_path, port, configs)), chromium() as browser:
+        url = url_of(port + 2)
+        assert call(url, "PUT", "connect/shop", {"urls": [worker.url]}) is None
+        wait_until(lambda: call(url, "GET", "connect")["data"], 20, "the node knows the cluster")
+        console = Console(browser, url)
+        yield console
+        console.forgive("503.*/findings")
+        console.check_log()
+
+
+def fill(console, config):
+    console.dialog.get_by_label("Show all configs").check()
+    for key, value in config.items():
+        console.dialog.get_by_label(key, exact=True).fill(value)
+
+
+def test_a_connector_from_its_creation_to_its_deletion(worker, console):
+    name = "a b#?&"
+    console.open("connectors")
+    console.sees("No connectors yet")
+    console.click("Create connector")
+    console.dialog.get_by_role("button", name="example.DatabaseSink").click()
+    fill(console, {"Name": name, "topics": "orders", "pin": PIN, "apus.tasks.max": "4"})
+    console.submit()
+    expect(console.dialog.locator(".notice.warn")).to_contain_text("host: ")
+    expect(console.dialog.locator(".curl")).not_to_contain_text(PIN)
+    console.check_accessibility()
+    fill(console, {"host": "db"})
+    console.complete("Saved", preview="The config is valid")
+    assert worker.configs == {name: CONFIG | {"name": name, "apus.tasks.max": "4"}}
+    console.sees("scales from 1 to 4", "Hidden")
+
+    for action, says in [("Pause", "Paused"), ("Resume", "Running")]:
+        console.click(action)
+        console.complete("accepted")
+        expect(console.main.locator(".stats .status")).to_have_text(says)
+    console.choose("Delete")
+    console.complete("accepted", confirm=name)
+    console.sees("No connectors yet")
+    assert worker.configs == {}
+    console.forgive("404.*/config")
+
+
+def test_an_edit_keeps_secrets_references_and_untouched_values(worker, console):
+    config = CONFIG | {"name": "db", "api.secret": "${dir:/run/secrets:api}", "query": "a\r\nb", "suffix": "", "confirm": "x"}
+    worker.configs["db"] = dict(config)
+    console.open("connector", cluster="shop", name="db")
+    console.click("Edit")
+    fill(console, {"tasks.max": "2"})
+    console.complete("Saved", preview="The config is valid")
+    assert worker.configs["db"] == config | {"tasks.max": "2"}
+
+    console.click("Edit")
+    fill(console, {"host": "other"})
+    console.submit()
+    expect(console.dialog.locator(".notice.warn")).to_contain_text("pin: ")
+    fill(console, {"pin": "new-s3cret"})
+    console.complete("Saved", preview="The config is valid", other="tasks.max\nmode=fast")
+    assert worker.configs["db"] == config | {"host": "other", "pin": "new-s3cret", "mode": "fast"}
+
+
+def test_a_failure_shows_its_cause_as_text_and_without_the_secret(worker, console):
+    worker.configs["db"] = CONFIG | {"name": "db"}
+    worker.traces["db"] = f"java.sql.SQLException: {MARKUP} refuses {PIN}\n\tat example.DatabaseSink.put(DatabaseSink.java:7)"
+    console.open("connectors")
+    expect(console.row("SQLException")).to_contain_text("Failed")
+    console.main.get_by_role("link", name="db", exact=True).click()
+    console.sees("Hidden", MARKUP)
+    console.check_accessibility()
+    console.click("Show traces")
+    expect(console.dialog).to_contain_text("DatabaseSink.java:7")
+    assert PIN not in console.page.content()
+    console.page.keyboard.press("Escape")
+    console.click("Restart")
+    expect(console.dialog.locator(".curl")).to_contain_text("restart?includeTasks=true&onlyFailed=true")
+    console.complete("accepted")
