@@ -2,6 +2,8 @@ import AdministrationAPI
 import ApusCore
 import Broker
 package import Configuration
+import ConnectAPI
+import ConnectClient
 import Coordinators
 import Elasticity
 package import EventLoop
@@ -76,9 +78,10 @@ package struct ServiceAssembly {
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
         ScramCredentials(metadata: self.host.metadata).serveComparisons(on: self.host.calls)
+        let connectURLs = self.host.configuration.connectAllowedURLs
         let takesCommands =
             inspector != nil || self.host.coordinators.schemas.isEnabled
-            || self.host.configuration.mirrorDirectory != nil
+            || self.host.configuration.mirrorDirectory != nil || !connectURLs.isEmpty
         guard takesCommands || self.host.configuration.management.isEnabled else { return }
         let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
         let node = APINode(
@@ -88,11 +91,15 @@ package struct ServiceAssembly {
             self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients())
         let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
-        let commandRoutes =
+        var commandRoutes =
             (InspectionRoutes(inspector).all + UsageRoutes(inspector).all).map(\.inTurns)
             + ThroughputRoutes(leases: leases).all
             + RecoveryRoutes(recoveries: self.host.recoveries, reports: self.host.reports).all.map(\.inTurns)
             + SchemaRoutes(schemas).all + (try self.addMirrors(inspector, schemas))
+        let connect = ConnectRoutes(
+            allowedURLs: connectURLs, transport: WebConnectTransport(allowedURLs: connectURLs),
+            reports: self.host.reports, inspector: inspector)
+        commandRoutes += connect.all
         if takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())

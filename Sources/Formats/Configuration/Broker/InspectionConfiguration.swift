@@ -25,6 +25,7 @@ package struct InspectionConfiguration: Hashable, Sendable {
     /// Whether the node is configured for something that needs the inspector.
     private static func isImplied(_ layers: ConfigLayers) -> Bool {
         layers.text("apus.management.listeners")?.trimmed.isEmpty == false
+            || layers.text("apus.connect.allowed.urls")?.trimmed.isEmpty == false
             || ThroughputConfiguration(layers) != ThroughputConfiguration()
     }
 }

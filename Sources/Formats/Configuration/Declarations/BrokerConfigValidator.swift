@@ -1,3 +1,5 @@
+import ApusCore
+
 /// Validates single dynamic configs of brokers (KIP-226). The result is the same on every node; `NodeConfigRules` has the
 /// rules that depend on other configs of a node.
 ///
@@ -48,7 +50,7 @@ package enum BrokerConfigValidator {
                 + Self.list(unprefixed)
         }
         if perBroker {
-            let cluster = names.filter(Self.clusterOnly.contains)
+            let cluster = names.filter { Self.clusterOnly.contains($0) || Self.connectCluster(of: $0) != nil }
             if !cluster.isEmpty {
                 return
                     "Cannot update these configs for one broker, only at default cluster level: \(Self.list(cluster))"
@@ -62,6 +64,10 @@ package enum BrokerConfigValidator {
         }
         for name in names {
             guard let key = Self.key(name), let text = values[name] else { continue }
+            if let cluster = Self.connectCluster(of: name), !Self.isValid(connectCluster: cluster) {
+                return
+                    "Invalid configuration \(name): a Connect cluster's name has 1 to 100 ASCII letters, digits, '.', '_' and '-'"
+            }
             do {
                 let value = try key.parse(text)
                 if case .refused(let reason) = ConfigTreatment.of(key, value: text), value != key.defaultValue {
@@ -75,6 +81,16 @@ package enum BrokerConfigValidator {
             }
         }
         return nil
+    }
+
+    static func isValid(connectCluster name: String) -> Bool {
+        name.utf8.count <= 100 && name.percentEncoded(keeping: "._-") == name && name.contains(where: { $0 != "." })
+    }
+
+    /// The Connect cluster to which a config belongs.
+    private static func connectCluster(of name: String) -> String? {
+        let members: [Substring] = BrokerConfigs.connectClusters.compactMap { ConfigFamily($0.name).member(in: name) }
+        return members.first.map { String($0) }
     }
 
     private static func needsBroker(_ name: String) -> Bool {

@@ -1,6 +1,6 @@
 extension BrokerConfigs {
     /// Configs that can only be set dynamically, not in `server.properties`.
-    static let dynamicOnly: [ConfigKey] = Self.operations + Self.alertReceivers
+    static let dynamicOnly: [ConfigKey] = Self.operations + Self.alertReceivers + Self.connectClusters
 
     private static let operations: [ConfigKey] = [
         ConfigKey(

@@ -4,7 +4,7 @@ extension BrokerConfigs {
         ConfigKey(
             "apus.inspection.enable", .boolean, nil, .medium,
             "Whether the cluster checks itself for problems. It is on by default if server.properties sets a "
-                + "management listener, an edition or a throughput rate."),
+                + "management listener, apus.connect.allowed.urls, an edition or a throughput rate."),
         ConfigKey(
             "apus.inspection.interval.ms", .long, "60000", valid: .between(200, 600_000), .low,
             "How often the checks run. With an interval below one minute, checks also report a lasting "

@@ -15,7 +15,7 @@ enum BrokerConfigs {
             ("SASL", Self.sasl), ("Metrics", Self.metrics), ("Apus", Self.apus), ("Failover", Self.failover),
             ("Balancer", Self.balancer), ("Management API and console", Self.management),
             ("Throughput", Self.throughput), ("Object store", Self.cloud),
-            ("Inspection and alerts", Self.inspection),
+            ("Inspection and alerts", Self.inspection), ("Connectors", Self.connect),
         ]
     }
 }

@@ -1,0 +1,214 @@
+package import ApusCore
+
+/// The config of a connector. Its values are strings, or null.
+package typealias ConnectorConfig = [String: JSONValue]
+
+/// Decides which values of a connector's config are secret, and removes them from what workers say about it.
+package struct ConnectorSecrets: Sendable {
+    package let config: ConnectorConfig
+    /// The keys whose values are secret.
+    package private(set) var hidden: Set<String> = []
+    /// The keys with references such as `${dir:/secrets:password}`. Only the workers know what these stand for.
+    package private(set) var referring: Set<String> = []
+    private var texts = SecretTexts()
+
+    /// A connector class, converter, transformation or predicate that a config names.
+    package struct Plugin: Hashable, Sendable {
+        package let name: String
+        package let version: String?
+    }
+
+    /// Stands for a message that may quote a resolved reference.
+    package static let withheld = "[the message may quote a referenced secret; see the worker's log]"
+    /// The keys that are shown even if the definitions are unknown.
+    private static let plainKeys = Set(
+        ["name", "connector.class", "topics", "topics.regex", "tasks.max", ConnectorChange.groupKey] + TaskBounds.keys)
+    /// Each plugin costs a request and a pass over the keys. A config with more is hidden.
+    private static let pluginCountMax = 100
+
+    /// - Parameter definitions: the responses of `GET /connector-plugins/NAME/config`. All values of a plugin without
+    ///   an entry are secret.
+    package init(_ config: ConnectorConfig, definitions: [Plugin: [JSONValue]]) {
+        self.config = config
+        let plugins = Self.plugins(of: config)
+        var unknownPrefixes: [String] = plugins[""] == nil ? [""] : []
+        var passwords: Set<String> = []
+        for (prefix, plugin) in plugins {
+            if definitions[plugin] == nil { unknownPrefixes.append(prefix) }
+            for definition in definitions[plugin] ?? [] where definition["type"]?.string == "PASSWORD" {
+                passwords.insert(prefix + (definition["name"]?.string ?? ""))
+            }
+        }
+        for key in config.keys.sorted() {
+            guard let value = config[key]?.string else { continue }
+            let literal = SecretTexts.removingReferences(from: value)
+            if literal.utf8.count < value.utf8.count { self.referring.insert(key) }
+            guard !literal.isEmpty, !Self.plainKeys.contains(key) else { continue }
+            let isUnknown = unknownPrefixes.contains { key.hasPrefix($0) }
+            let isSecret = isUnknown || passwords.contains(key) || SecretTexts.isSecret(name: key)
+            let secrets: [String] = SecretTexts.passwords(in: literal) + (isSecret ? [value] : [])
+            if !secrets.isEmpty { self.hidden.insert(key) }
+            for secret in secrets { self.texts.add(secret) }
+        }
+    }
+
+    /// The plugins of a config, by the prefix of their keys.
+    package static func plugins(of config: ConnectorConfig) -> [String: Plugin] {
+        var plugins: [String: Plugin] = [:]
+        for (key, value) in config {
+            let prefix: String
+            if key == "connector.class" {
+                prefix = ""
+            } else if ["key.converter", "value.converter", "header.converter"].contains(key) {
+                prefix = key + "."
+            } else {
+                continue
+            }
+            let version = config[(prefix.isEmpty ? "connector." : prefix) + "plugin.version"]?.string
+            plugins[prefix] = value.string.map { Plugin(name: $0.trimmed, version: version) }
+        }
+        // A transformation keeps its keys when it is taken off the list, and may have keys such as `target.type`.
+        for key in config.keys.sorted(by: { $0.utf8.count < $1.utf8.count }) where key.hasSuffix(".type") {
+            guard key.hasPrefix("transforms.") || key.hasPrefix("predicates."), let name = config[key]?.string else {
+                continue
+            }
+            let isNested = plugins.keys.contains { !$0.isEmpty && key.hasPrefix($0) }
+            guard !isNested || name.contains(".") else { continue }
+            guard plugins.count < Self.pluginCountMax else { return [:] }
+            let prefix = String(key.dropLast("type".count))
+            plugins[prefix] = Plugin(name: name.trimmed, version: config[prefix + "plugin.version"]?.string)
+        }
+        return plugins
+    }
+
+    /// The config with null for each secret.
+    package var shown: ConnectorConfig {
+        var config = self.config
+        for key in self.hidden { config[key] = JSONValue.null }
+        return config
+    }
+
+    /// The config of a task with only its class and the values that the connector shows. A connector may copy a secret or
+    /// a resolved reference to any key of its tasks.
+    package func shown(task: JSONValue) -> JSONValue {
+        var config = ConnectorConfig(members: task)
+        for (key, value) in config where key != "task.class" {
+            if self.hidden.contains(key) || self.config[key] != value { config[key] = JSONValue.null }
+        }
+        return config.asObject
+    }
+
+    /// A worker's message without secrets.
+    package func shown(message: String) -> String {
+        self.referring.isEmpty ? self.texts.removed(from: message) : Self.withheld
+    }
+
+    /// Any value without the known secrets in its strings.
+    package func shown(value: JSONValue) -> JSONValue {
+        switch value {
+        case .string(let text): .string(self.texts.removed(from: text))
+        case .array(let values): .array(values.map { self.shown(value: $0) })
+        case .object(let members):
+            .object(members.map { JSONValue.Member(name: $0.name, value: self.shown(value: $0.value)) })
+        case .null, .boolean, .integer, .double: value
+        }
+    }
+
+    /// A Java stack trace without secrets.
+    package func shown(trace: String) -> String {
+        let lines = Self.lines(of: trace).compactMap { line -> String? in
+            if line.hasPrefix("\tat "), line.hasSuffix(")") { return line }
+            guard let name = Connector.exception(in: line) else {
+                return self.referring.isEmpty ? self.texts.removed(from: line) : nil
+            }
+            let head = (line.hasPrefix(Self.causeMark) ? Self.causeMark : "") + name
+            let message = String(decoding: line.utf8.dropFirst(head.utf8.count + 1), as: UTF8.self).trimmed
+            return message.isEmpty ? head : "\(head): \(self.shown(message: message))"
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    /// The response of a validation without secrets.
+    ///
+    /// - Parameter problems: errors by key, which replace those of the worker.
+    package func shown(validation: JSONValue, problems: [String: String] = [:]) -> JSONValue {
+        var entries = validation["configs"]?.array ?? []
+        var unlisted = Set(problems.keys)
+        var known = self
+        for entry in entries {
+            guard let key = entry["value"]?["name"]?.string else { continue }
+            unlisted.remove(key)
+            // The worker returns resolved references, and the errors of other keys may quote them.
+            if self.referring.contains(key), let text = entry["value"]?["value"]?.string { known.texts.add(text) }
+        }
+        for key in unlisted.sorted() {
+            let value = JSONValue.object([
+                "name": .string(key), "value": .null, "recommended_values": .array([]), "visible": .boolean(true),
+            ])
+            entries.append(JSONValue.object(["definition": .null, "value": value]))
+        }
+        let shown = self.shown
+        var errorCount = 0
+        for (index, entry) in entries.enumerated() {
+            var value = ConnectorConfig(members: entry["value"])
+            guard let key = value["name"]?.string else { continue }
+            var errors: [String] = (value["errors"]?.strings ?? []).map { known.texts.removed(from: $0) }
+            if self.referring.contains(key), !errors.isEmpty { errors = ["the referenced value is not accepted"] }
+            if let problem = problems[key] { errors = [problem] }
+            errorCount += errors.count
+            value["errors"] = JSONValue.array(errors.map { JSONValue.string($0) })
+            if let own = shown[key] { value["value"] = own }
+            entries[index] = entry.changing("value") { _ in value.asObject }
+        }
+        return validation.changing("configs") { _ in .array(entries) }
+            .changing("error_count") { _ in .integer(Int64(errorCount)) }
+    }
+
+    // MARK: Traces
+
+    private static let causeMark = "Caused by: "
+
+    /// The innermost exception of a trace: its class with the first line of its message.
+    package static func cause(in trace: String) -> String? {
+        for (index, line) in Self.lines(of: trace).enumerated().reversed() {
+            guard index == 0 || line.hasPrefix(Self.causeMark), Connector.exception(in: line) != nil else { continue }
+            return String(line.trimmingPrefix(Self.causeMark))
+        }
+        return nil
+    }
+
+    private static func lines(of text: String) -> [String] {
+        text.utf8.split(whereSeparator: { $0 == 0x0A || $0 == 0x0D }).map { String(decoding: $0, as: UTF8.self) }
+    }
+}
+
+extension Dictionary where Key == String, Value == JSONValue {
+    /// The members of an object; empty for any other value.
+    package init(members json: JSONValue?) {
+        self.init()
+        guard case .object(let members)? = json else { return }
+        for member in members { self[member.name] = member.value }
+    }
+
+    /// An object with sorted keys.
+    package var asObject: JSONValue {
+        JSONValue.object(self.keys.sorted().map { JSONValue.Member(name: $0, value: self[$0] ?? .null) })
+    }
+}
+
+extension JSONValue {
+    /// The object with another value for a member, if it has that member.
+    package func changing(_ name: String, _ change: (JSONValue) -> JSONValue) -> JSONValue {
+        guard case .object(var members) = self, let index = members.firstIndex(where: { $0.name == name }) else {
+            return self
+        }
+        members[index].value = change(members[index].value)
+        return .object(members)
+    }
+
+    /// The object with other elements in a member that is an array.
+    package func changing(each name: String, _ change: (JSONValue) -> JSONValue) -> JSONValue {
+        let elements: [JSONValue] = (self[name]?.array ?? []).map(change)
+        return self.changing(name) { _ in .array(elements) }
+    }
+}

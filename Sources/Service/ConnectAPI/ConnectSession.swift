@@ -1,0 +1,243 @@
+import ApusCore
+import Authorization
+import Configuration
+import ConnectClient
+import Connectors
+import KafkaAdmin
+import KafkaClient
+import ManagementAPI
+import Networking
+
+/// The requests to the workers of one Connect cluster for one authorized call.
+final class ConnectSession {
+    let call: Call
+    let cluster: ConnectCluster
+    private let transport: any ConnectTransport
+    /// They last only for this call, because a worker may restart with other plugins.
+    private var definitions: [ConnectorSecrets.Plugin: [JSONValue]] = [:]
+    private var askedPlugins: Set<ConnectorSecrets.Plugin> = []
+
+    /// With `pause`, ten seconds. Most rebalances are shorter.
+    private static let rebalanceRetriesMax = 40
+    /// With `pause`, two seconds, in which a worker reads a change from the config topic.
+    private static let readBacksMax = 8
+    private static let pause = Interval.milliseconds(250)
+    /// Each costs a request. The values of further plugins are hidden.
+    private static let pluginCountMax = 500
+
+    init(_ call: Call, cluster: ConnectCluster, transport: any ConnectTransport) {
+        self.call = call
+        self.cluster = cluster
+        self.transport = transport
+    }
+
+    var maySeeConfigs: Bool { self.call.allows(.describeConfigs, on: .group, self.cluster.group) }
+
+    /// Whether a name stays one segment of a path, also when a worker decodes it and forwards the request.
+    static func isSegment(_ name: String) -> Bool {
+        name == name.trimmed && name.contains(where: { $0 != "." })
+            && !name.utf8.contains(where: { $0 < 0x20 || "/\\%;".utf8.contains($0) })
+    }
+
+    // MARK: Requests
+
+    /// Sends a request, and repeats it while the workers rebalance.
+    ///
+    /// - Throws: `ConnectFailure`, or `CancellationError`.
+    func send(_ request: ConnectRequest) async throws -> ConnectResponse {
+        let transport = self.transport
+        let cluster = self.cluster
+        let dropped = Result<ConnectResponse, ConnectFailure>.failure(ConnectFailure("this broker is stopping"))
+        var retries = 0
+        while true {
+            let result = await awaitCompletion(ifDropped: dropped) { completion in
+                transport.send(request, to: cluster, completion: completion)
+            }
+            let response = try result.get()
+            // Only the message tells the two meanings of 409 apart.
+            let exists = response.body["message"]?.string?.hasSuffix("already exists") == true
+            guard response.status == 409, !exists, retries < Self.rebalanceRetriesMax else { return response }
+            retries += 1
+            try await self.call.admin.cluster.sleep(for: Self.pause)
+        }
+    }
+
+    /// Like `send`, and throws a refusal without the secrets of the connector `name`.
+    func require(_ request: ConnectRequest, about name: String? = nil) async throws -> ConnectResponse {
+        let response = try await self.send(request)
+        guard !response.isSuccess else { return response }
+        // No plugin has run for these, so their messages quote no config.
+        guard let name, response.status != 404, response.status != 409 else { throw Self.refusal(response) { $0 } }
+        guard self.maySeeConfigs, let secrets = try await self.secrets(ofConnector: name) else {
+            throw Self.refusal(response) { _ in "the worker refuses the request; see its log" }
+        }
+        throw Self.refusal(response) { secrets.shown(message: $0) }
+    }
+
+    private static func refusal(_ response: ConnectResponse, _ show: (String) -> String) -> APIError {
+        let message = response.body["message"]?.string.map(show)
+        return APIError(status: response.status, message ?? "the worker answers with status \(response.status)")
+    }
+
+    /// The response of `GET /connectors/NAME`, with secrets; nil if there is no such connector.
+    private func connector(named name: String) async throws -> JSONValue? {
+        let response = try await self.send(ConnectRequest("GET", ConnectRequest.path(ofConnector: name)))
+        guard response.isSuccess || response.status == 404 else { throw Self.refusal(response) { $0 } }
+        return response.isSuccess ? response.body : nil
+    }
+
+    // MARK: Secrets
+
+    func secrets(of json: JSONValue?) async throws -> ConnectorSecrets {
+        let config = ConnectorConfig(members: json)
+        let plugins = try await self.call.compute { ConnectorSecrets.plugins(of: config) }
+        for (_, plugin) in plugins.sorted(by: { $0.key < $1.key }) where Self.isSegment(plugin.name) {
+            guard self.askedPlugins.count < Self.pluginCountMax, self.askedPlugins.insert(plugin).inserted else {
+                continue
+            }
+            let query = plugin.version.map { "?version=\($0.percentEncoded)" } ?? ""
+            let response = try await self.send(
+                ConnectRequest("GET", "/connector-plugins/\(plugin.name.percentEncoded)/config\(query)"))
+            if response.isSuccess { self.definitions[plugin] = response.body.array }
+        }
+        let definitions = self.definitions
+        return try await self.call.compute { ConnectorSecrets(config, definitions: definitions) }
+    }
+
+    /// Nil if there is no such connector.
+    func secrets(ofConnector name: String) async throws -> ConnectorSecrets? {
+        guard let connector = try await self.connector(named: name) else { return nil }
+        return try await self.secrets(of: connector["config"])
+    }
+
+    /// A config without secrets. It also lacks the group that `write` has added, or tools would see a difference.
+    func shown(config: JSONValue?, of name: String) async throws -> JSONValue {
+        var shown = try await self.secrets(of: config).shown
+        if shown[ConnectorChange.groupKey]?.string == self.group(ofSink: name) {
+            shown.removeValue(forKey: ConnectorChange.groupKey)
+        }
+        return shown.asObject
+    }
+
+    func shown(connector: JSONValue, named name: String) async throws -> JSONValue {
+        let config = try await self.shown(config: connector["config"], of: name)
+        return connector.changing("config") { _ in config }
+    }
+
+    /// The status of a connector or a task. Without DescribeConfigs, a trace is only the class of its cause.
+    ///
+    /// - Parameter config: nil to read it if there is a trace.
+    func shown(status: JSONValue, of name: String, config: JSONValue? = nil) async throws -> JSONValue {
+        let tasks: [JSONValue] = status["tasks"]?.array ?? []
+        let hasOwnTrace = status["trace"] != nil || status["connector"]?["trace"] != nil
+        guard hasOwnTrace || tasks.contains(where: { $0["trace"] != nil }) else { return status }
+        let secrets: ConnectorSecrets?
+        if !self.maySeeConfigs {
+            secrets = nil
+        } else if let config {
+            secrets = try await self.secrets(of: config)
+        } else {
+            secrets = try await self.secrets(ofConnector: name)
+        }
+        return try await self.call.compute { () -> JSONValue in
+            func shown(_ part: JSONValue) -> JSONValue {
+                guard let trace = part["trace"]?.string else { return part }
+                let text: String? = secrets?.shown(trace: trace) ?? Connector.exception(in: trace)
+                return part.changing("trace") { _ in .string(text ?? "") }
+            }
+            return shown(status).changing("connector", shown).changing(each: "tasks", shown)
+        }
+    }
+
+    // MARK: Changes
+
+    private func group(ofSink name: String) -> String? { self.cluster.sinkGroupPrefix.map { $0 + name } }
+
+    /// What a request would change, and the connector as it is now.
+    func plan(_ requested: ConnectorConfig, for name: String, isPatch: Bool = false) async throws -> (
+        change: ConnectorChange, current: JSONValue?
+    ) {
+        guard (requested["name"]?.string ?? name) == name else {
+            throw APIError.invalid("must be the name of the connector, '\(name.excerpt)'", field: "name")
+        }
+        var config = requested
+        config["name"] = JSONValue.string(name)
+        let current = try await self.connector(named: name)
+        var stored: ConnectorSecrets?
+        if let current { stored = try await self.secrets(of: current["config"]) }
+        return (ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name)), current)
+    }
+
+    /// Sends the request that makes a change, and returns the connector without secrets.
+    func write(_ change: ConnectorChange, to name: String, over current: JSONValue?, by request: ConnectRequest)
+        async throws -> ConnectResponse
+    {
+        try change.check()
+        // Connect would restart the connector.
+        if let current, change.changed.isEmpty {
+            return ConnectResponse(status: 200, body: try await self.shown(connector: current, named: name))
+        }
+        let secrets = try await self.secrets(of: change.config.asObject)
+        let response = try await self.send(request, to: name, success: current == nil ? 201 : 200) { connector in
+            let config = ConnectorConfig(members: connector?["config"])
+            return change.changed.allSatisfy { config[$0] == change.config[$0] }
+        }
+        if response.isSuccess {
+            return ConnectResponse(
+                status: response.status, body: try await self.shown(connector: response.body, named: name))
+        }
+        // The message may quote a resolved reference. A validation has the errors by key, so most can be shown.
+        if response.status == 400, !secrets.referring.isEmpty,
+            let plugin = change.config["connector.class"]?.string, Self.isSegment(plugin)
+        {
+            let path = "/connector-plugins/\(plugin.percentEncoded)/config/validate"
+            let entries: [JSONValue] = try await self.validate(change, at: path)["configs"]?.array ?? []
+            for entry in entries {
+                guard let error = entry["value"]?["errors"]?.strings?.first else { continue }
+                throw APIError.invalid(error, field: entry["value"]?["name"]?.string)
+            }
+        }
+        throw Self.refusal(response) { response.status == 409 ? $0 : secrets.shown(message: $0) }
+    }
+
+    func delete(_ name: String) async throws -> ConnectResponse {
+        let request = ConnectRequest("DELETE", ConnectRequest.path(ofConnector: name))
+        let response = try await self.send(request, to: name, success: 204) { $0 == nil }
+        guard response.isSuccess else { throw Self.refusal(response) { $0 } }
+        return response
+    }
+
+    func validate(_ change: ConnectorChange, at path: String) async throws -> JSONValue {
+        let secrets = try await self.secrets(of: change.config.asObject)
+        let response = try await self.send(ConnectRequest("PUT", path, body: change.config.asObject))
+        guard response.isSuccess else { throw Self.refusal(response) { secrets.shown(message: $0) } }
+        return try await self.call.compute { secrets.shown(validation: response.body, problems: change.problems) }
+    }
+
+    /// Sends a change, and reads the connector until `isDone`. A change may take effect after an error, and the next
+    /// request must not be compared with the old config.
+    private func send(_ request: ConnectRequest, to name: String, success: Int, until isDone: (JSONValue?) -> Bool)
+        async throws -> ConnectResponse
+    {
+        var response: ConnectResponse?
+        var reason = ""
+        do { response = try await self.send(request) } catch let failure as ConnectFailure { reason = failure.reason }
+        if let response, (400..<500).contains(response.status) { return response }
+        for _ in 0..<Self.readBacksMax {
+            let connector: JSONValue?
+            do { connector = try await self.connector(named: name) } catch { break }
+            if isDone(connector) { return ConnectResponse(status: success, body: connector ?? .null) }
+            try await self.call.admin.cluster.sleep(for: Self.pause)
+        }
+        guard let response else { throw ConnectFailure("\(reason); the change may still take effect") }
+        return response
+    }
+}
+
+extension ConnectorChange {
+    /// - Throws: 400 with the problems, if there are any.
+    func check() throws(APIError) {
+        let lines: [String] = self.problems.map { "\($0.key.excerpt): \($0.value)" }
+        guard lines.isEmpty else { throw APIError.invalid(lines.sorted().joined(separator: "; ")) }
+    }
+}

@@ -1,0 +1,106 @@
+import ApusCore
+import Connectors
+import Testing
+
+struct ConnectorSecretsTests {
+    private func config(_ values: [String: String?]) -> ConnectorConfig {
+        var config: ConnectorConfig = ["connector.class": .string("a.Sink")]
+        for (key, value) in values { config[key] = value.map { JSONValue.string($0) } ?? JSONValue.null }
+        return config
+    }
+
+    /// Each plugin but `a.Unknown` defines `pin` as a password.
+    private func secrets(_ values: [String: String?]) -> ConnectorSecrets {
+        let config = self.config(values)
+        var definitions: [ConnectorSecrets.Plugin: [JSONValue]] = [:]
+        for plugin in ConnectorSecrets.plugins(of: config).values where plugin.name != "a.Unknown" {
+            definitions[plugin] = [JSONValue.object(["name": .string("pin"), "type": .string("PASSWORD")])]
+        }
+        return ConnectorSecrets(config, definitions: definitions)
+    }
+
+    @Test("a secret is known by its type, its key or its place in a value, and is removed from messages")
+    func hidden() {
+        let cases: KeyValuePairs<String, String> = [
+            "pin": "hunter2", "aws.Secret.key": "hunter2", "sasl.jaas.config": #"M required password="hunter2";"#,
+            "url": "x://u:hunter2@h/d", "url": "x://u:hunter%32@h", "url": "jdbc:x://h:1/d?user=u&password=hunter2&a=b",
+            "url": "jdbc:oracle:thin:u/hunter2@h", "url": "x://${dir:/s:user}:hunter2@h",
+            "dsn": "Server=h;Pwd={hunter2}",
+            "headers": "Authorization: Bearer hunter2", "json": #"{"a": 1, "private_key": "hunter2"}"#,
+            "pin": "first\nhunter2",
+        ]
+        for (key, value) in cases {
+            let secrets = self.secrets([key: value])
+            #expect(secrets.hidden == [key], "\(value)")
+            #expect(secrets.shown(value: .string("bad hunter2!")) == .string("bad [hidden]!"), "\(value)")
+        }
+    }
+
+    @Test("references and ordinary values are shown")
+    func shown() {
+        let secrets = self.secrets([
+            "pin": "${dir:/secrets:pin}", "url": "x://u:${dir:/s:password}@h", "table": "${topic}", "password": "",
+            "server": "https://token.example:8443/a", "key.converter": "a.Converter",
+        ])
+        #expect(secrets.shown == secrets.config)
+        #expect(secrets.referring == ["pin", "url"])
+    }
+
+    @Test("each plugin's definitions apply to its keys, and a plugin without definitions shows nothing")
+    func plugins() {
+        let nested = self.secrets([
+            "transforms.a.type": "a.Mask", "transforms.a.pin": "1", "transforms.a.target.type": "Date",
+            "value.converter": "a.Unknown", "value.converter.x": "2",
+        ])
+        #expect(nested.hidden == ["transforms.a.pin", "value.converter.x"])
+        let unknown = self.secrets(["connector.class": "a.Unknown", "topics": "t", "apus.tasks.max": "2", "host": "h"])
+        #expect(unknown.hidden == ["host"])
+    }
+
+    @Test("overlapping secrets leave no rest, and a message that is too costly to search is hidden")
+    func overlaps() {
+        #expect(self.secrets(["pin": "abcd", "token": "cdef"]).shown(message: "<abcdef>") == "<[hidden]>")
+        let long = String(repeating: "a", count: 1000)
+        #expect(self.secrets(["pin": long + "b"]).shown(message: long) == "[hidden]")
+    }
+
+    @Test("a trace loses known secrets, and all messages if the config has a reference")
+    func traces() {
+        let trace = "a.TaskException\n\tat a.B.c(B.java:1)\nCaused by: a.SQLException: bad hunter2\nagain hunter2"
+        let start = "a.TaskException\n\tat a.B.c(B.java:1)\nCaused by: a.SQLException: "
+        let known = self.secrets(["pin": "hunter2"]).shown(trace: trace)
+        #expect(known == "\(start)bad [hidden]\nagain [hidden]")
+        #expect(ConnectorSecrets.cause(in: known) == "a.SQLException: bad [hidden]")
+        #expect(self.secrets(["pin": "${dir:/s:pin}"]).shown(trace: trace) == "\(start)\(ConnectorSecrets.withheld)")
+    }
+
+    @Test("a stored secret is kept only while nothing but the tasks changes", arguments: [false, true])
+    func keeping(isPatch: Bool) {
+        let stored = self.secrets(["host": "a", "pin": "1"])
+        func change(_ values: [String: String?]) -> ConnectorChange {
+            ConnectorChange(self.config(values), isPatch: isPatch, stored: stored, group: nil)
+        }
+        #expect(change(["host": "a", "pin": nil]).config == stored.config)
+        let scaled = change(["host": "a", "pin": nil, "tasks.max": "2", "apus.tasks.max": "4"])
+        #expect(scaled.patch.text == #"{"apus.tasks.max":"4","tasks.max":"2"}"#)
+        #expect(scaled.problems.isEmpty)
+        let moved = change(["host": "b", "pin": nil])
+        #expect(moved.problems == ["pin": "is secret, and must be given again because host changes"])
+        #expect(moved.config == self.config(["host": "b"]))
+        #expect(change(["host": "b", "pin": "1"]).problems.isEmpty)
+        // Only a patch would keep a secret that it does not name.
+        #expect(change(["host": "b"]).problems.isEmpty != isPatch)
+    }
+
+    @Test("only a new sink gets a group, and no change takes it away")
+    func groups() {
+        func group(after stored: [String: String?]?) -> String? {
+            let secrets = stored.map { self.secrets($0) }
+            let change = ConnectorChange(self.config(["topics": "t"]), isPatch: false, stored: secrets, group: "new")
+            return change.config[ConnectorChange.groupKey]?.string
+        }
+        #expect(group(after: nil) == "new")
+        #expect(group(after: ["topics": "t"]) == nil)
+        #expect(group(after: [ConnectorChange.groupKey: "old"]) == "old")
+    }
+}

@@ -1,0 +1,172 @@
+"""Connect's REST API under the brokers' users, with a fake worker."""
+
+import itertools
+import json
+
+import pytest
+from cluster import log, wait_until
+from fake_connect import PLUGIN, RESOLVED, WORKER, FakeWorker
+from managed import Client, managed_cluster
+
+pytestmark = pytest.mark.http
+
+PIN = "pin-s3cret"
+PASSWORD = "port-s3cret"
+REFERENCE = "${dir:/secrets:pin}"
+CONFIG = {"name": "db", "connector.class": PLUGIN, "topics": "orders", "host": "a", "pin": PIN}
+SHOWN = CONFIG | {"pin": None}
+TRACE = "a.ConnectException: failed\n\tat a.B.c(B.java:1)\nCaused by: java.sql.SQLException: wrong {}\n"
+DB = "connectors/db"
+VALIDATE = f"connector-plugins/{PLUGIN}/config/validate"
+NUMBERS = itertools.count()
+
+# Each request, by the right that it needs.
+REQUESTS = {
+    "DESCRIBE": [("GET", path) for path in (
+        "", "connectors", "connectors?expand=status", f"{DB}/status", f"{DB}/tasks/0/status", f"{DB}/topics",
+        "connector-plugins", f"connector-plugins/{PLUGIN}/config")],
+    "DESCRIBE_CONFIGS": [("GET", path) for path in (
+        "connectors?expand=info", "connectors?expand=info&expand=status", DB, f"{DB}/config", f"{DB}/tasks", f"{DB}/offsets")],
+    "READ": [("PUT", f"{DB}/pause"), ("PUT", f"{DB}/stop"), ("PUT", f"{DB}/resume"), ("POST", f"{DB}/restart"),
+             ("POST", f"{DB}/restart?includeTasks=true&onlyFailed=true"), ("POST", f"{DB}/tasks/0/restart")],
+    "ALTER_CONFIGS": [("PUT", VALIDATE, SHOWN), ("PUT", f"{DB}/config", SHOWN), ("PATCH", f"{DB}/config", {"tasks.max": 2}),
+                      ("PATCH", f"{DB}/offsets", {"offsets": []}), ("DELETE", f"{DB}/offsets"), ("PUT", f"{DB}/topics/reset"),
+                      ("DELETE", DB), ("POST", "connectors", {"name": "db", "config": CONFIG})],
+}
+
+
+@pytest.fixture(scope="module")
+def cluster(apus, request):
+    # The inspector would send requests of its own.
+    with managed_cluster(apus, request, ["apus.connect.allowed.urls=http://127.0.0.1:*", "apus.inspection.enable=false"]) as cluster:
+        yield cluster
+
+
+class Gateway:
+    """A Connect cluster of its own. A call checks that its response has no secret."""
+
+    def __init__(self, cluster, *workers, password=PASSWORD):
+        self.api = Client(cluster)
+        self.worker = workers[-1]
+        self.name = f"c{next(NUMBERS)}"
+        self.api("PUT", f"connect/{self.name}", {"urls": [worker.url for worker in workers], "password": password,
+                                                 "group": f"{self.name}-workers", "sink_group_prefix": f"{self.name}."})
+        wait_until(lambda: self.name in self.api.list("connect", "name"), 10, "the broker knows the workers")
+
+    def __call__(self, method, path, body=None, user=None):
+        status, result = (user or self.api).request(method, f"/connect/{self.name}/{path}", body)
+        assert "s3cret" not in json.dumps(result), (method, path)
+        return status, result
+
+    def overview(self, user=None):
+        return (user or self.api).get(f"connect/{self.name}")
+
+    def allow_alice(self, operation):
+        self.api("POST", "acls", {"acls": [{"principal": "User:alice", "operation": operation, "resource_type": "GROUP",
+                                            "resource_name": f"{self.name}-workers"}]})
+
+
+@pytest.fixture
+def gateway(cluster):
+    with FakeWorker(PASSWORD) as worker:
+        gateway = Gateway(cluster, worker)
+        assert gateway("PUT", f"{DB}/config", CONFIG)[0] == 201
+        worker.changes.clear()
+        yield gateway
+
+
+@pytest.mark.parametrize(("pin", "quoted"), [(PIN, PIN), (REFERENCE, RESOLVED)], ids=["value", "reference"])
+def test_each_route_needs_its_right_and_shows_no_secret(cluster, gateway, pin, quoted):
+    alice = Client(cluster, "alice")
+    gateway.worker.configs["db"]["pin"] = pin
+    gateway.worker.traces["db"] = TRACE.format(quoted)
+    assert gateway.name not in alice.list("connect", "name")
+    granted = []
+    for right, requests in REQUESTS.items():
+        assert [each for each in requests if gateway(*each, user=alice)[0] != 403] == []
+        gateway.allow_alice(right)
+        wait_until(lambda first=requests[0]: gateway(*first, user=alice)[0] != 403, 10, "the ACL holds")
+        granted += requests
+        assert [each for each in granted if gateway(*each, user=alice)[0] >= 300] == []
+    words = ("User:alice", "deleteConnector", f"connector:{gateway.name}/db", "succeeded")
+    wait_until(lambda: any(all(word in line for word in words) for line in log(cluster).splitlines()), 10, "the audit line")
+    assert [secret for secret in (PIN, RESOLVED, PASSWORD) for node in range(3) if secret in log(cluster, node)] == []
+
+
+def test_the_overview_has_state_lag_cause_and_bounds(cluster, gateway):
+    api, alice, group = gateway.api, Client(cluster, "alice"), f"{gateway.name}.db"
+    assert gateway("PATCH", f"{DB}/config", {"apus.tasks.max": 0})[0] == 400
+    assert gateway("PATCH", f"{DB}/config", {"tasks.max": 2, "apus.tasks.max": 4})[0] == 200
+    gateway.worker.traces["db"] = TRACE.format(PIN)
+    api("POST", "topics", {"name": "orders", "partitions": 1})
+    api.produce("orders", [{}] * 3)
+    offsets = {"offsets": [{"topic": "orders", "partition": 0, "offset": 1}]}
+    wait_until(lambda: api.request("POST", "group/offsets", offsets, id=group)[0] == 204, 10, "the commit")
+    wait_until(lambda: gateway.overview()["connectors"][0]["lag"] == "2", 30, "the lag is known")
+    cause = "java.sql.SQLException: wrong [hidden]"
+    expected = {"state": "degraded", "cause": cause, "group": group, "bounds": {"min": 1, "max": 4, "lag_seconds": 120},
+                "tasks": [{"id": 0, "state": "failed", "worker": WORKER, "cause": cause},
+                          {"id": 1, "state": "running", "worker": WORKER, "cause": None}]}
+    [found] = gateway.overview()["connectors"]
+    assert {key: found[key] for key in expected} == expected
+    gateway.allow_alice("DESCRIBE")
+    wait_until(lambda: gateway.name in alice.list("connect", "name"), 10, "the ACL holds")
+    [found] = gateway.overview(alice)["connectors"]
+    assert (found["cause"], found["lag"]) == ("java.sql.SQLException", None)
+
+
+def test_a_config_that_comes_back_restarts_nothing_and_its_secret_follows_no_other_host(gateway):
+    assert gateway("GET", f"{DB}/config") == (200, SHOWN)
+    assert [gateway("PUT", f"{DB}/config", config)[0] for config in (SHOWN, CONFIG)] == [200, 200]
+    assert gateway("PUT", f"{DB}/config?dry_run=true", CONFIG | {"pin": "new"}) == (200, {"exists": True, "changed": ["pin"]})
+    refusal = (400, {"error_code": 400, "message": "pin: is secret, and must be given again because host changes"})
+    assert gateway("PUT", f"{DB}/config", SHOWN | {"host": "b"}) == gateway("PATCH", f"{DB}/config", {"host": "b"}) == refusal
+    assert gateway("PUT", "connectors/copy/config", SHOWN | {"name": "copy"})[0] == 400
+    assert gateway.worker.changes == []
+    assert gateway("PUT", VALIDATE, SHOWN | {"host": "b"})[1]["error_count"] == 1
+    assert gateway("PUT", f"{DB}/config", SHOWN | {"tasks.max": 3})[0] == 200
+    assert gateway.worker.configs == {"db": CONFIG | {"tasks.max": "3", "consumer.override.group.id": f"{gateway.name}.db"}}
+
+
+def test_an_error_names_its_key_and_quotes_no_secret(gateway):
+    assert "Invalid value [hidden] for configuration port" in gateway("PUT", f"{DB}/config", CONFIG | {"port": PIN})[1]["message"]
+    assert gateway("PUT", f"{DB}/config", CONFIG | {"port": REFERENCE})[1]["message"] == "port: the referenced value is not accepted"
+    gateway.worker.configs["db"]["connector.class"] = "example.Removed"
+    assert gateway("GET", f"{DB}/config")[1] == SHOWN | {"connector.class": "example.Removed", "host": None}
+
+
+@pytest.mark.parametrize(("fault", "tries"), [("rebalance", 2), ("timeout", 1), ("silence", 1)])
+def test_a_change_that_succeeds_is_reported_so(gateway, fault, tries):
+    create = ("POST", "connectors", {"name": "db", "config": CONFIG})
+    assert gateway(*create) == (409, {"error_code": 409, "message": "Connector db already exists"})
+    for request, status in ((("DELETE", DB), 204), (create, 201)):
+        gateway.worker.faults = [fault]
+        assert gateway(*request)[0] == status
+    assert gateway.worker.changes == [f"DELETE /{DB}"] * tries + ["POST /connectors"] * tries
+
+
+def test_only_listed_paths_and_allowed_workers_are_reached(gateway):
+    assert gateway("PUT", "admin/loggers/root", {"level": "TRACE"})[0] == 404
+    assert gateway("POST", f"{DB}/tasks", [])[0] == 405
+    assert [gateway("PUT", f"connectors/{name}/pause")[0] for name in ("a%252Fb", "a;b", "%20db")] == [400] * 3
+    assert gateway.worker.changes == []
+    url = gateway.worker.url
+    for other in (url.replace("http:", "https:"), f"{url}/admin", url.replace("//", "//a:b@")):
+        assert gateway.api.request("PUT", "connect/other", {"urls": [other]})[1]["field"] == "urls"
+    # Kafka's tools can store any URL.
+    configs = {f"apus.connect.cluster.{gateway.name}.urls": url.replace("http:", "https:")}
+    gateway.api("PATCH", "configs", {"set": configs}, type="broker_defaults")
+    wait_until(lambda: "apus.connect.allowed.urls" in (gateway.overview()["error"] or ""), 10, "the URL is refused")
+    gateway.api("DELETE", f"connect/{gateway.name}")
+    wait_until(lambda: gateway("GET", "connectors")[0] == 404, 10, "the cluster is forgotten")
+
+
+def test_a_worker_that_does_not_serve_is_skipped_or_reported(cluster):
+    with FakeWorker(PASSWORD) as first, FakeWorker(PASSWORD) as second:
+        first.is_starting = True
+        gateway = Gateway(cluster, first, second)
+        assert gateway("GET", "connectors") == (200, [])
+        assert ".password" in Gateway(cluster, second, password="wrong").overview()["error"]
+        second.is_starting = True
+        assert gateway("GET", DB)[0] == 503
+        assert gateway.overview()["workers_wanted"] is None
