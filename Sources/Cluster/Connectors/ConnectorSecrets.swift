@@ -147,7 +147,7 @@ package struct ConnectorSecrets: Sendable {
             ])
             entries.append(JSONValue.object(["definition": .null, "value": value]))
         }
-        let shown = self.shown
+        let shown: ConnectorConfig = self.shown
         var errorCount = 0
         for (index, entry) in entries.enumerated() {
             var value = ConnectorConfig(members: entry["value"])

@@ -112,7 +112,7 @@ final class ConnectSession {
 
     /// A config without secrets. It also lacks the group that `write` has added, or tools would see a difference.
     func shown(config: JSONValue?, of name: String) async throws -> JSONValue {
-        var shown = try await self.secrets(of: config).shown
+        var shown: ConnectorConfig = try await self.secrets(of: config).shown
         if shown[ConnectorChange.groupKey]?.string == self.group(ofSink: name) {
             shown.removeValue(forKey: ConnectorChange.groupKey)
         }
