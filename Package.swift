@@ -56,7 +56,7 @@ let cold: Set = [
     "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
     "KafkaAdmin", "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient",
     "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "SignOn", "StorageFormat", "StoreAdministration",
-    "StoreKeeping", "ThroughputAPI", "TimeZones", "YAML",
+    "StoreKeeping", "ThroughputAPI", "TimeZones", "YAML", "ConnectAPI", "ConnectClient",
 ]
 
 /// All other targets are optimized for size, and without the slowest pass for loops. That saves a fifth of the time.
@@ -448,6 +448,7 @@ let targets: [Target] =
                     "Networking",
                     "Serving", "EventLoop", "KafkaProtocol", "RequestChannels",
                 ]),
+            target("ConnectClient", ["ApusCore", "ByteSlices", "Configuration", "EventLoop", "WebClient"]),
             target(
                 "ServiceContext",
                 [
@@ -540,6 +541,13 @@ let targets: [Target] =
                     "CommandLineArguments", "SecurityConfigs", "Digests",
                 ]),
             target(
+                "ConnectAPI",
+                [
+                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "Configuration", "ConnectClient",
+                    "Connectors", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient", "Lag", "ManagementAPI",
+                    "Networking", "Reporting", "Serving",
+                ]),
+            target(
                 "MirrorAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaAdmin", "KafkaClient", "ManagementAPI",
@@ -551,6 +559,7 @@ let targets: [Target] =
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaAdmin", "KafkaClient", "Logins", "ManagementAPI",
                     "ManagementServer", "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
+                    "ConnectAPI", "ConnectClient",
                     "Coordinators", "Inspection", "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
                     "SchemaAPI", "MirrorAPI", "MirrorService", "KafkaProtocol", "Replicas",
                 ]),
