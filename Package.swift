@@ -52,10 +52,11 @@ let hot: Set = [
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
 let cold: Set = [
     "Alerts", "Applying", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration",
+    "Connectors",
     "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
     "KafkaAdmin", "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient",
-    "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "StorageFormat", "StoreAdministration",
-    "StoreKeeping", "ThroughputAPI", "TimeZones", "YAML",
+    "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "SignOn", "StorageFormat", "StoreAdministration",
+    "StoreKeeping", "ThroughputAPI", "TimeZones", "YAML", "ConnectAPI", "ConnectClient",
 ]
 
 /// All other targets are optimized for size, and without the slowest pass for loops. That saves a fifth of the time.
@@ -251,6 +252,7 @@ let targets: [Target] =
                     "StateMachine",
                 ], exclude: ["Schemas"]),
             target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
+            target("Connectors", ["ApusCore", "Inspection"]),
             target(
                 "Mirroring",
                 [
@@ -319,12 +321,13 @@ let targets: [Target] =
                     "ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "Networking", "SASL", "Telemetry",
                     "WebClient",
                 ]),
+            target("SignOn", ["ApusCore", "Configuration", "EventLoop", "KafkaPrimitives", "SASL", "WebClient"]),
             target(
                 "Logins",
                 [
                     "ApusCore", "Authorization", "SecurityConfigs", "ClusterMetadata", "Configuration", "EventLoop",
                     "KafkaPrimitives", "KafkaProtocol", "Networking", "Quotas", "SASL", "Serving", "Telemetry",
-                    "AccessRequests",
+                    "AccessRequests", "SignOn",
                 ]),
             target(
                 "NodeConfigs",
@@ -445,6 +448,7 @@ let targets: [Target] =
                     "Networking",
                     "Serving", "EventLoop", "KafkaProtocol", "RequestChannels",
                 ]),
+            target("ConnectClient", ["ApusCore", "ByteSlices", "Configuration", "EventLoop", "WebClient"]),
             target(
                 "ServiceContext",
                 [
@@ -458,7 +462,7 @@ let targets: [Target] =
                     "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
-                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness",
+                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness", "ConnectClient", "Connectors",
                 ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
@@ -469,7 +473,10 @@ let targets: [Target] =
                 ]),
             target(
                 "ManagementServer",
-                ["ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "Telemetry"]),
+                [
+                    "ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "SignOn",
+                    "Telemetry",
+                ]),
             target(
                 "SchemaAPI",
                 [
@@ -534,6 +541,13 @@ let targets: [Target] =
                     "CommandLineArguments", "SecurityConfigs", "Digests",
                 ]),
             target(
+                "ConnectAPI",
+                [
+                    "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "Configuration", "ConnectClient",
+                    "Connectors", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient", "Lag", "ManagementAPI",
+                    "Networking", "Reporting", "Serving",
+                ]),
+            target(
                 "MirrorAPI",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaAdmin", "KafkaClient", "ManagementAPI",
@@ -545,6 +559,7 @@ let targets: [Target] =
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaAdmin", "KafkaClient", "Logins", "ManagementAPI",
                     "ManagementServer", "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
+                    "ConnectAPI", "ConnectClient",
                     "Coordinators", "Inspection", "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
                     "SchemaAPI", "MirrorAPI", "MirrorService", "KafkaProtocol", "Replicas",
                 ]),
@@ -589,7 +604,7 @@ let targets: [Target] =
                     "ServiceAssembly", "ObjectStore", "StoredObjects", "Alerts", "Inspection", "Inspector", "TimeZones",
                     "Metering", "Throughput", "Balancing", "Scaling", "RemoteTier", "SASL", "Reporting", "LossReports",
                     "Shares", "Coordinators", "SchemaLanguage", "SchemaRegistry", "RegistryClient",
-                    "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering", "Applying",
+                    "Mirroring", "CTaskHook", "QuorumRecovery", "Tiering", "Applying", "ConnectClient",
                 ]),
             program("apus-simulate", ["ApusCore", "CommandLineArguments", "History", "Simulation"]),
             target("LocalCluster", ["ApusCore", "Configuration", "CSystem"]),
@@ -633,7 +648,7 @@ let targets: [Target] =
                     "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
                     "KafkaRecords", "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering",
                     "Monitoring", "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling",
-                    "RecordsAPI", "ByteSlices", "Digests", "Rollout",
+                    "RecordsAPI", "ByteSlices", "Digests", "Rollout", "AdministrationAPI",
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
@@ -760,6 +775,7 @@ let targets: [Target] =
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             tests("Tiering", ["ApusCore", "Configuration", "Replication", "KafkaPrimitives", "StoredObjects"]),
+            tests("Connectors", ["ApusCore", "Inspection"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
             tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
@@ -774,6 +790,7 @@ let targets: [Target] =
                 ]),
             tests("CoordinatorRuntime", ["ApusCore", "EventLoop", "StateMachine"]),
             tests("SASL", ["ApusCore"]),
+            tests("SignOn", ["ApusCore", "SASL"]),
             tests(
                 "SchemaCatalog",
                 ["ApusCore", "ProtobufFormat", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "KafkaPrimitives"]),

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 
 // Logins of protocols such as HTTP, whose clients send the secret itself instead of taking part in an exchange.
 
@@ -10,11 +10,6 @@ extension PlainPasswords {
         else { return nil }
         return login
     }
-}
-
-extension BearerRules {
-    /// The subject of a token; nil if the token is invalid.
-    package func login(token: String, now: Timestamp) -> LoggedIn? { self.check(Array(token.utf8)[...], now: now) }
 }
 
 extension ScramKeys {

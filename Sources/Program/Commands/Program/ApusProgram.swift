@@ -14,11 +14,12 @@ package enum ApusProgram {
         [
             ServerCommand.command, DevCommand.command, HealthCommand.command, SettingsCommand.command,
             StorageCommand.command, ClusterCommand.command, ContextCommand.command,
+            LoginCommand.login, LoginCommand.logout,
             TopCommand.command, InspectCommand.command, ReportCommand.command,
             AlertsCommand.command, TopicsCommand.command, ConfigsCommand.command,
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             SchemasCommand.command, MirrorCommand.command, ApplyCommand.command, ExportCommand.command,
-            AclsCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
+            AclsCommand.command, RolesCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
             ThroughputCommand.command, UsageCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
