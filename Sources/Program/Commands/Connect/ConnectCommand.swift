@@ -1,0 +1,230 @@
+import ApusCore
+import CommandLineArguments
+import Configuration
+import Glibc
+import KafkaAdmin
+import LocalCluster
+import WebClient
+
+/// `apus connect`: runs the workers of Kafka Connect on this machine.
+enum ConnectCommand {
+    static var command: Command {
+        Command(
+            CommandDeclaration(
+                "connect", "Run workers of Kafka Connect on this machine.",
+                discussion: """
+                    Workers need Java 17 and a release of Apache Kafka, 4.2 or later. The brokers must have their \
+                    addresses in apus.connect.allowed.urls. 'apus connectors' manages the connectors that they run.
+                    """,
+                examples: ["apus connect up etl --workers 2 --plugins /opt/connectors", "apus connect down etl"]),
+            subcommands: [
+                Command(self.upDeclaration) { try self.up($0, $1) },
+                Command(self.downDeclaration) { try self.down($0, $1) },
+                Command(self.runDeclaration) { try self.run($0, $1) },
+            ])
+    }
+
+    /// A worker scans all its plugins before it answers.
+    private static let startSecondsMax: Double = 300
+    /// Brokers learn of a new user and its ACLs a moment after the controller.
+    private static let loginAttemptCountMax = 5
+    private static let absence =
+        "this broker hosts no connectors; it must be one of Apus with apus.connect.allowed.urls"
+    private static let name = OperandDeclaration("NAME", "The name of the Connect cluster, and of its group.")
+    private static let options = [WorkerFolder.option, ClientSession.timeoutOption] + ClientSession.options
+
+    private static let upOptions: [OptionDeclaration] = [
+        OptionDeclaration("--workers", value: "COUNT", "The number of workers that always run; default: 1."),
+        OptionDeclaration("--workers-max", value: "COUNT", "Add workers up to this number when tasks need them."),
+        OptionDeclaration("--tasks-per-worker", value: "COUNT", "More tasks need another worker; default: 8."),
+        OptionDeclaration(
+            "--plugins", value: "DIR", repeated: true, completion: .directories,
+            "A directory with a jar or a directory for each plugin."),
+        OptionDeclaration(
+            "--topic-prefix", value: "PREFIX", repeated: true, "Allow the connectors to read and write these topics."),
+        OptionDeclaration(
+            "--kafka-home", value: "DIR", completion: .directories, "The release of Kafka; default: KAFKA_HOME."),
+        OptionDeclaration("--host", value: "HOST", "The address on which workers listen; default: 127.0.0.1."),
+        OptionDeclaration("--port", value: "PORT", "Worker i of --workers listens on PORT + i; default: 8083."),
+        OptionDeclaration("--config", short: "-c", value: "NAME=VALUE", repeated: true, "A config of the workers."),
+        OptionDeclaration(
+            "--login-config", value: "FILE", completion: .files,
+            "The workers' login as Kafka's client configs, in place of a new SCRAM user."),
+        OptionDeclaration("--principal", value: "PRINCIPAL", "The principal of --login-config, which gets the ACLs."),
+        .flag("--open-port", "Set no password on the workers' port. Anyone who reaches it controls all connectors."),
+    ]
+
+    private static let upDeclaration = CommandDeclaration(
+        "up", "Set up a Connect cluster, and start its workers in the background.",
+        discussion: """
+            Creates the topics connect-NAME-configs, -offsets and -status, and registers the workers at the brokers. On \
+            a listener with SASL, it also creates the user NAME.connect with its ACLs. Returns when the workers are \
+            ready. Give all options each time. Java gets the options in KAFKA_HEAP_OPTS and KAFKA_OPTS.
+            """,
+        options: Self.upOptions + Self.options, operands: [Self.name])
+
+    private static let downDeclaration = CommandDeclaration(
+        "down", "Stop the workers. Their connectors and offsets are kept.",
+        options: [
+            OptionDeclaration.flag("--forget", "Also end the registration, so that the brokers report no outage.")
+        ]
+            + Self.options,
+        operands: [Self.name])
+
+    private static let runDeclaration = CommandDeclaration(
+        "run", "Run the workers of an earlier 'up' in the foreground, for a service manager.",
+        discussion: "Restarts workers that exit, and follows the number of tasks, until Ctrl-C or SIGTERM.",
+        options: [WorkerFolder.option], operands: [Self.name])
+
+    private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let folder = try WorkerFolder(parsed)
+        let kafka = try KafkaDistribution(parsed)
+        let connection = try ClusterConnection(parsed)
+        let session = try ClientSession(parsed, connection)
+        defer { session.close() }
+        let login = try WorkerLogin(name: folder.name, parsed, connection, session.configuration)
+        let setup = try WorkerSetup(parsed, folder, kafka, login)
+        try folder.create()
+        guard let lock = FolderLock(folder.path) else { throw folder.busy }
+        defer { lock.release() }
+        guard folder.supervisor == nil else { throw folder.busy }
+        for port in setup.ports.map({ UInt16($0) }) {
+            guard try ReservedPort.take(preferring: port) == port else {
+                throw CommandFailure("port \(port) is in use or privileged; choose another --port")
+            }
+        }
+        try session.administer(parsed) {
+            try await setup.prepare(RouteCall(admin: $0, command: parsed, absence: Self.absence))
+        }
+        do {
+            try self.start(setup, terminal)
+        } catch {
+            terminal.complain("\(error)")
+            throw CommandFailure(
+                "No worker runs. Try again, or end the registration with 'apus connect down \(folder.name) --forget'.")
+        }
+        terminal.line("Connect cluster '\(folder.name)' runs \(AdminOutput.counted(setup.ports.count, "worker")).")
+        terminal.line("API:     /connect/\(folder.name) on the brokers' management listeners")
+        if let principal = login.principal { terminal.line("Login:   \(principal)") }
+        terminal.line("Secrets: \(folder.secrets)")
+        terminal.line("Logs:    \(folder.logs)")
+        return 0
+    }
+
+    /// Starts the supervisor, and stops it again unless the brokers reach healthy workers.
+    private static func start(_ setup: WorkerSetup, _ terminal: Terminal) throws {
+        let folder = setup.folder
+        let brokers = try WorkerSession(folder)
+        defer { brokers.close() }
+        try self.awaitLogin(brokers)
+        let log = "\(folder.logs)/supervisor.log"
+        _ = rename(log, "\(log).1")
+        let supervisor = try NodeProcess.start(
+            program: Installation().program, arguments: ["connect", "run", folder.name, "--dir", folder.parent],
+            logFile: log)
+        terminal.progress("Waiting for the workers...")
+        defer { terminal.progress("") }
+        do {
+            let deadline = ContinuousClock.now + .seconds(self.startSecondsMax)
+            while !setup.urls.allSatisfy({ self.isHealthy($0, password: setup.password) }) {
+                guard supervisor.isRunning, folder.text(of: log).firstRange(of: WorkerSupervisor.exitNotice) == nil
+                else {
+                    throw CommandFailure(self.causeOfExit(folder))
+                }
+                guard ContinuousClock.now < deadline else {
+                    throw CommandFailure("the workers did not become ready; see the files in \(folder.logs)")
+                }
+                usleep(250_000)
+            }
+            if let reason = try brokers.overview()["error"]?.string {
+                throw CommandFailure("the brokers cannot use the workers: \(reason); choose a --host that they reach")
+            }
+        } catch {
+            self.stop(supervisor)
+            throw error
+        }
+    }
+
+    private static func awaitLogin(_ brokers: WorkerSession) throws {
+        for attempt in 1...self.loginAttemptCountMax {
+            usleep(200_000 * UInt32(attempt * attempt))
+            do {
+                _ = try brokers.overview()
+                return
+            } catch {
+                guard attempt == self.loginAttemptCountMax else { continue }
+                throw CommandFailure(
+                    "the workers' login does not work: \(error); name one with --login-config and --principal")
+            }
+        }
+    }
+
+    private static func isHealthy(_ url: String, password: String?) -> Bool {
+        var request = WebRequest(url: "\(url)/health")
+        request.timeout = .seconds(5)
+        if let password {
+            let credentials = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
+            request.headers["authorization"] = "Basic " + String(decoding: credentials, as: UTF8.self)
+        }
+        do {
+            return try request.sendAndWait().status == 200
+        } catch {
+            return false
+        }
+    }
+
+    /// It quotes nothing from the logs, which may have secrets.
+    private static func causeOfExit(_ folder: WorkerFolder) -> String {
+        let output = folder.text(of: "\(folder.logs)/worker-0.out")
+        return output.firstRange(of: "UnsupportedClassVersionError") == nil
+            ? "a worker has exited; the cause is in the files in \(folder.logs)"
+            : "this Java is too old for Kafka; install Java 17 or later, and name it in JAVA_HOME"
+    }
+
+    private static func stop(_ supervisor: NodeProcess) {
+        supervisor.send(signal: SIGTERM)
+        guard !supervisor.waitUntilEnded(seconds: 2 * Double(WorkerPool.stopTimeout.milliseconds) / 1000) else {
+            return
+        }
+        supervisor.send(signal: SIGKILL)
+    }
+
+    private static func down(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let folder = try WorkerFolder(parsed)
+        if let supervisor = folder.supervisor {
+            self.stop(supervisor)
+            terminal.line("Stopped the workers of '\(folder.name)'.")
+        } else if !parsed.has("--forget") {
+            _ = try self.plan(of: folder)
+            terminal.line("The workers of '\(folder.name)' are not running.")
+        }
+        guard parsed.has("--forget") else { return 0 }
+        let expected = try folder.plan()?.clusterID
+        try ClientSession.administer(parsed) { admin in
+            let actual = try await admin.describeCluster().clusterID
+            guard expected == nil || expected == actual else {
+                throw CommandFailure(
+                    "the workers in \(folder.path) belong to other brokers; name those with --bootstrap-server")
+            }
+            _ = try await RouteCall(admin: admin, absence: Self.absence).json("DELETE", "/connect/\(folder.name)")
+        }
+        terminal.line("The brokers have forgotten '\(folder.name)'. Its topics, user and ACLs remain.")
+        return 0
+    }
+
+    private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let folder = try WorkerFolder(parsed)
+        var supervisor = WorkerSupervisor(folder, try self.plan(of: folder), terminal)
+        try folder.create()
+        try supervisor.run()
+        return 0
+    }
+
+    private static func plan(of folder: WorkerFolder) throws -> WorkerFolder.Plan {
+        guard let plan = try folder.plan() else {
+            throw CommandFailure(
+                "\(folder.path) has no Connect cluster; name its --dir, or create it with 'apus connect up'")
+        }
+        return plan
+    }
+}

@@ -1,0 +1,79 @@
+import ApusCore
+import ClientFiles
+import CommandLineArguments
+import Configuration
+import KafkaClient
+import SASL
+
+/// How workers and their connectors log in at the brokers. They never get the credentials of the user who starts them.
+struct WorkerLogin: Sendable {
+    /// Kafka's client configs, with `bootstrap.servers`.
+    private(set) var configs: [String: String] = [:]
+    /// The principal that gets the ACLs; nil to add none.
+    private(set) var principal: String?
+    /// Nil if the login exists already, or if the listener has none.
+    private(set) var newUser: NewUser?
+
+    struct NewUser: Sendable {
+        let name: String
+        let function: ScramFunction
+        let password = WorkerLogin.randomPassword()
+    }
+
+    private static let trustKeys = [
+        "ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates",
+        "ssl.endpoint.identification.algorithm",
+    ]
+
+    /// - Parameter client: that of the command. Without `--login-config`, the workers use the same listener.
+    init(name: String, _ parsed: ParsedCommand, _ connection: ClusterConnection, _ client: ClientConfiguration) throws {
+        let servers: [String] = try connection.bootstrapServers().map {
+            $0.host.utf8.contains(UInt8(ascii: ":")) ? "[\($0.host)]:\($0.port)" : $0.description
+        }
+        self.configs["bootstrap.servers"] = servers.joined(separator: ",")
+        if let file = parsed.value("--login-config") {
+            for (key, value) in try Properties(file: file).values where Self.covers(key) { self.configs[key] = value }
+            self.principal = parsed.value("--principal")
+        } else {
+            guard !parsed.isGiven("--principal") else { throw parsed.misuse("--principal needs --login-config") }
+            try self.derive(user: "\(name).connect", connection, client)
+        }
+        for (key, value) in self.configs where key.hasSuffix("store.location") {
+            self.configs[key] = ClusterCommand.absolute(value)
+        }
+    }
+
+    /// Whether a client config is part of a login.
+    static func covers(_ key: String) -> Bool {
+        ["bootstrap.servers", "security.protocol", "ssl.", "sasl."].contains { key.hasPrefix($0) }
+    }
+
+    static func randomPassword() -> String { String(decoding: ScramNonce.random(), as: UTF8.self) }
+
+    private mutating func derive(user: String, _ connection: ClusterConnection, _ client: ClientConfiguration) throws {
+        if client.tls != nil, let authority = connection.options.authority {
+            self.configs["ssl.truststore.type"] = "PEM"
+            self.configs["ssl.truststore.location"] = authority
+        } else if client.tls != nil {
+            for key in Self.trustKeys { self.configs[key] = connection.properties[key] }
+        }
+        let transport = client.tls == nil ? "PLAINTEXT" : "SSL"
+        guard let login = client.login else {
+            guard connection.options.identity == nil, !connection.properties.hasAny(of: ["ssl.keystore."]) else {
+                throw CommandFailure(
+                    "the workers need a client certificate of their own; name it with --login-config and --principal")
+            }
+            self.configs["security.protocol"] = transport
+            return
+        }
+        let function = ScramFunction.allCases.first { $0.mechanism == login.mechanism } ?? .sha512
+        let created = NewUser(name: user, function: function)
+        self.newUser = created
+        self.principal = "User:\(user)"
+        self.configs["security.protocol"] = "SASL_\(transport)"
+        self.configs["sasl.mechanism"] = function.mechanism.rawValue
+        self.configs["sasl.jaas.config"] =
+            "org.apache.kafka.common.security.scram.ScramLoginModule required "
+            + "username=\"\(user)\" password=\"\(created.password)\";"
+    }
+}

@@ -1,0 +1,99 @@
+import Configuration
+
+extension WorkerSetup {
+    /// The client configs that a connector may override. Those of the login would let it run code, or send the password elsewhere.
+    private static let overridable = [
+        "group.id", "auto.offset.reset", "isolation.level", "max.poll.records", "max.poll.interval.ms",
+        "fetch.max.bytes", "max.partition.fetch.bytes", "batch.size", "linger.ms", "compression.type",
+        "max.request.size",
+    ]
+    private static let basicAuth = "org.apache.kafka.connect.rest.basic.auth.extension"
+
+    /// Below WARN, Connect logs the configs of connectors, and hides only the values that a plugin declares as passwords.
+    private static let logging = """
+        rootLogger.level=${env:KAFKA_LOG_LEVEL:-WARN}
+        rootLogger.appenderRef.file.ref=file
+        appender.file.name=file
+        appender.file.type=RollingFile
+        appender.file.fileName=${sys:worker.log}
+        appender.file.filePattern=${sys:worker.log}.%i
+        appender.file.layout.type=PatternLayout
+        appender.file.layout.pattern=[%d] %p %X{connector.context}%m (%c)%n
+        appender.file.policy.type=SizeBasedTriggeringPolicy
+        appender.file.policy.size=10MB
+
+        """
+
+    /// The worker configs that `--config` replaces.
+    private var defaultConfigs: [String: String] {
+        [
+            "key.converter": "org.apache.kafka.connect.storage.StringConverter",
+            "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+            "value.converter.schemas.enable": "false",
+            "consumer.isolation.level": "read_committed",
+            "connector.client.config.override.policy": "Allowlist",
+            "connector.client.config.override.allowlist": Self.overridable.joined(separator: ","),
+            "config.providers": "dir",
+            "config.providers.dir.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+            "config.providers.dir.param.allowed.paths": self.folder.secrets,
+            // By default, the tasks of a departed worker wait for five minutes.
+            "scheduled.rebalance.max.delay.ms": "30000",
+            // Brokers measure the lag of a sink at its committed offsets.
+            "offset.flush.interval.ms": "10000",
+        ]
+    }
+
+    /// The worker configs that `--config` cannot set.
+    func fixedConfigs(port: Int) -> [String: String] {
+        var configs: [String: String] = [
+            "group.id": self.name,
+            "config.storage.topic": self.topic("configs"),
+            "offset.storage.topic": self.topic("offsets"),
+            "status.storage.topic": self.topic("status"),
+            "listeners": self.url(port: port),
+            "admin.listeners": "",
+        ]
+        if !self.plugins.isEmpty { configs["plugin.path"] = self.plugins.joined(separator: ",") }
+        if self.password != nil {
+            configs["rest.extension.classes"] = "\(Self.basicAuth).BasicAuthSecurityRestExtension"
+        }
+        // The clients of connectors do not inherit the worker's login.
+        for prefix in ["", "producer.", "consumer.", "admin."] {
+            for (key, value) in self.login.configs { configs[prefix + key] = value }
+        }
+        return configs
+    }
+
+    func writeFiles(clusterID: String) throws {
+        let folder = self.folder
+        let shared = self.defaultConfigs.merging(self.overrides) { $1 }
+        for worker in 0..<self.workerCountMax {
+            let port = worker < self.ports.count ? self.ports.lowerBound + worker : 0
+            let configs = shared.merging(self.fixedConfigs(port: port)) { $1 }
+            try folder.write(configs: configs, to: folder.file(of: worker))
+        }
+        try folder.write(configs: self.login.configs, to: folder.loginFile)
+        try folder.write(Self.logging, to: "\(folder.path)/log4j2.properties")
+        var options: [String] = [
+            "-XX:+ExitOnOutOfMemoryError", "-Dlog4j2.configurationFile=\(folder.path)/log4j2.properties",
+            // Otherwise the config of a connector can declare a provider that reads any file.
+            "-Dorg.apache.kafka.automatic.config.providers=none",
+        ]
+        let environment = ProcessArguments.environment
+        for text in [environment["KAFKA_HEAP_OPTS"] ?? "-Xmx1g", environment["KAFKA_OPTS"] ?? ""] {
+            options += text.split(whereSeparator: \.isWhitespace).map { String($0) }
+        }
+        if let password = self.password {
+            let users = "\(folder.path)/port-users.properties"
+            try folder.write(configs: [ConnectCluster.user: password], to: users)
+            try folder.write(
+                "KafkaConnect { \(Self.basicAuth).PropertyFileLoginModule required file=\"\(users)\"; };\n",
+                to: "\(folder.path)/jaas.conf")
+            options.append("-Djava.security.auth.login.config=\(folder.path)/jaas.conf")
+        }
+        try folder.save(
+            WorkerFolder.Plan(
+                clusterID: clusterID, urls: self.urls, workerCountMax: self.workerCountMax, java: self.kafka.java,
+                javaOptions: options + ["-cp", self.kafka.classPath]))
+    }
+}

@@ -1,0 +1,173 @@
+import ApusCore
+import Authorization
+import CommandLineArguments
+import Configuration
+import FoundationEssentials
+import KafkaAdmin
+import KafkaClient
+import WebClient
+
+/// Creates what the workers of a Connect cluster need: their files, topics, user and ACLs, and their registration at the brokers.
+struct WorkerSetup: Sendable {
+    let folder: WorkerFolder
+    let kafka: KafkaDistribution
+    let login: WorkerLogin
+    let host: String
+    /// Those of the workers that always run. Further workers take any free port, and are not registered: another user could
+    /// listen on a registered port that is unused, and would receive the brokers' requests.
+    let ports: Range<Int>
+    let workerCountMax: Int
+    /// That of the workers' port; nil with `--open-port`.
+    let password: String?
+    let plugins: [String]
+    let overrides: [String: String]
+    let topicPrefixes: [String]
+    private let tasksPerWorker: Int?
+
+    init(_ parsed: ParsedCommand, _ folder: WorkerFolder, _ kafka: KafkaDistribution, _ login: WorkerLogin) throws {
+        let most = WorkerFolder.workerCountMax
+        let count = try parsed.integer("--workers", least: 1, most: most) ?? 1
+        let port = try parsed.integer("--port", least: 1, most: 65_536 - count) ?? 8083
+        self.folder = folder
+        self.kafka = kafka
+        self.login = login
+        self.host = parsed.value("--host") ?? "127.0.0.1"
+        self.ports = port..<(port + count)
+        self.workerCountMax = try parsed.integer("--workers-max", least: count, most: most) ?? count
+        self.password = parsed.has("--open-port") ? nil : WorkerLogin.randomPassword()
+        self.plugins = parsed.values("--plugins").map { ClusterCommand.absolute($0) }
+        self.topicPrefixes = parsed.values("--topic-prefix")
+        self.tasksPerWorker = try parsed.integer("--tasks-per-worker", least: 1)
+        var given = Properties()
+        for assignment in parsed.values("--config") { try given.override(assignment) }
+        self.overrides = given.values
+
+        guard WebAddress(self.url(port: port))?.isOnlyOrigin == true, !["0.0.0.0", "[::]"].contains(self.host) else {
+            throw parsed.invalid("--host", "a name or an address of this machine that the brokers can reach")
+        }
+        for path in self.plugins
+        where path.utf8.contains(UInt8(ascii: ",")) || !FileManager.default.fileExists(atPath: path) {
+            throw parsed.misuse("--plugins \(path): expected an existing directory without a comma in its path")
+        }
+        guard self.topicPrefixes.isEmpty || login.principal != nil else {
+            throw parsed.misuse("--topic-prefix adds ACLs, so it needs a listener with logins, or --principal")
+        }
+        for prefix in self.topicPrefixes where "connect-".hasPrefix(prefix) {
+            throw parsed.misuse(
+                "--topic-prefix '\(prefix)' covers the configs of all Connect clusters; use a longer one")
+        }
+        let fixed = self.fixedConfigs(port: port)
+        for key in self.overrides.keys.sorted() where fixed[key] != nil || WorkerLogin.covers(key) {
+            throw parsed.misuse("--config cannot set \(key), which follows from NAME and the other options")
+        }
+    }
+
+    var name: String { self.folder.name }
+    /// As the brokers spell them.
+    var urls: [String] { self.ports.compactMap { WebAddress(self.url(port: $0))?.origin } }
+    private var sinkGroupPrefix: String { "\(self.name).sink." }
+
+    func url(port: Int) -> String { "http://\(self.host):\(port)" }
+
+    /// It does not begin with the account's name, so that the account's ACLs do not open the connectors' secrets.
+    func topic(_ kind: String) -> String { "connect-\(self.name)-\(kind)" }
+
+    /// Each step can be repeated, so the same command continues after a failure. Passwords are new each time.
+    func prepare(_ call: RouteCall) async throws {
+        try await self.register(call, validateOnly: true)
+        let cluster = try await call.admin.describeCluster(includesFenced: true)
+        let earlier = try self.folder.plan()
+        try await self.refuseTakeover(call, ownURLs: earlier?.clusterID == cluster.clusterID ? earlier?.urls : nil)
+        try await self.createTopics(call.admin, replicationFactor: Int16(min(cluster.brokers.count, 3)))
+        try await self.grant(call.admin)
+        try self.writeFiles(clusterID: cluster.clusterID)
+        try await self.register(call, validateOnly: false)
+        if let user = self.login.newUser {
+            try await call.admin.setScramCredential(
+                of: user.name, user.function, password: user.password, iterations: ScramUser.iterations.lowerBound)
+        }
+    }
+
+    private func register(_ call: RouteCall, validateOnly: Bool) async throws {
+        let urls: [JSONValue] = self.urls.map { JSONValue.string($0) }
+        _ = try await call.json(
+            "PUT", "/connect/\(self.name)",
+            body: [
+                "urls": .array(urls), "password": AdminOutput.json(text: self.password),
+                "sink_group_prefix": .string(self.sinkGroupPrefix),
+                "tasks_per_worker": AdminOutput.json(count: self.tasksPerWorker),
+                "validate_only": .boolean(validateOnly),
+            ])
+    }
+
+    /// New passwords would lock out workers that run elsewhere.
+    ///
+    /// - Parameter ownURLs: nil if the directory was not used with these brokers before.
+    private func refuseTakeover(_ call: RouteCall, ownURLs: [String]?) async throws {
+        for other in try await call.json("GET", "/connect").rows {
+            let urls: [String] = other["urls"]?.strings ?? []
+            if other["name"]?.string == self.name {
+                guard urls != ownURLs else { continue }
+                throw CommandFailure(
+                    "Connect cluster '\(self.name)' has other workers, at \(urls.joined(separator: ", ")); choose another "
+                        + "name, or stop them and run 'apus connect down \(self.name) --forget'")
+            }
+            if let url = urls.first(where: { self.urls.contains($0) }) {
+                throw CommandFailure(
+                    "\(url) belongs to Connect cluster '\(other.shown("name"))'; choose another --port")
+            }
+        }
+        guard ownURLs == nil, let user = self.login.newUser?.name else { return }
+        if try await call.admin.scramUsers().contains(where: { $0.name == user }) {
+            throw CommandFailure(
+                "user '\(user)' exists already; name its login with --login-config, or run 'apus users delete \(user)'")
+        }
+    }
+
+    /// A worker checks the cleanup policy and the partitions of topics that exist already.
+    private func createTopics(_ admin: Admin, replicationFactor: Int16) async throws {
+        for kind in ["configs", "offsets", "status"] {
+            var draft = TopicDraft(
+                self.topic(kind), partitionCount: kind == "configs" ? 1 : 5, replicationFactor: replicationFactor)
+            draft.settings = [TopicDraft.Setting(name: "cleanup.policy", value: "compact")]
+            do throws(ClientError) {
+                try await admin.createTopic(draft)
+            } catch {
+                guard error.code == .refused(.topicAlreadyExists) else { throw error }
+            }
+        }
+    }
+
+    private func grant(_ admin: Admin) async throws {
+        guard let principal = self.login.principal else { return }
+        let entries = self.entries(of: principal)
+        do throws(ClientError) {
+            try await admin.createAccessControlEntries(entries)
+        } catch {
+            // Brokers without an authorizer allow everything, so they cannot keep the connectors to a prefix.
+            guard error.code == .refused(.securityDisabled), self.topicPrefixes.isEmpty else { throw error }
+        }
+    }
+
+    private func entries(of principal: String) -> [AccessControlEntry] {
+        var entries: [AccessControlEntry] = []
+        func allow(_ operations: [AccessOperation], _ type: ResourceType, _ pattern: PatternType, _ name: String) {
+            entries += operations.map {
+                AccessControlEntry(
+                    resourceType: type, resourceName: name, patternType: pattern, principal: principal,
+                    host: AccessControlEntry.wildcard, operation: $0, permission: .allow)
+            }
+        }
+        let use: [AccessOperation] = [.read, .write, .describeConfigs]
+        for kind in ["configs", "offsets", "status"] { allow(use, .topic, .literal, self.topic(kind)) }
+        for prefix in self.topicPrefixes { allow(use, .topic, .prefixed, prefix) }
+        allow([.read], .group, .literal, self.name)
+        // Connect resets the offsets of a sink by deleting its group.
+        allow([.read, .delete], .group, .prefixed, self.sinkGroupPrefix)
+        if (self.overrides["exactly.once.source.support"] ?? "disabled").lowercased() != "disabled" {
+            allow([.write], .transactionalID, .literal, "connect-cluster-\(self.name)")
+            allow([.write], .transactionalID, .prefixed, "\(self.name)-")
+        }
+        return entries
+    }
+}
