@@ -4,10 +4,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.LongStream;
 import org.apache.kafka.common.config.ConfigDef;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.connect.connector.Task;
 import org.apache.kafka.connect.data.Schema;
 import org.apache.kafka.connect.sink.SinkConnector;
@@ -17,7 +19,7 @@ import org.apache.kafka.connect.source.SourceConnector;
 import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.source.SourceTask;
 
-/** The connectors of test_connect.py. */
+/** The connectors of the tests and the benchmark. */
 public class Numbers {
     /** Writes the numbers from 0 up to `end`, exclusive, to `topic`. It continues at its stored offset. */
     public static class Source extends SourceConnector {
@@ -60,31 +62,34 @@ public class Numbers {
         }
     }
 
-    /** Appends each value to `file`. */
+    /** Appends each value to `file`, which takes `record.ms`. Without the file, it fails and quotes its secret `pin`. */
     public static class Sink extends SinkConnector {
         private Map<String, String> configs;
 
         public String version() { return "1"; }
-        public ConfigDef config() { return new ConfigDef(); }
+        public ConfigDef config() {
+            return new ConfigDef().define("pin", ConfigDef.Type.PASSWORD, null, ConfigDef.Importance.LOW, "A secret.");
+        }
         public void start(Map<String, String> configs) { this.configs = configs; }
         public void stop() {}
         public Class<? extends Task> taskClass() { return Appender.class; }
-        public List<Map<String, String>> taskConfigs(int count) { return List.of(configs); }
+        public List<Map<String, String>> taskConfigs(int count) { return Collections.nCopies(count, configs); }
     }
 
     public static class Appender extends SinkTask {
-        private Path file;
+        private Map<String, String> configs;
 
         public String version() { return "1"; }
-        public void start(Map<String, String> configs) { file = Path.of(configs.get("file")); }
+        public void start(Map<String, String> configs) { this.configs = configs; }
         public void stop() {}
 
         public void put(Collection<SinkRecord> records) {
+            Utils.sleep(records.size() * Long.parseLong(configs.getOrDefault("record.ms", "0")));
             try {
-                Files.write(file, records.stream().map(record -> record.value().toString()).toList(),
+                Files.write(Path.of(configs.get("file")), records.stream().map(record -> record.value().toString()).toList(),
                     StandardOpenOption.APPEND);
             } catch (IOException error) {
-                throw new UncheckedIOException(error);
+                throw new UncheckedIOException("cannot write with pin " + configs.get("pin"), error);
             }
         }
     }

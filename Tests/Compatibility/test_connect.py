@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.long, needs_kafka]
 CONFIGS = ROOT / "cluster-configs"
 # The addresses in the files.
 APUS, SOURCE, WORKER = "localhost:9092", "localhost:29092", "http://localhost:8083"
-JARS = f"{kafka_home()}/libs/*"
+JARS = f"{kafka_home()}/libs/*:{kafka_home()}/connectors/*"
 
 
 @contextlib.contextmanager

@@ -1,0 +1,239 @@
+"""`apus connect` runs real workers of Kafka Connect, and the brokers look after their connectors."""
+
+import contextlib
+import http.client
+import json
+import os
+import re
+import signal
+import subprocess
+import threading
+
+import pytest
+from cluster import log
+from command_line import Shell
+from connect_workers import BROKER_CONFIGS, HAS_PASSWORD, Workers, install_plugins
+from managed import Client, managed_cluster
+from secured import SECRETS
+from tools import needs_kafka
+
+
+def with_workers(test):
+    return pytest.mark.long(needs_kafka(test))
+
+
+@pytest.fixture(scope="module")
+def plugins(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("KAFKA_HEAP_OPTS", "-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1")
+        yield install_plugins(tmp_path_factory.mktemp("plugins"))
+
+
+@pytest.fixture(scope="module")
+def brokers(apus, request):
+    with managed_cluster(apus, request, BROKER_CONFIGS) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def workers(brokers, plugins, tmp_path_factory):
+    with Workers(brokers, "acme.etl", tmp_path_factory.mktemp("connect"), plugins).running() as running:
+        yield running
+
+
+def sink(workers, name, file, **configs):
+    """Creates a topic with the numbers 0 to 9, and a sink that appends them to `file`."""
+    workers.shell.run(f"topics create -t {name}")
+    workers.shell.run(f"produce -t {name}", input="".join(f"{number}\n" for number in range(10)))
+    workers.configure(name, {"connector.class": "Numbers$Sink", "topics": name, "file": str(file), **configs})
+
+
+def numbers(file):
+    return sorted(map(int, file.read_text().split()))
+
+
+def findings(workers, name):
+    status, answer = workers.api.request("GET", "findings", state="open")
+    return [each for each in answer["data"] if f"{workers.name}/{name}" in json.dumps(each)] if status == 200 else None
+
+
+def test_up_says_what_to_install(apus, tmp_path, monkeypatch):
+    def refusal(*options):
+        return Shell(apus, "-b", "127.0.0.1:1").error("connect up etl --dir", tmp_path / "connect", *options)
+
+    monkeypatch.setenv("JAVA_HOME", str(tmp_path))
+    monkeypatch.delenv("KAFKA_HOME", raising=False)
+    assert "Java 17 or later, and JAVA_HOME has none" in refusal()
+    for folder in ("bin", "libs"):
+        (tmp_path / folder).mkdir()
+    (tmp_path / "bin/java").touch(0o700)
+    assert "kafka.apache.org/downloads" in refusal()
+    assert "has no connect-runtime-*.jar" in refusal("--kafka-home", tmp_path)
+    (tmp_path / "libs/connect-runtime-4.1.0.jar").touch()
+    assert "4.1.0.jar cannot limit" in refusal("--kafka-home", tmp_path)
+    (tmp_path / "libs/connect-runtime-4.1.0.jar").rename(tmp_path / "libs/connect-runtime-4.10.0.jar")
+    assert "--open-port" in refusal("--kafka-home", tmp_path)
+    assert not (tmp_path / "connect").exists()
+
+
+@with_workers
+def test_workers_have_a_private_login_and_a_guarded_port(workers):
+    assert workers.folder.stat().st_mode & 0o777 == 0o700
+    assert [file for file in workers.folder.rglob("*") if file.is_file() and SECRETS["admin"] in file.read_text()] == []
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", workers.port)) as connection:
+        connection.request("GET", "/connectors")
+        assert connection.getresponse().status == (401 if HAS_PASSWORD else 200)
+
+
+@with_workers
+def test_up_does_not_take_over_other_workers(workers, brokers, plugins, tmp_path):
+    assert "are running" in workers.up(code=1).stderr
+    assert "has other workers" in Workers(brokers, workers.name, tmp_path, plugins).up(code=1).stderr
+    other = Workers(brokers, "other", tmp_path, plugins)
+    assert "cannot set group.id" in other.up("-c", f"group.id={workers.name}", code=2).stderr
+    workers.shell.run("users set other.connect", input="its-password")
+    other.wait(lambda: all("other.connect" in json.dumps(Client(brokers, node=node).get("users")) for node in range(3)), "the user exists")
+    assert "user 'other.connect' exists already" in other.up(code=1).stderr
+    other.port = workers.port
+    assert "choose another --port" in other.up(code=1).stderr
+
+
+@with_workers
+def test_a_failed_start_leaves_no_process(brokers, plugins, tmp_path):
+    broken = Workers(brokers, "broken", tmp_path, plugins)
+    assert "a worker has exited" in broken.up("-c", "key.converter=Missing", code=1).stderr
+    assert broken.pids() == []
+    assert "key.converter" in (broken.folder / "logs/worker-0.log").read_text()
+    broken.down("--forget")
+    broken.wait(lambda: "broken" not in broken.api.list("connect", "name"), "the registration ends")
+
+
+@with_workers
+def test_a_connector_stays_within_the_rights_of_its_workers(workers, tmp_path):
+    (tmp_path / "out").touch()
+    sink(workers, "payroll", tmp_path / "out")
+    workers.wait(lambda: "TopicAuthorizationException" in str(workers.connector("payroll").get("cause")), "the sink is refused")
+    assert numbers(tmp_path / "out") == []
+    workers.api("DELETE", f"{workers.path}/connectors/payroll")
+    status, answer = workers.api.request("PUT", f"{workers.path}/connectors/login/config", {
+        "connector.class": "Numbers$Sink", "topics": "acme.any", "consumer.override.sasl.mechanism": "PLAIN"})
+    assert (status, "Allowlist" in answer["message"]) == (400, True), answer
+
+
+@with_workers
+@pytest.mark.parametrize("kind", ["literal", "reference"])
+def test_a_failed_sink_is_reported_without_its_secret_and_restarted(workers, brokers, tmp_path, kind):
+    name, secret, file = f"acme.{kind}", f"{kind}-pin-4711", tmp_path / "out"
+    (workers.folder / "secrets" / kind).write_text(secret)
+    reference = f"${{dir:{workers.folder}/secrets:{kind}}}" if kind == "reference" else None
+    sink(workers, name, file, pin=reference or secret)
+    seen = [workers.wait(lambda: findings(workers, name), "the failure is a finding")]
+    assert secret in (workers.folder / "logs/worker-0.log").read_text()
+    path = f"{workers.path}/connectors/{name}"
+
+    def has_trace():
+        seen.extend([workers.connector(name), workers.api.get(f"{workers.path}/connectors", expand=["info", "status"]),
+                     *(workers.api.get(path + end) for end in ("", "/tasks", "/status"))])
+        return "NoSuchFileException" in json.dumps(seen[-1])
+
+    workers.wait(has_trace, "the status has the trace")
+    assert workers.api.get(f"{path}/config")["pin"] == reference
+    file.touch()
+    workers.wait(lambda: numbers(file) == list(range(10)), "the restarted sink writes")
+    workers.wait(lambda: findings(workers, name) == [], "the finding ends")
+    assert secret not in json.dumps(seen) + "".join(log(brokers, node) + brokers.scrape(node) for node in range(3))
+
+
+@with_workers
+def test_workers_follow_the_tasks(brokers, plugins, tmp_path):
+    (tmp_path / "out").touch()
+    with Workers(brokers, "elastic", tmp_path, plugins).running("--workers-max", 2, "--tasks-per-worker", 2) as elastic:
+        assert len(elastic.pids()) == 1
+        sink(elastic, "acme.wide", tmp_path / "out", **{"tasks.max": "3"})
+        elastic.wait(lambda: len({task["worker"] for task in elastic.connector("acme.wide").get("tasks", [])}) == 2,
+                     "a second worker has tasks")
+        elastic.api("PATCH", f"{elastic.path}/connectors/acme.wide/config", {"tasks.max": "1"})
+        elastic.wait(lambda: len(elastic.pids()) == 1, "the second worker stops")
+        elastic.wait(lambda: elastic.connector("acme.wide").get("state") == "running", "the sink runs on the first worker")
+
+
+@with_workers
+def test_connectors_continue_after_down_and_after_a_killed_supervisor(apus, brokers, plugins, tmp_path):
+    file, options = tmp_path / "out", ("-c", "exactly.once.source.support=enabled")
+    file.touch()
+
+    def count_to(end):
+        once.configure("source", {"connector.class": "Numbers$Source", "topic": "acme.once", "end": str(end)})
+        once.wait(lambda: end - 1 in numbers(file), f"the sink has {end} numbers")
+
+    with Workers(brokers, "once", tmp_path, plugins).running(*options) as once:
+        once.shell.run("topics create -t acme.once")
+        once.configure("sink", {"connector.class": "Numbers$Sink", "topics": "acme.once", "file": str(file)})
+        count_to(100)
+        once.down()
+        with subprocess.Popen([apus, "connect", "run", "once", "--dir", tmp_path]) as supervisor:
+            try:
+                once.wait(lambda: once.connector("source").get("state") == "running", "the source runs again")
+                count_to(200)
+                assert numbers(file) == list(range(200))
+            finally:
+                supervisor.kill()
+        once.wait(lambda: once.pids() == [], "the workers end with their supervisor")
+        once.up(*options)
+        count_to(300)
+        stored = once.shell.run("consume -t acme.once --from-beginning -e --isolation-level read_committed").stdout
+        assert stored.split() == [str(number) for number in range(300)]
+
+
+@contextlib.contextmanager
+def growing(file):
+    """Appends numbered lines. The brackets keep a line that a killed sink has cut off from counting as another one."""
+    must_end = threading.Event()
+
+    def append():
+        number = 0
+        with file.open("a", buffering=1) as stream:
+            while not must_end.wait(0.01):
+                stream.write(f"<{number}>\n")
+                number += 1
+
+    thread = threading.Thread(target=append)
+    thread.start()
+    try:
+        yield
+    finally:
+        must_end.set()
+        thread.join()
+
+
+@with_workers
+def test_no_record_is_lost_when_workers_and_brokers_are_killed(apus, request, plugins, tmp_path):
+    source, target = tmp_path / "in", tmp_path / "out"
+    source.touch()
+    target.touch()
+
+    def lines(file):
+        return set(re.findall(r"<\d+>", file.read_text()))
+
+    def catch_up(after):
+        known = len(lines(source))
+        pair.wait(lambda: len(lines(target)) > known, f"records flow after {after}")
+
+    with managed_cluster(apus, request, BROKER_CONFIGS) as cluster, \
+            Workers(cluster, "pair", tmp_path, plugins).running("--workers", 2) as pair:
+        pair.shell.run("topics create -t acme.lines")
+        pair.configure("in", {"connector.class": "FileStreamSource", "topic": "acme.lines", "file": str(source)})
+        pair.configure("out", {"connector.class": "FileStreamSink", "topics": "acme.lines", "file": str(target)})
+        with growing(source):
+            catch_up("the start")
+            first, second = pair.pids()
+            for node, victim in enumerate([first, second, None]):
+                for pid in [victim] if victim else pair.pids():
+                    os.kill(pid, signal.SIGKILL)
+                cluster.kill(node)
+                catch_up(f"the loss of broker {node}")
+                cluster.start(node)
+                pair.wait(lambda n=node: Shell(apus).run(f"health --ready 127.0.0.1:{cluster.port + 250 + n}", code=None).returncode == 0,
+                          "the broker is in sync")
+                pair.wait(lambda: len(pair.pids()) == 2, "the worker is replaced")
+        pair.wait(lambda: lines(target) == lines(source), "the sink has every line")
