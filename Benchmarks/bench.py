@@ -26,7 +26,7 @@ from pathlib import Path
 import confluent_kafka
 
 sys.path.insert(0, str(Path(__file__).parent))
-from harness import changes, cold, compaction, groups, jvm, partitions  # noqa: E402
+from harness import changes, cold, compaction, connectors, groups, jvm, memberships, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
 from harness import building, caches, mirror, schemas, shared, shares, silence, slow_store, storage  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
@@ -48,7 +48,7 @@ SERIES = {names_of(module.SERIES): module.SERIES for module in (shared, transact
 SCALE = ["partitions", "more-partitions", "small-producers", "idle-consumers", "gzip"]
 #: What `--only` accepts instead of several names.
 GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.MEASUREMENTS), "storage": list(storage.MEASUREMENTS),
-          "scale": SCALE, "security": ["security"], "compaction": list(compaction.MEASUREMENTS),
+          "scale": SCALE, "security": ["security", "login-groups"], "compaction": list(compaction.MEASUREMENTS),
           "transactions": [*names_of(transactions.SERIES), *transactions.MEASUREMENTS],
           "groups": [*names_of(groups.SERIES), *groups.MEASUREMENTS], "shares": [*names_of(shares.SERIES), *shares.MEASUREMENTS],
           "schemas": list(schemas.MEASUREMENTS), "mirror": list(mirror.MEASUREMENTS),
@@ -58,20 +58,21 @@ GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.M
 #: Measurements that take Kafka half an hour.
 SLOW = ["partitions", "more-partitions"]
 #: Measurements that are not repeated with Kafka: the slow ones, and those whose targets compare a cluster with itself.
-ALONE = [*SLOW, "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
+ALONE = [*SLOW, "login-groups",
+         "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
          "overload", "watch-idle", *shares.MEASUREMENTS, *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS,
-         *mirror.MEASUREMENTS, "builds"]
+         *mirror.MEASUREMENTS, "connectors", "builds"]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
-STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, *SERIES, {"security"},
+STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, *SERIES, {"security"}, {"login-groups"},
          *({name} for name in [*transactions.MEASUREMENTS, *groups.MEASUREMENTS, "compaction", "cold-read", *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
                                  *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
-                                 *mirror.MEASUREMENTS, "builds", *SLOW])]
+                                 *mirror.MEASUREMENTS, "connectors", "builds", *SLOW])]
 #: A step that takes longer has hung.
 STEP_SECONDS_MAX = {"quick": 600, "short": 1800, "full": 3600}
-#: The same for the steps that build and test two commits, and that start twelve clusters.
-LONG_STEP_SECONDS_MAX = {"builds": 4 * 3600, "silent": 3600}
+#: The same for the steps that build and test two commits, that start twelve clusters, and that wait for a sink to shrink.
+LONG_STEP_SECONDS_MAX = {"builds": 4 * 3600, "silent": 3600, "connectors": 3600}
 
 
 def say(text):
@@ -175,9 +176,11 @@ def measure(kind, make, plan, wanted, found):
             found["secured-both"] = found["secured-produce"] + (cluster.cpu_seconds() - before) / (read / 1e9)
             say(f"{kind}: produce with TLS and SASL {found['secured-produce']:.2f} CPU s/GB at {rate:.0f} MB/s")
     for name, run in (groups.MEASUREMENTS | compaction.MEASUREMENTS | cold.MEASUREMENTS | changes.MEASUREMENTS
+                      | memberships.MEASUREMENTS
                       | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | transactions.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS
-                      | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS | building.MEASUREMENTS).items():
+                      | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS | building.MEASUREMENTS
+                      | connectors.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
     for name in wanted & set(SLOW):
@@ -275,6 +278,9 @@ def main():
     release = None if options.no_kafka else kafka_version(parser)
     if not release and not options.no_kafka:
         say("KAFKA_HOME is not set, so only Apus is measured")
+    if "connectors" in wanted and not os.environ.get("KAFKA_HOME"):
+        say("connectors are not measured, because their workers need KAFKA_HOME")
+        wanted.remove("connectors")
     origin = (f"Commit {commit()}, a {plan.size} run: `{command(parser, options)}`. "
               f"{os.cpu_count()} cores ({processor()}, Linux {platform.release().split('-')[0]}), "
               f"{version(apus, '--version')}, librdkafka {confluent_kafka.libversion()[0]}")

@@ -224,6 +224,10 @@ SECTIONS = [
         *login_figures("scram-login", "100 clients"),
         *login_figures("single-login", "one client"),
     ]),
+    Section("Groups and roles", {"login-groups"},
+            "Each request has one record of 100 bytes for a topic with one replica. Each group has an ACL on it.", [
+        Figure("login-groups", "produce request of a caller with 200 groups: CPU compared with none", "x", 3, 1.05),
+    ]),
     Section("Tiered and cloud topics",
             {"store-local-cpu", "store-rates", "cloud-puts", "cloud-idempotent", "cloud-move", "cloud-pause", "remote-read"},
             "The object store is {store}, and answers 30 ms late. Cloud topics have a linger of 250 ms. "
@@ -319,6 +323,14 @@ SECTIONS = [
         Figure("ceiling-follow", "load moves to another broker: time until it has 90 % of the ceiling", "s", 1, 5),
         Figure("ledger-difference", "difference between metered and acknowledged bytes", "bytes", 0, 0),
         Figure("ledger-excess", "metered bytes above the acknowledged bytes after two kills", "bytes", 0, 0),
+    ]),
+    Section("Connectors", {"connectors"},
+            "The load of a slow sink grows tenfold until its backlog is drained. The brokers scale it six times as fast as by default.", [
+        Figure("sink-tasks", "a sink under a load for five tasks: its most tasks", "", 0, None, least=6),
+        Figure("sink-workers", "a sink under a load for five tasks: its most workers, with four tasks each", "", 0, None, least=2),
+        Figure("sink-drain", "time from the rise of the load until the sink's backlog is drained", "s", 0, 360),
+        Figure("sink-shrink", "time from the fall of the load until one task and one worker are left", "s", 0, 1500),
+        Figure("sink-reversals", "changes of direction in the number of tasks, beyond once up and down", "", 0, 0),
     ]),
     Section("Builds", {"builds"},
             "Each build starts in a fresh clone.", [
