@@ -44,7 +44,7 @@ def can_import(package):
 
 JAVA = Tool("Java", "install a JDK, 17 or later", shutil.which("javac") is not None)
 APACHE_KAFKA = Tool("Apache Kafka", "set KAFKA_HOME to the directory of Kafka 4.3", KAFKA.exists())
-MIRROR_MAKER = Tool("MirrorMaker 2", "add connect-mirror to $KAFKA_HOME/libs", any(kafka_home().glob("libs/connect-mirror-[0-9]*.jar")))
+MIRROR_MAKER = Tool("MirrorMaker 2", "add connect-mirror to $KAFKA_HOME/libs", any(kafka_home().glob("*/connect-mirror-[0-9]*.jar")))
 JAVA_CLIENTS = Tool("the Java clients of several releases", "put the jars of each in $KAFKA_HOME/clients/RELEASE",
                     (kafka_home() / "clients").exists())
 KDC = Tool("a Kerberos KDC", SETUP, not kerberos.MISSING)

@@ -23,7 +23,7 @@ package enum ApusProgram {
             ConnectorsCommand.command, ThroughputCommand.command, UsageCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
-            FeaturesCommand.command, KubernetesCommand.command,
+            FeaturesCommand.command, KubernetesCommand.command, ConnectCommand.command,
             PerfCommand.command, DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command,
             CloudDemoCommand.command, MirrorDemoCommand.command,
             SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
