@@ -35,6 +35,7 @@ extension Property {
     /// The values of secret configs and of other programs' configs appear nowhere, so they may contain anything.
     private var mayBeShown: Bool {
         if Self.shownClientKeys.contains(self.key) || ConfigTable.topic[self.key] != nil { return true }
+        if let key = ConfigTable.dynamicBroker[self.key] { return !key.isSensitive }
         return BrokerConfigurationCheck.isKnown(self.key) && !Self.endsWithSecretName(self.key[...])
     }
 
@@ -54,8 +55,10 @@ extension Property {
 
     private static func endsWithSecretName(_ word: Substring) -> Bool {
         if Self.secretNames.contains(where: { word.hasSuffix($0) }) { return true }
-        // The configs of alert receivers have a variable part.
-        guard let start = word.firstRange(of: "apus.alert.")?.lowerBound else { return false }
-        return ConfigTable.broker[String(word[start...])]?.isSensitive == true
+        // The configs of alert receivers and of Connect clusters have a variable part.
+        return ["apus.alert.", "apus.connect."].contains { (prefix: String) -> Bool in
+            guard let start = word.firstRange(of: prefix)?.lowerBound else { return false }
+            return ConfigTable.dynamicBroker[String(word[start...])]?.isSensitive == true
+        }
     }
 }

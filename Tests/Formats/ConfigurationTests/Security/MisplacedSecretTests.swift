@@ -3,7 +3,9 @@ import Testing
 
 @Suite("Secrets in damaged files")
 struct MisplacedSecretTests {
-    @Test("the secret of another program is refused within a known value", arguments: ["client.id", "broker.rack"])
+    @Test(
+        "the secret of another program is refused within a known value",
+        arguments: ["client.id", "broker.rack", "apus.connect.cluster.a.urls"])
     func foreign(key: String) throws {
         let properties = try PropertyFile.parse("\(key)=a database.password = s3cret", file: "f")
         #expect(throws: ConfigurationError.self) { try properties.requireSeparateSecrets() }
@@ -11,7 +13,8 @@ struct MisplacedSecretTests {
 
     @Test("every secret config is refused within another value", arguments: [" ", "", ",", "\\n", "\\\n", "\u{2028}"])
     func joined(separator: String) throws {
-        let names = ConfigTable.broker.keys.filter(\.isSensitive).map { $0.name.replacing("*", with: "ops") }
+        let keys = ConfigTable.broker.keys + ConfigTable.dynamicBroker.keys
+        let names = keys.filter(\.isSensitive).map { $0.name.replacing("*", with: "ops") }
         for name in names + ["sasl.password", "listener.name.a.plain.sasl.jaas.config"] {
             for sign in ["=", " = ", ":", " "] {
                 let properties = try PropertyFile.parse("a=b\nclient.id=c\(separator)\(name)\(sign)s3cret", file: "f")
