@@ -64,6 +64,7 @@ extension Controller {
         let defaults = DynamicNodeConfigs(of: self.configuration.nodeID, in: draft.image)
         if let problem = self.rules.problem(in: whole, defaults: defaults) { throw problem }
         for change in whole.entries { try Self.checkAllowed(change, of: resource, in: draft.image) }
+        if resource.kind == .broker { try Self.checkConnectClusters(whole, in: draft.image) }
         if resource.kind == .group { try Self.checkDeadLetterTopic(among: whole.assigned, in: draft.image) }
         if resource.kind == .topic { try self.checkExists(resource, in: draft.image) }
         if resource.kind == .topic, let topic = draft.image.topic(named: resource.name) {
@@ -74,6 +75,16 @@ extension Controller {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
         }
         for record in records { draft.append(.config(record)) }
+    }
+
+    /// With a node of an earlier release, the configs of Connect clusters can only be kept or deleted.
+    private static func checkConnectClusters(_ change: ConfigurationChange, in image: MetadataImage)
+        throws(ControllerError)
+    {
+        for (key, value) in change.assigned where key.hasPrefix("apus.connect.cluster.") {
+            guard value != change.previous[key], let refusal = RoleFeature.refusal(in: image) else { continue }
+            throw ControllerError(.policyViolation, refusal)
+        }
     }
 
     /// As in Kafka, the topic need not exist yet.

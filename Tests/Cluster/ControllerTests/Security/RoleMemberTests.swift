@@ -23,6 +23,17 @@ import Testing
         #expect(stored == members.compactMap { Principal($0) })
     }
 
+    @Test("With an earlier broker, a Connect cluster can only be kept or deleted") func connectClusters() throws {
+        var test = try TestController()
+        let key = "apus.connect.cluster.a.password"
+        try test.setDefault(key, "1")
+        #expect(try test.enroll(1, with: []) == .noError)
+        try test.setDefault(key, "2", expecting: .policyViolation)
+        try test.setDefault(key, "1")
+        try test.setDefault(key, nil)
+        try test.setDefault(key, "1", expecting: .policyViolation)
+    }
+
     @Test("Roles and brokers of earlier releases exclude each other") func earlierBrokers() throws {
         var test = try TestController()
         #expect(try test.changeMembers(["User:ann"]) == .noError)

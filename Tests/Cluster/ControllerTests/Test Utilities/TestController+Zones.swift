@@ -9,8 +9,10 @@ import Testing
 extension TestController {
     /// Sets or deletes a default for all brokers, and returns the records.
     @discardableResult
-    mutating func setDefault(_ key: String, _ value: String?) throws -> [MetadataRecord] {
-        try self.setConfig(4, "", key, value)
+    mutating func setDefault(_ key: String, _ value: String?, expecting code: ErrorCode = .noError) throws
+        -> [MetadataRecord]
+    {
+        try self.setConfig(4, "", key, value, expecting: code)
     }
 
     @discardableResult
@@ -19,7 +21,7 @@ extension TestController {
     }
 
     private mutating func setConfig(
-        _ type: Int8, _ name: String, _ key: String, _ value: String?
+        _ type: Int8, _ name: String, _ key: String, _ value: String?, expecting code: ErrorCode = .noError
     ) throws -> [MetadataRecord] {
         var config = IncrementalAlterConfigsRequest.AlterableConfig()
         config.name = key
@@ -32,7 +34,7 @@ extension TestController {
         var request = IncrementalAlterConfigsRequest()
         request.resources = [resource]
         let result = try self.run { $0.alterConfigs(request, context: $1) }
-        #expect(result.response.responses.map(\.errorCode) == [.noError])
+        #expect(result.response.responses.map(\.errorCode) == [code])
         return result.records
     }
 
