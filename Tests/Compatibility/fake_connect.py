@@ -76,6 +76,7 @@ class FakeWorker(http.server.ThreadingHTTPServer):
         self.configs = {}
         self.traces = {}
         self.states = {}
+        self.partition = {"table": "orders"}
         self.changes = []
         self.faults = []
 
@@ -158,7 +159,7 @@ class FakeWorker(http.server.ThreadingHTTPServer):
             case ["GET", "topics"]:
                 return 200, {name: {"topics": []}}
             case ["GET", "offsets"]:
-                return 200, {"offsets": [{"partition": {"login": config.get("pin")}, "offset": {"position": 1}}]}
+                return 200, {"offsets": [{"partition": self.partition, "offset": {"position": 1}}]}
             case [_, "offsets"]:
                 return 200, {"message": "The offsets have been changed"}
             case ["PATCH", "config"]:

@@ -80,6 +80,8 @@ def test_each_route_needs_its_right_and_shows_no_secret(cluster, gateway, pin, q
     alice = Client(cluster, "alice")
     gateway.worker.configs["db"]["pin"] = pin
     gateway.worker.traces["db"] = TRACE.format(quoted)
+    gateway.worker.partition = {"login": quoted}
+    assert gateway("PATCH", f"{DB}/offsets", gateway("GET", f"{DB}/offsets")[1])[0] == 400
     assert gateway.name not in alice.list("connect", "name")
     granted = []
     for right, requests in REQUESTS.items():

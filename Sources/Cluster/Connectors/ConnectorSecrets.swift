@@ -23,6 +23,11 @@ package struct ConnectorSecrets: Sendable {
     /// The keys that are shown even if the definitions are unknown.
     private static let plainKeys = Set(
         ["name", "connector.class", "topics", "topics.regex", "tasks.max", ConnectorChange.groupKey] + TaskBounds.keys)
+    /// The beginnings of errors that quote no other key's value. Source: Kafka 4.3, `ConfigDef` and Connect's runtime.
+    private static let plainErrors = [
+        "Missing required configuration ", "Not a number of type ", "Expected value to be ", "Value must be ",
+        "String must be ", "Must configure one of topics ", "The 'Allowlist' policy does not allow ",
+    ]
     /// Each plugin costs a request and a pass over the keys. A config with more is hidden.
     private static let pluginCountMax = 100
 
@@ -103,15 +108,42 @@ package struct ConnectorSecrets: Sendable {
         self.referring.isEmpty ? self.texts.removed(from: message) : Self.withheld
     }
 
-    /// Any value without the known secrets in its strings.
-    package func shown(value: JSONValue) -> JSONValue {
-        switch value {
-        case .string(let text): .string(self.texts.removed(from: text))
-        case .array(let values): .array(values.map { self.shown(value: $0) })
-        case .object(let members):
-            .object(members.map { JSONValue.Member(name: $0.name, value: self.shown(value: $0.value)) })
-        case .null, .boolean, .integer, .double: value
+    /// The offsets of a connector, with a mark in place of each text that may contain a secret.
+    ///
+    /// A source may store any part of its config. With references, only the texts that the config shows are safe.
+    package func shown(offsets: JSONValue) -> JSONValue {
+        let values: [String] = self.config.compactMap { self.hidden.contains($0.key) ? nil : $0.value.string }
+        var safe = Set(values)
+        for value in values { safe.formUnion(value.split(separator: ",").map { $0.trimmed }) }
+        func isSafe(_ text: String) -> Bool {
+            if safe.contains(text) { return true }
+            // Offsets outlive a config, so they may also have an earlier password.
+            return self.referring.isEmpty && self.texts.removed(from: text) == text
+                && SecretTexts.passwords(in: text).isEmpty
         }
+        func masked(_ value: JSONValue) -> JSONValue {
+            let mark = JSONValue.string(SecretTexts.mark)
+            switch value {
+            case .string(let text): return isSafe(text) ? value : mark
+            case .array(let elements): return .array(elements.map { masked($0) })
+            case .object(var members):
+                for (index, member) in members.enumerated() where member.name != "kafka_topic" {
+                    // A plain name comes from the plugin's code. Others may be URLs.
+                    let isPlain = member.name.percentEncoded(keeping: "-._") == member.name
+                    guard isPlain || isSafe(member.name) else { return mark }
+                    members[index].value = masked(member.value)
+                }
+                return .object(members)
+            case .null, .boolean, .integer, .double: return value
+            }
+        }
+        return masked(offsets)
+    }
+
+    /// Why offsets cannot be stored; nil if they can. With a mark, a source would continue at a wrong position.
+    package static func refusal(ofOffsets offsets: JSONValue) -> String? {
+        guard offsets.text.contains(JSONValue.string(SecretTexts.mark).text) else { return nil }
+        return "the offsets contain \(SecretTexts.mark); put the real value in its place"
     }
 
     /// A Java stack trace without secrets.
@@ -133,14 +165,8 @@ package struct ConnectorSecrets: Sendable {
     /// - Parameter problems: errors by key, which replace those of the worker.
     package func shown(validation: JSONValue, problems: [String: String] = [:]) -> JSONValue {
         var entries = validation["configs"]?.array ?? []
-        var unlisted = Set(problems.keys)
-        var known = self
-        for entry in entries {
-            guard let key = entry["value"]?["name"]?.string else { continue }
-            unlisted.remove(key)
-            // The worker returns resolved references, and the errors of other keys may quote them.
-            if self.referring.contains(key), let text = entry["value"]?["value"]?.string { known.texts.add(text) }
-        }
+        let listed: [String] = entries.compactMap { $0["value"]?["name"]?.string }
+        let unlisted = Set(problems.keys).subtracting(listed)
         for key in unlisted.sorted() {
             let value = JSONValue.object([
                 "name": .string(key), "value": .null, "recommended_values": .array([]), "visible": .boolean(true),
@@ -152,16 +178,32 @@ package struct ConnectorSecrets: Sendable {
         for (index, entry) in entries.enumerated() {
             var value = ConnectorConfig(members: entry["value"])
             guard let key = value["name"]?.string else { continue }
-            var errors: [String] = (value["errors"]?.strings ?? []).map { known.texts.removed(from: $0) }
-            if self.referring.contains(key), !errors.isEmpty { errors = ["the referenced value is not accepted"] }
+            var errors: [String] = (value["errors"]?.strings ?? []).map { self.shown(error: $0, of: key) }
             if let problem = problems[key] { errors = [problem] }
             errorCount += errors.count
             value["errors"] = JSONValue.array(errors.map { JSONValue.string($0) })
-            if let own = shown[key] { value["value"] = own }
+            // The worker returns resolved references, and a plugin may derive other values from secrets.
+            let own: JSONValue? = shown[key] ?? entry["definition"]?["default_value"]
+            value["value"] = own ?? JSONValue.null
+            var choices: [String] = value["recommended_values"]?.strings ?? []
+            choices.removeAll { !self.referring.isEmpty || self.texts.removed(from: $0) != $0 }
+            value["recommended_values"] = JSONValue.array(choices.map { JSONValue.string($0) })
             entries[index] = entry.changing("value") { _ in value.asObject }
         }
         return validation.changing("configs") { _ in .array(entries) }
             .changing("error_count") { _ in .integer(Int64(errorCount)) }
+    }
+
+    /// The error of any key may quote a resolved reference, unless it comes from one of Kafka's own checks.
+    private func shown(error: String, of key: String) -> String {
+        if self.referring.contains(key) { return "the referenced value is not accepted" }
+        let value: String = self.config[key]?.string ?? "null"
+        let head = "Invalid value \(value) for configuration \(key): "
+        let reason = String(error.trimmingPrefix(head))
+        guard self.referring.isEmpty || Self.plainErrors.contains(where: { reason.hasPrefix($0) }) else {
+            return "is not accepted; the reason may quote a referenced secret, so validate without references to see it"
+        }
+        return self.texts.removed(from: error)
     }
 
     // MARK: Traces

@@ -5,7 +5,7 @@ struct SecretTexts: Sendable {
     /// By their first byte.
     private var secrets: [UInt8: Set<[UInt8]>] = [:]
 
-    private static let mark = "[hidden]"
+    static let mark = "[hidden]"
     /// A message that needs more comparisons for each of its bytes is hidden as a whole.
     private static let comparisonsPerByte = 32
     /// A shorter word of a secret would also match ordinary text.

@@ -30,7 +30,7 @@ package struct ConnectRoutes: Sendable {
 
     private static let segment: Input<String> = Input<String>.text(1...500).map { name throws(APIError) in
         guard ConnectSession.isSegment(name) else {
-            throw APIError.invalid("must have more than dots, no spaces around it, and none of / \\ % ;")
+            throw APIError.invalid("must not be only dots, begin or end with a space, or contain any of / \\ % ;")
         }
         return name
     }
@@ -114,7 +114,7 @@ package struct ConnectRoutes: Sendable {
             },
             self.read("/offsets", "getConnectorOffsets", .describeConfigs, "Show the offsets.") { session, body, name in
                 guard let secrets = try await session.secrets(ofConnector: name) else { throw Self.missing(name) }
-                return try await session.call.compute { secrets.shown(value: body) }
+                return try await session.call.compute { secrets.shown(offsets: body) }
             },
             self.read("/topics", "listConnectorTopics", .describe, "List the topics in use.") { _, body, _ in body },
         ]
@@ -244,6 +244,9 @@ package struct ConnectRoutes: Sendable {
             let body: Parameter<JSONValue>? = method == .patch ? r.body(input) : nil
             return { session, request, name in
                 let whole = ConnectRequest(request.method, request.path, body: body.map { session.call[$0] })
+                if let offsets = whole.body, let refusal = ConnectorSecrets.refusal(ofOffsets: offsets) {
+                    throw APIError.invalid(refusal)
+                }
                 let response = try await Self.audit(name, session) { try await session.require(whole, about: name) }
                 // A restart answers with the states.
                 let shown = try await session.shown(status: response.body, of: name)

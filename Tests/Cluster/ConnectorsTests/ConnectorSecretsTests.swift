@@ -32,7 +32,8 @@ struct ConnectorSecretsTests {
         for (key, value) in cases {
             let secrets = self.secrets([key: value])
             #expect(secrets.hidden == [key], "\(value)")
-            #expect(secrets.shown(value: .string("bad hunter2!")) == .string("bad [hidden]!"), "\(value)")
+            let expected = value.contains("$") ? ConnectorSecrets.withheld : "bad [hidden]!"
+            #expect(secrets.shown(message: "bad hunter2!") == expected, "\(value)")
         }
     }
 
@@ -72,6 +73,36 @@ struct ConnectorSecretsTests {
         #expect(known == "\(start)bad [hidden]\nagain [hidden]")
         #expect(ConnectorSecrets.cause(in: known) == "a.SQLException: bad [hidden]")
         #expect(self.secrets(["pin": "${dir:/s:pin}"]).shown(trace: trace) == "\(start)\(ConnectorSecrets.withheld)")
+    }
+
+    @Test("the validation of one key does not show the secret of another", arguments: ["hunter2", "${dir:/s:pin}"])
+    func validation(pin: String) throws {
+        let plain = "Invalid value x for configuration port: Not a number of type INT"
+        let text = """
+            {"error_count": 3, "configs": [
+              {"value": {"name": "pin", "value": "[hidden]"}},
+              {"value": {"name": "url", "value": "h/hunter2", "recommended_values": ["h/hunter2"]}},
+              {"value": {"name": "port", "errors": [
+                "\(plain)", "no login with hunter2", "Invalid value x for configuration port: refuses hunter2"]}}]}
+            """
+        let response = try JSONValue(parsing: Array(text.utf8))
+        let shown = self.secrets(["pin": pin, "port": "x"]).shown(validation: response)
+        #expect(!shown.text.contains("hunter2"))
+        #expect(shown.text.contains(plain))
+        #expect(shown["error_count"]?.integer == 3)
+    }
+
+    @Test("offsets show no present, referenced or earlier secret, and cannot be stored with a mark")
+    func offsets() throws {
+        let text = #"[{"kafka_topic":"t","table":"b","at":7},"hunter2","x://u:old@h",{"h/hunter2":1},"log.3"]"#
+        let start = #"[{"kafka_topic":"t","table":"b","at":7},"[hidden]","[hidden]","[hidden]","#
+        let offsets = try JSONValue(parsing: Array(text.utf8))
+        #expect(ConnectorSecrets.refusal(ofOffsets: offsets) == nil)
+        for (pin, last) in [("hunter2", "log.3"), ("${dir:/s:pin}", "[hidden]")] {
+            let shown = self.secrets(["pin": pin, "tables": "a, b"]).shown(offsets: offsets)
+            #expect(shown.text == "\(start)\"\(last)\"]")
+            #expect(ConnectorSecrets.refusal(ofOffsets: shown) != nil)
+        }
     }
 
     @Test("a stored secret is kept only while nothing but the tasks changes", arguments: [false, true])
