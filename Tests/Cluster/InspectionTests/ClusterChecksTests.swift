@@ -58,6 +58,28 @@ struct ClusterChecksTests {
         #expect(results.silentBrokers == [2])
     }
 
+    @Test("report a controller of an earlier release only while roles or sign-on are in use")
+    func earlierController() throws {
+        func findings(after records: [MetadataRecord]) throws -> [String] {
+            var image = MetadataImage()
+            for record in records { try image.apply(record, at: image.lastOffset + 1, epoch: 1) }
+            let cluster = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 0, minInsyncReplicas: 2)
+            return check(cluster).filter { $0.hasPrefix("release") }
+        }
+        let features: [String: FeatureRange] = [RoleFeature.name: RoleFeature.range]
+        let earlier = MetadataRecord.registerController(ControllerRegistration(id: 7, incarnationID: .zero).record)
+        let upgraded = ControllerRegistration(id: 7, incarnationID: .zero, features: features)
+        var broker = BrokerRegistration(id: 1, epoch: 1, incarnationID: .zero, features: features)
+        broker.features[RoleFeature.signOnName] = RoleFeature.range
+        let member = ConfigResource.broker(-5).record(key: "ops:User:ann", value: "0:")
+        let uses: [MetadataRecord] = [.config(member), .registerBroker(broker.record)]
+        #expect(try findings(after: [earlier]) == [])
+        for use in uses {
+            #expect(try findings(after: [use, earlier]) == ["release cluster critical 0"])
+            #expect(try findings(after: [use, earlier, .registerController(upgraded.record)]) == [])
+        }
+    }
+
     @Test("make one finding of a full disk, with its other directory, its partitions and its probes")
     func fullDisk() throws {
         var view = try view(isr: [0, 1])

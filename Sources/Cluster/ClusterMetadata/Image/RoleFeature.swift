@@ -22,6 +22,11 @@ package enum RoleFeature {
         return controller.map { "controller \($0) \(remedy)" }
     }
 
+    /// Whether a role has members, or a broker is configured for sign-on or for groups.
+    package static func isUsed(in image: MetadataImage) -> Bool {
+        !image.accessControl.members.isEmpty || image.brokers.values.contains { $0.features[Self.signOnName] != nil }
+    }
+
     /// Whether a broker needs the feature to register, because it could otherwise ignore a denial.
     package static func isRequired(of broker: NodeID, in image: MetadataImage) -> Bool {
         guard image.accessControl.members.isEmpty else { return true }

@@ -12,7 +12,7 @@ package struct ClusterChecks {
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
         "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name, LossCheck.name,
-        QueueCheck.name, GivenUpCheck.name, DeadLetterCheck.name,
+        QueueCheck.name, GivenUpCheck.name, DeadLetterCheck.name, "release",
     ]
 
     /// The checks that see a node which is down, or its effects.
@@ -63,6 +63,7 @@ package struct ClusterChecks {
             ].compactMap(\.self)
         }
         results.observations += self.clocks + FailoverCheck.observations(in: image) + [self.zoneRisk].compactMap(\.self)
+        if let release = self.earlierRelease { results.observations.append(release) }
         results.add(self.controllers)
         self.blameDisks(in: &results.observations)
         Self.joinVolumes(in: &results.observations)
@@ -224,6 +225,18 @@ package struct ClusterChecks {
             after: self.pace.minutes(5))
         seen.topics = self.partitions.atZoneRisk.examples.map(\.topic)
         return seen
+    }
+
+    /// A controller of an earlier release can join the quorum. While it is active, it also admits earlier brokers.
+    private var earlierRelease: Observation? {
+        let image = self.view.image
+        guard RoleFeature.isUsed(in: image), let refusal = RoleFeature.refusal(in: image) else { return nil }
+        return Observation(
+            check: "release", subject: "cluster", severity: .critical,
+            value: "not all nodes support the roles, groups or sign-on in use",
+            cause: "Such a node ignores the ACLs of groups and roles, also denials, for clients that connect to it. "
+                + "The other nodes refuse sign-on, logins with groups, and new members of roles.",
+            remedy: "Finish the upgrade: \(refusal).", after: .zero)
     }
 
     private func shrinks(of broker: NodeID) -> Observation? {
