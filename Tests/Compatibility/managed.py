@@ -47,12 +47,13 @@ class Client:
         self.port = cluster.port + MANAGEMENT + node
         self.url = url_of(self.port)
         self.credentials = base64.b64encode(f"{user}:{password or SECRETS[user]}".encode()).decode()
+        self.scheme = "Basic"
 
     def request(self, method, path, body=None, **query):
         """The status and the JSON or the text of the response. A body of bytes is sent as it is."""
         target = (path if path.startswith("/") else f"/apus/v1/{path}")
         target += f"?{urllib.parse.urlencode(query, doseq=True)}" if query else ""
-        headers = {"Authorization": f"Basic {self.credentials}", "Content-Type": "application/json"}
+        headers = {"Authorization": f"{self.scheme} {self.credentials}", "Content-Type": "application/json"}
         with connection_to(self.port, timeout=15 * PATIENCE) as connection:
             connection.request(method, target, body if isinstance(body, bytes | None) else json.dumps(body), headers)
             response = connection.getresponse()

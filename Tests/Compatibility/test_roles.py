@@ -6,14 +6,15 @@ import time
 import uuid
 
 import pytest
-from cluster import wait_until
+from cluster import log, wait_until
 from command_line import Shell
 from confluent_kafka import KafkaError, Producer
 from managed import Client, managed_cluster
 from messages import Connection
 from oauth import MODULE, OAUTH, encode
-from proxy import connection_to
+from receivers import QUICK
 from records import consume, deliver
+from registries import Registry
 from secured import PLAIN, SECRETS, jaas
 
 NODES = range(3)
@@ -31,6 +32,7 @@ def cluster(apus, request):
         f"{LISTENER}.oauthbearer.sasl.jaas.config={jaas(MODULE)}", "apus.sasl.oauthbearer.groups.claim.name=groups",
         (f"{LISTENER}.oauthbearer.sasl.server.callback.handler.class="
          f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"),
+        "apus.schema.registry.enable=true", *QUICK,
     ]) as cluster:
         shell(cluster).run("topics create --topic orders --partitions 1")
         yield cluster
@@ -55,12 +57,29 @@ def token(groups):
     return "".join(encode(json.dumps(part).encode()) + "." for part in parts)
 
 
+def bearer(cluster, groups, node=0):
+    """An HTTP client with a token. It reads JSON of any content type."""
+    client = Registry(cluster, node=node)
+    client.scheme = "Bearer"
+    client.credentials = token(groups)
+    return client
+
+
+def log_in(connection, groups):
+    connection.ask("SaslHandshake", 1, Mechanism="OAUTHBEARER")
+    login = f"n,,\x01auth=Bearer {token(groups)}\x01\x01".encode()
+    assert connection.ask("SaslAuthenticate", 2, AuthBytes=login)["ErrorCode"] == 0
+
+
+def await_audit(cluster, *parts):
+    wait_until(lambda: any(all(part in line for part in parts) for node in NODES for line in log(cluster, node).splitlines()),
+               10, f"an audit line has {parts}", 0.1)
+
+
 @contextlib.contextmanager
 def logged_in(cluster, node, groups):
     with Connection(cluster.port + node) as connection:
-        connection.ask("SaslHandshake", 1, Mechanism="OAUTHBEARER")
-        login = f"n,,\x01auth=Bearer {token(groups)}\x01\x01".encode()
-        assert connection.ask("SaslAuthenticate", 2, AuthBytes=login)["ErrorCode"] == 0
+        log_in(connection, groups)
         yield connection
 
 
@@ -89,10 +108,7 @@ def test_groups_hold_at_brokers_at_the_controller_and_over_http(cluster):
             described = connection.ask("Metadata", 9, Topics=[{"Name": "team.a"}])
             topic = {"Name": "team.b", "NumPartitions": 1, "ReplicationFactor": 1}
             created = connection.ask("CreateTopics", 5, Topics=[topic], timeoutMs=30_000, validateOnly=True)
-        with connection_to(Client(cluster, node=node).port, timeout=60) as connection:
-            connection.request("POST", "/apus/v1/topics", json.dumps({"name": "team.b", "validate_only": True}),
-                               {"Authorization": f"Bearer {token(groups)}", "Content-Type": "application/json"})
-            status = connection.getresponse().status
+        status, _ = bearer(cluster, groups, node).request("POST", "topics", {"name": "team.b", "validate_only": True})
         return described["Topics"][0]["ErrorCode"], created["Topics"][0]["ErrorCode"], "ok" if status < 300 else status
 
     names = "--topic team. --resource-pattern-type prefixed"
@@ -133,6 +149,91 @@ def test_a_delegation_token_does_not_escape_the_denial_of_a_group(cluster):
 
     change(cluster, "acls add --deny-principal Group:contractors --topic salaries")
     assert [create(["employees"]), create(["contractors"])] == [0, KafkaError.DELEGATION_TOKEN_AUTHORIZATION_FAILED]
+    await_audit(cluster, "User:olga", "would escape a denial for Group:contractors")
+
+
+def test_a_connection_has_the_groups_of_its_latest_login(cluster):
+    def describe(connection):
+        return connection.ask("Metadata", 9, Topics=[{"Name": "orders"}])["Topics"][0]["ErrorCode"]
+
+    change(cluster, "acls add --allow-principal Group:clerks --deny-principal Group:suspended --topic orders")
+    for before, after, expected in [([], ["clerks"], [DENIED, 0]), (["clerks"], [], [0, DENIED]),
+                                    (["clerks"], ["clerks", "suspended"], [0, DENIED])]:
+        with logged_in(cluster, 0, before) as connection:
+            first = describe(connection)
+            log_in(connection, after)
+            assert [first, describe(connection)] == expected, (before, after)
+
+
+@pytest.mark.http
+def test_the_audit_log_names_the_members_and_the_deciding_group(cluster):
+    change(cluster, "acls add --allow-principal Group:keepers --operation alter --cluster", "roles add audited User:ann")
+    bearer(cluster, ["keepers"])("PATCH", "roles", {"add": ["User:bob"], "remove": ["User:ann"]}, name="audited")
+    await_audit(cluster, "User:olga", "role:audited add User:bob", "role:audited remove User:ann", "succeeded",
+                "ALLOW ALTER to Group:keepers")
+
+
+@pytest.mark.http
+def test_an_alert_rule_follows_the_acls_of_its_owners_groups(cluster):
+    def await_firing(*rules):
+        wait_until(lambda: sorted(admin.list("alerts", "rule")) == list(rules), 60, f"only {rules} fire", 0.2)
+
+    admin = Client(cluster)
+    change(cluster, "topics create --topic watched --partitions 1",
+           "acls add --allow-principal Group:watchers --consumer --topic watched --group watched")
+    offsets = {"offsets": [{"topic": "watched", "partition": 0, "offset": 0}]}
+    wait_until(lambda: admin.request("POST", "group/offsets", offsets, id="watched")[0] == 204, 20, "the group has an offset")
+    admin.produce("watched", [{}])
+    wait_until(lambda: admin.request("GET", "alerts/rules")[0] == 200, 30, "the inspector answers")
+    for name, others in [("few", ["temps"]), ("many", [f"{number:036}" for number in range(60)])]:
+        rule = {"name": name, "group": "watched", "measure": "records", "threshold": 0}
+        bearer(cluster, ["watchers", *others])("POST", "alerts/rules", rule)
+    await_firing("few", "many")
+    assert [len(bearer(cluster, groups).list("alerts")) for groups in (["watchers"], [])] == [2, 0]
+
+    change(cluster, "acls add --deny-principal Group:temps --group watched")
+    await_firing("many")
+    change(cluster, "acls add --deny-principal User:olga --group watched")
+    await_firing()
+
+
+@pytest.mark.http
+def test_a_rest_consumer_joins_again_when_its_groups_change(cluster):
+    def members(groups):
+        bearer(cluster, groups).get(f"{instance}/records", timeout=100)
+        status, found = admin.request("GET", f"{admin.v3}/consumer-groups/shifts/consumers")
+        return {each["consumer_id"] for each in found["data"]} if status == 200 else set()
+
+    admin = Client(cluster)
+    instance = "/consumers/shifts/instances/one"
+    change(cluster, "acls add --allow-principal Group:day --allow-principal Group:night --consumer --topic orders --group shifts")
+    bearer(cluster, ["day"])("POST", "/consumers/shifts", {"name": "one"})
+    bearer(cluster, ["day"])("POST", f"{instance}/subscription", {"topics": ["orders"]})
+    first = wait_until(lambda: members(["day"]), 20, "the consumer joins")
+    assert members(["day"]) == first
+    wait_until(lambda: (found := members(["night"])) and not found & first, 20, "another member replaces it")
+    bearer(cluster, ["night"])("DELETE", instance)
+
+
+@pytest.mark.http
+def test_a_subject_that_would_not_count_for_its_topic_is_refused(cluster):
+    admin = Registry(cluster)
+    tenant = bearer(cluster, ["acme"])
+    number = {"schema": '"int"'}
+    change(cluster, "roles add acme Group:acme --preset developer --prefix acme.",
+           "acls add --allow-principal Role:acme --operation write --topic :.acme: --resource-pattern-type prefixed")
+    admin.await_leader()
+    for subject in (":.acme:acme.a-value", ":.acme:acme.a-shop.Order"):
+        status, error = tenant.request("POST", f"/subjects/{subject}/versions", number)
+        assert status == 403 and "only through a group" in error["message"], error
+    tenant.register("acme.b-value", {"schema": '"string"'})
+    admin.register(":.acme:acme.c-value", number)
+    tenant.register(":.acme:acme.c-value", {"schema": '"long"'})
+
+    change(cluster, "roles add acme User:olga")
+    known = tenant.register(":.acme:acme.a-value", number)
+    wait_until(lambda: admin.request("GET", f"/schemas/ids/{known}", subject="acme.a-value")[1].get("schema") == '"int"', 20,
+               "a reader of all topics gets the tenant's schema")
 
 
 def test_a_developer_works_within_its_prefix(cluster):

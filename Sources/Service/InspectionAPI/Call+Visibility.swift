@@ -40,10 +40,13 @@ extension Call {
     func ownerWithGroups() throws(APIError) -> AlertRule.Owner {
         let list = self.node.image.accessControl
         var owner = self.owner
-        owner.groups = self.caller.groups.filter { list.mentions(group: $0) }
         // All rules travel in one response between brokers.
         let bytesMax = 2048
-        guard owner.groups.joined(separator: ",").utf8.count <= bytesMax else {
+        func fits(_ groups: [String]) -> Bool { groups.joined(separator: ",").utf8.count <= bytesMax }
+        // A group without ACLs may get a denial later.
+        owner.groups = self.caller.groups
+        if !fits(owner.groups) { owner.groups.removeAll { !list.mentions(group: $0) } }
+        guard fits(owner.groups) else {
             throw APIError.invalid(
                 "a rule stores your groups that have ACLs or roles, and their names exceed \(bytesMax) bytes; "
                     + "create it as a user with fewer groups")

@@ -23,6 +23,20 @@ extension Call {
         return self.node.authorizer?.isWriter(creator, of: topic, in: self.node.image.accessControl) ?? true
     }
 
+    /// Refuses a new subject in a context if the caller may write to its topic only through a group. The groups of a creator
+    /// are not stored, so `mayMean` would skip the subject, and readers would get the default context's schemas for its ids.
+    func requireKnownWriter(toCreate subject: Subject) throws(APIError) {
+        guard subject.context != Subject.defaultContext, !self.caller.groups.isEmpty, !self.isOperator,
+            let topic = subject.topic ?? subject.recordTopic, self.allows(.write, on: .topic, topic.text),
+            let authorizer = self.node.authorizer,
+            !authorizer.isWriter(self.caller.account, of: topic.text, in: self.node.image.accessControl)
+        else { return }
+        throw APIError.denied(
+            "\(self.caller.principal) may write to the topic '\(topic.text.excerpt)' only through a group, so its "
+                + "subject in a context would not count for the topic; grant Write to the user, add the user to a role "
+                + "with Write, or have an operator register the first version")
+    }
+
     /// A warning if a record's id may just as well mean another schema than `key`.
     package func ambiguity(of name: SchemaFrame.Name, readAs key: SchemaKey, near hint: Subject, in registry: Registry)
         -> String?

@@ -144,6 +144,7 @@ package struct RegistryAccess: Sendable {
             }
             if let match, request.allows(match), let known = registry.document(match, of: subject) { return known }
             try registry.checkMayRegister(under: subject, withID: request.id != nil)
+            if registry.versions(of: subject).isEmpty { try call.requireKnownWriter(toCreate: subject) }
             if request.id == nil { try await call.compute { try Self.check(candidate, under: subject, registry) } }
             var registration = Registration(candidate.stored, under: subject, checkedAgainst: registry)
             registration.id = request.id

@@ -20,7 +20,7 @@ package struct AlertRule: Hashable, Sendable {
         package var principal: String
         /// The address from which they made it, for ACLs that name hosts.
         package var host: [UInt8]
-        /// For a rule: their groups that had an ACL or a role when they made it. No later token is available.
+        /// For a rule: their groups when they made it. No later token is available.
         package var groups: [String] = []
 
         package init(principal: String, host: [UInt8]) {

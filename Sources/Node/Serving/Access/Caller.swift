@@ -61,8 +61,7 @@ package final class CallerIdentity: Sendable {
 
     package init(
         principal: Principal, groups: [String] = [], address: HostAddress, listener: String,
-        isTokenAuthenticated: Bool = false,
-        loginCount: Int? = nil, access: AccessControl
+        isTokenAuthenticated: Bool = false, loginCount: Int? = nil, access: AccessControl
     ) {
         let subject = Authorizer.Subject(principal: principal, host: address, groups: groups)
         self.subject = subject
