@@ -478,6 +478,16 @@ def test_a_ready_made_role_is_added_explained_changed_and_deleted(site, console)
 
 
 @pytest.mark.long
+def test_a_deletion_shows_the_spaces_around_a_name(console):
+    console.open("access")
+    console.click("Add user")
+    console.complete("Set the password", name="fay ", password="secret")
+    console.row("fay").get_by_role("button", name="Delete").click()
+    expect(console.dialog).to_contain_text('Delete "fay "')
+    console.complete("Deleted")
+
+
+@pytest.mark.long
 def test_tokens_and_address_lists(console):
     console.open("access", tab="tokens")
     console.click("Create token")

@@ -1,11 +1,12 @@
 """A browser manages connectors through a node, on a fake worker of Kafka Connect."""
 
 import pytest
-from browser import Console, call, chromium, expect
-from cluster import free_port, wait_until
+from browser import Console, chromium, expect
+from cluster import wait_until
 from fake_connect import FakeWorker
-from proxy import browser_configs, url_of
-from single_node import Node, serving
+from managed import Client, managed_cluster
+from proxy import browser_configs
+from secured import SECRETS
 
 pytestmark = pytest.mark.http
 
@@ -20,17 +21,21 @@ def worker():
         yield worker
 
 
+@pytest.fixture(scope="module")
+def api(apus, request):
+    with managed_cluster(apus, request, ["apus.connect.allowed.urls=http://127.0.0.1:*", *browser_configs()]) as cluster:
+        yield Client(cluster)
+
+
 @pytest.fixture
-def console(apus, worker, tmp_path):
-    """A tab on a node that knows `worker` as the cluster `shop`."""
-    port = free_port()
-    configs = [f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + 2}", f"apus.connect.allowed.urls={worker.url}",
-               "offsets.topic.replication.factor=1", *browser_configs()]
-    with serving(Node(apus, tmp_path, port, configs)), chromium() as browser:
-        url = url_of(port + 2)
-        assert call(url, "PUT", "connect/shop", {"urls": [worker.url]}) is None
-        wait_until(lambda: call(url, "GET", "connect")["data"], 20, "the node knows the cluster")
-        console = Console(browser, url)
+def console(api, worker, request):
+    """A tab on a node that knows `worker` as the cluster `shop`. Its parameter is the user."""
+    user = getattr(request, "param", "admin")
+    api("PUT", "connect/shop", {"urls": [worker.url]})
+    wait_until(lambda: api.list("connect", "urls") == [[worker.url]], 20, "the node knows the worker")
+    with chromium() as browser:
+        console = Console(browser, api.url)
+        console.log_in(user, SECRETS[user])
         yield console
         console.forgive("503.*/findings")
         console.check_log()
@@ -67,6 +72,47 @@ def test_a_connector_from_its_creation_to_its_deletion(worker, console):
     console.sees("No connectors yet")
     assert worker.configs == {}
     console.forgive("404.*/config")
+
+
+def test_offsets_are_reset_only_after_a_stop_and_a_confirmation(worker, console):
+    worker.configs["db"] = CONFIG | {"name": "db"}
+    console.open("connector", cluster="shop", name="db")
+    menu = console.main.locator(".menu button")
+    expect(menu).to_have_text(["Stop", "Delete"])
+    console.choose("Stop")
+    console.complete("accepted")
+    expect(menu).to_have_text(["Reset offsets", "Delete"])
+    console.sees("Stopped", "0 of 0")
+    console.choose("Reset offsets")
+    expect(console.dialog.locator("[type=submit]")).to_be_disabled()
+    console.complete("accepted", confirm="db")
+    console.click("Resume")
+    console.complete("accepted")
+    console.sees("1 of 1")
+    assert worker.changes == ["PUT /connectors/db/stop", "DELETE /connectors/db/offsets", "PUT /connectors/db/resume"]
+
+
+@pytest.mark.parametrize("console", ["alice"], indirect=True)
+def test_each_right_adds_its_actions(api, worker, console):
+    worker.configs["db"] = CONFIG | {"name": "db"}
+    worker.traces["db"] = "java.sql.SQLException: the table is locked"
+    console.open("connectors")
+    console.sees("No Connect cluster")
+    for right, actions in [
+        ("DESCRIBE", []),
+        ("READ", ["Pause", "Restart", "Stop"]),
+        ("DESCRIBE_CONFIGS", ["Show traces", "Pause", "Restart", "Stop"]),
+        ("ALTER_CONFIGS", ["Show traces", "Edit", "Pause", "Restart", "Stop", "Delete"]),
+    ]:
+        acl = {"principal": "User:alice", "operation": right, "resource_type": "GROUP", "resource_name": "shop"}
+        api("POST", "acls", {"acls": [acl]})
+        console.main.get_by_role("link", name="db", exact=True).click()
+        console.sees("on shop", "SQLException")
+        expect(console.main.locator("button")).to_have_text(actions)
+        for text in ("the table is locked", "connector.class"):
+            assert (text in console.main.inner_text()) == ("Show traces" in actions), (right, text)
+        console.open("connectors")
+        expect(console.main.get_by_role("button", name="Create connector")).to_have_count(int("Edit" in actions))
 
 
 def test_an_edit_keeps_secrets_references_and_untouched_values(worker, console):

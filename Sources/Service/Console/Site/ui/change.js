@@ -6,7 +6,7 @@ import { fill, h } from "../core/dom.js";
 import { refresh } from "../core/router.js";
 import { copyable, openDialog, toast } from "./dialog.js";
 import { fields } from "./form.js";
-import { button, notice } from "./widgets.js";
+import { button, name as shown, notice } from "./widgets.js";
 
 /** A check that fails is a warning too, and does not block the change. @param {Pick<Change<never, never>, "warnings">} spec @param {Values} values */
 async function warningsOf(spec, values) {
@@ -138,7 +138,7 @@ export const ifAllDone = (success) => (/** @type {API.PartitionOutcomeList} */ {
 /** The dialog that deletes an item by its name. @param {string} noun @param {string} path @param {string} text */
 export const deletion = (noun, path, text) => (/** @type {string} */ name) =>
   change({
-    title: `Delete ${name}`,
+    title: `Delete ${shown(name)}`,
     text,
     submit: `Delete ${noun}`,
     destructive: true,
