@@ -15,6 +15,7 @@ import tempfile
 from cluster import PATIENCE, Cluster, create_topic, free_port, wait_until
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from fake_connect import FakeWorker
 from kafka.protocol.consumer import HeartbeatRequest
 from messages import Connection
 from mirrors import apus_node
@@ -97,12 +98,13 @@ def give_up_record(cluster, topic):
 
 
 @contextlib.contextmanager
-def used_cluster(program, folder):
+def used_cluster(program, folder, worker):
     """A cluster with some activity, because a metric is shown only when it has a series."""
     port = free_port()
     store = pathlib.Path(folder) / "store"
     features = ["apus.inspection.enable=true", "apus.inspection.interval.ms=500", "apus.inspection.probe.interval.ms=1000",
-                "apus.edition=basic", "apus.throughput.produce.reserved.bytes.per.second=100000000", f"apus.cloud.store={store}"]
+                "apus.edition=basic", "apus.throughput.produce.reserved.bytes.per.second=100000000", f"apus.cloud.store={store}",
+                f"apus.connect.allowed.urls={worker.url}"]
     cluster = Cluster(program, folder, port,
                       extra=lambda node: configs(port)(node) + features + QUICK + [f"apus.mirror.credentials.dir={folder}"])
     store.mkdir()
@@ -131,6 +133,8 @@ def used_cluster(program, folder):
             wait_until(lambda: "metric apus_findings_by_check label check" in metrics(cluster), 20, "a finding is shown", 0.2)
             wait_until(lambda: "metric apus_client_cumulative_total label name" in metrics(cluster), 20, "a push is shown", 0.2)
             give_up_record(cluster, "used")
+            printed(program, "configs", "set", "--broker-defaults", f"apus.connect.cluster.used.urls={worker.url}", "-b", cluster.plain)
+            wait_until(lambda: "metric apus_connect_tasks label state" in metrics(cluster), 20, "workers are shown", 0.2)
             yield cluster
     finally:
         cluster.stop()
@@ -138,7 +142,7 @@ def used_cluster(program, folder):
 
 def offered(program, folder):
     """The cluster inspects itself twice a second, so it does not run while the many help texts are read."""
-    with used_cluster(program, folder) as cluster:
+    with FakeWorker() as worker, used_cluster(program, folder, worker) as cluster:
         served = api_versions(cluster) | metrics(cluster)
     return commands(program) | configs_in_page(program) | served
 

@@ -138,11 +138,12 @@ extension ConnectorSupervisor {
     /// - Parameters:
     ///   - group: of the workers. Its ACLs decide who sees the findings.
     ///   - open: the open findings. Those of this cluster keep their state while the connectors are unknown.
-    package func results(group: String, open: some Sequence<FindingKey>) -> CheckResults {
+    ///   - obstacle: why the inspector does not poll.
+    package func results(group: String, open: some Sequence<FindingKey>, obstacle: String? = nil) -> CheckResults {
         let subject = "Connect cluster \(self.cluster)"
         let prefix = "connector \(self.cluster)/"
         var results = CheckResults()
-        if let connectors = self.connectors, self.failure == nil {
+        if let connectors = self.connectors, self.failure == nil, obstacle == nil {
             results.observations = connectors.prefix(Self.connectorsMax).compactMap {
                 self.observation(of: $0, subject: prefix + $0.name)
             }
@@ -158,7 +159,15 @@ extension ConnectorSupervisor {
             let own = open.filter { $0.subject.text == subject || $0.subject.text.utf8.starts(with: prefix.utf8) }
             results.unknownKeys = Set(own.filter { $0.check == Self.check })
         }
-        if let failure = self.failure {
+        if let obstacle {
+            results.observations.append(
+                Observation(
+                    check: Self.check, subject: subject, severity: .warning,
+                    value: "its connectors are not restarted, scaled or checked",
+                    cause: "Connectors are off: \(obstacle).",
+                    remedy: "Remove the cause, or delete the configs apus.connect.cluster.\(self.cluster).*.",
+                    after: self.pace.minutes(2)))
+        } else if let failure = self.failure {
             results.observations.append(
                 Observation(
                     check: Self.check, subject: subject, severity: .critical, value: "no worker answers",

@@ -45,6 +45,7 @@ struct TaskScaler: Sendable {
         let growth: Double
         /// The smallest one, because a backlog seems to grow between commits.
         let backlog: Double
+        let lastBacklog: Double
         let partitions: Int
     }
 
@@ -123,7 +124,8 @@ struct TaskScaler: Sendable {
         let span = Double((sample.time - first.time).milliseconds)
         return Window(
             rate: (sample.consumed - first.consumed) / span, growth: (sample.backlog - first.backlog) / span,
-            backlog: self.samples.map(\.backlog).min() ?? 0, partitions: sample.partitions)
+            backlog: self.samples.map(\.backlog).min() ?? 0, lastBacklog: sample.backlog,
+            partitions: sample.partitions)
     }
 
     private mutating func decide(_ window: Window, _ bounds: TaskBounds, now: Instant) -> Step? {
@@ -134,7 +136,7 @@ struct TaskScaler: Sendable {
         let allowed = window.rate * Double(bounds.lagTarget.milliseconds)
         if window.backlog > allowed {
             self.calmSince = nil
-            if let step = self.undo(window, now: now) { return step }
+            if let step = self.undo(window, now: now), bounds.tasks.contains(step.tasks) { return step }
             self.trial = nil
             let expected = window.backlog + window.growth * Double(self.pace.minutes(15).milliseconds)
             return expected > allowed ? self.double(window, bounds, now: now) : nil
@@ -146,6 +148,8 @@ struct TaskScaler: Sendable {
         let isCalm = window.backlog <= allowed / 2 && window.rate + window.growth <= loadMax
         self.calmSince = isCalm ? self.calmSince ?? now : nil
         guard let since = self.calmSince, now - since >= self.pace.minutes(15) else { return nil }
+        // After a time without commits, the smallest backlog is the one from before it.
+        guard window.lastBacklog <= allowed / 2 else { return nil }
         self.hold = nil
         guard bounds.tasks.contains(fewer) else { return nil }
         self.wasLastStepDown = true

@@ -125,9 +125,9 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
                 self.watch.examine()
                 self.inspector.intervalElapsed()
             }
-            if let connectors = self.inspector.connectors {
+            if self.parts.environment.connect != nil {
                 self.every(ConnectorSupervisor.pollInterval(self.parts.pace)) {
-                    connectors.intervalElapsed(isInspector: self.isInspector)
+                    self.inspector.connectors.intervalElapsed(isInspector: self.isInspector)
                 }
             }
             self.every(min(Self.lookInterval, self.parts.pace.interval)) {

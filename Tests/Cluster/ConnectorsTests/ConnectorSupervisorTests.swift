@@ -166,6 +166,17 @@ struct ConnectorSupervisorTests {
         }
     }
 
+    @Test("A time without progress does not count as calm")
+    func stall() {
+        var model = Model(tasks: 2)
+        model.pass(minutes: 5)
+        model.rateMax = 0
+        model.pass(minutes: 20)
+        model.rateMax = .max
+        model.poll()
+        #expect(model.steps == [])
+    }
+
     @Test("A refused step is repeated, and then reported")
     func refusedStep() {
         var model = Model(load: 600, refusal: "HTTP 405")
@@ -191,6 +202,16 @@ struct ConnectorSupervisorTests {
         let results = model.supervisor.results(group: "g", open: own + [other])
         #expect(results.unknownKeys == Set(own))
         #expect(results.observations.map(\.subject) == ["Connect cluster c"])
+    }
+
+    @Test("An inspector that may not poll says so, and resolves no finding")
+    func obstacle() {
+        var model = Model(firstTask: "FAILED")
+        model.poll()
+        let own = FindingKey(check: "connector", subject: "connector c/s")
+        let results = model.supervisor.results(group: "g", open: [own], obstacle: "broker 7 is old")
+        #expect(results.unknownKeys == [own])
+        #expect(results.observations.map(\.cause) == ["Connectors are off: broker 7 is old."])
     }
 
     @Test("Invalid bounds are reported")

@@ -23,7 +23,6 @@ final class ConnectorDriver: @unchecked Sendable {
 
     private let parts: InspectorParts
     private let shard: ManagementShard
-    private let transport: any ConnectTransport
     private let restarts: Counter
     private let scalings: Counter
     /// A copy for the readers of metrics.
@@ -34,10 +33,9 @@ final class ConnectorDriver: @unchecked Sendable {
     /// The rounds that wait for the groups. They share one measurement, because it asks all brokers.
     private var waiting: [@Sendable (GroupsView?) -> Void] = []
 
-    init(_ parts: InspectorParts, shard: ManagementShard, transport: any ConnectTransport) {
+    init(_ parts: InspectorParts, shard: ManagementShard) {
         self.parts = parts
         self.shard = shard
-        self.transport = transport
         self.restarts = parts.metrics.counter(
             "apus_connect_restarts_total", "Automatic restarts of failed connectors or their tasks.")
         self.scalings = parts.metrics.counter("apus_connect_scalings_total", "Automatic changes of a sink's tasks.")
@@ -48,22 +46,32 @@ final class ConnectorDriver: @unchecked Sendable {
         ConnectCluster.all(in: self.parts.image.configuration(of: .defaultBroker))
     }
 
+    /// Why this broker must leave all connectors alone.
+    private var obstacle: String? {
+        guard self.parts.environment.connect != nil else {
+            return "broker \(self.parts.configuration.nodeID) lacks apus.connect.allowed.urls; set it on all brokers"
+        }
+        return RoleFeature.refusal(in: self.parts.image)
+    }
+
     private func supervisor(of cluster: ConnectCluster) -> ConnectorSupervisor {
         self.supervisors[cluster.name] ?? ConnectorSupervisor(cluster: cluster.name, pace: self.parts.pace)
     }
 
     func intervalElapsed(isInspector: Bool) {
-        let current: [Shown] = isInspector ? self.clusters.map { ($0, self.supervisor(of: $0)) } : []
+        let clusters: [ConnectCluster] = isInspector && self.obstacle == nil ? self.clusters : []
+        let current: [Shown] = clusters.map { ($0, self.supervisor(of: $0)) }
         self.supervisors = Dictionary(current.map { ($0.cluster.name, $0.supervisor) }) { $1 }
         self.shown.withLock { $0 = current }
-        for (cluster, _) in current where self.busy.insert(cluster.name).inserted { self.poll(cluster) }
+        for cluster in clusters where self.busy.insert(cluster.name).inserted { self.poll(cluster) }
     }
 
     /// What an inspection sees.
     func results(after machine: ManagementMachine) -> CheckResults {
         var results = CheckResults()
         for cluster in self.clusters {
-            results.add(self.supervisor(of: cluster).results(group: cluster.group, open: machine.open.keys))
+            let supervisor = self.supervisor(of: cluster)
+            results.add(supervisor.results(group: cluster.group, open: machine.open.keys, obstacle: self.obstacle))
         }
         return results
     }
@@ -83,7 +91,7 @@ final class ConnectorDriver: @unchecked Sendable {
     // MARK: - A round
 
     private func poll(_ cluster: ConnectCluster) {
-        self.transport.send(ConnectRequest("GET", Connector.listPath), to: cluster) { result in
+        self.parts.environment.connect?.send(ConnectRequest("GET", Connector.listPath), to: cluster) { result in
             let failure = Self.failure(of: result)
             let connectors: [Connector]? =
                 if failure == nil, case .success(let response) = result { Connector.list(response.body) } else { nil }
@@ -136,7 +144,7 @@ final class ConnectorDriver: @unchecked Sendable {
             let path = ConnectRequest.path(ofConnector: name)
             call = ConnectRequest("PATCH", path + "/config", body: .object(["tasks.max": .string("\(tasks)")]))
         }
-        self.transport.send(call, to: cluster) { result in
+        self.parts.environment.connect?.send(call, to: cluster) { result in
             let failure = Self.failure(of: result)
             self.parts.loop.execute {
                 self.supervisors[cluster.name]?.completed(request, failure: failure, now: self.parts.loop.now)

@@ -61,8 +61,7 @@ final class Inspector: @unchecked Sendable {
     let sources = FindingSources()
     let shard: ManagementShard
     let notificationSender: NotificationSender
-    /// Nil unless this broker may reach Connect clusters.
-    let connectors: ConnectorDriver?
+    let connectors: ConnectorDriver
     var events: MetadataEvents
     private let parts: InspectorParts
     private let history: HistoryLog
@@ -88,7 +87,7 @@ final class Inspector: @unchecked Sendable {
         self.history = history
         self.reports = reports
         self.quorum = quorum
-        self.connectors = parts.environment.connect.map { ConnectorDriver(parts, shard: shard, transport: $0) }
+        self.connectors = ConnectorDriver(parts, shard: shard)
         self.events = MetadataEvents(pace: parts.pace)
         self.schedule = InspectionSchedule(pace: parts.pace)
         self.term = InspectorTerm(pace: parts.pace)
@@ -163,7 +162,7 @@ final class Inspector: @unchecked Sendable {
         let (loop, image) = (self.parts.loop, self.parts.image)
         let brokers = image.brokerIDs.filter { image.brokers[$0]?.isFenced == false }
         var others = self.sources.observe(at: loop.clock.wall)
-        if let connectors = self.connectors { others.add(connectors.results(after: machine)) }
+        others.add(self.connectors.results(after: machine))
         let count = brokers.count + (scope == .whole ? 3 : 2)
         let collected = CollectedParts<Gathered.Part>(count: count, within: Self.patience, on: loop) { [others] in
             completion(Gathered($0, scope, others: others))
@@ -321,7 +320,7 @@ final class Inspector: @unchecked Sendable {
     /// Moves resolved findings to the history, closes one day that is over, and deletes the notes of deleted topics.
     private func tidy(_ machine: ManagementMachine) {
         let image = self.parts.image
-        self.connectors?.tidy(machine)
+        self.connectors.tidy(machine)
         if !machine.notes.isEmpty {
             self.shard.run({ machine, _ in
                 machine.forgetNotes(metadataOffset: image.lastOffset) { image.topic(id: $0) != nil }
