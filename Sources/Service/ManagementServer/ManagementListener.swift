@@ -22,7 +22,7 @@ final class ManagementListener: Sendable {
     let isServing = Atomic(false)
 
     private static let apiRoots: Set<Substring> = [
-        "apus", "v3", "kafka",
+        "apus", "v3", "kafka", "connect",
         // The schema registry. Serializers ask for associations, and go on only after a 404 of the API.
         "subjects", "schemas", "config", "mode", "compatibility", "contexts", "v1", "associations",
         "associations:batchGet", "associations:batchMutate", "exporters", "dek-registry",

@@ -46,6 +46,7 @@ struct RouteWalkTests {
         "consumer_group_id": "acme.live", "id": "acme.g", "partition": "0", "partition_id": "0", "broker": "1",
         "broker_id": "1", "type": "topic&name=acme.t", "date": "today", "principal": "User:acme", "operation": "READ",
         "resource_type": "CLUSTER", "consumer_id": "m", "instance": "none", "pattern_type": "ANY", "permission": "ANY",
+        "cluster": "acme.c", "connector": "a", "task": "0", "plugin": "a",
     ]
 
     private static let partition = #"{"topic":"acme.t","partition":0"#
@@ -90,6 +91,7 @@ struct RouteWalkTests {
         "POST /topics/{topic_name}": #"{"records":[{}]}"#, "{partition_id}": #"{"records":[{}]}"#,
         "/subscription": #"{"topics":[]}"#, "/assignments": #"{"partitions":[]}"#, "/positions": #"{"offsets":[]}"#,
         "/beginning": #"{"partitions":[]}"#, "/end": #"{"partitions":[]}"#, "{instance}/offsets": "{}",
+        "{cluster}": #"{"urls":["http://worker.invalid"]}"#, "/connectors": #"{"name":"a","config":{}}"#,
     ]
 
     /// The routes that cannot succeed on a single node, with the status for a caller who has the right.
@@ -219,6 +221,8 @@ struct RouteWalkTests {
             if caller == .stranger { return response.status == 401 }
             return isDenied || (response.status == 404 && step.route.contains(/\/(alerts|tokens|instances)\//))
         }
+        // Connectors are off, which a caller learns after the check of its rights.
+        if step.route.contains("/connect/"), step.id != "deleteConnectCluster" { return response.status == 409 }
         return Self.obstacles[step.id].map { response.status == $0 } ?? (response.status / 100 == 2 && !isDenied)
     }
 
