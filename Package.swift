@@ -462,7 +462,8 @@ let targets: [Target] =
                     "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
-                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness", "ConnectClient", "Connectors",
+                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness", "ConnectClient",
+                    "Connectors",
                 ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
@@ -852,7 +853,7 @@ let targets: [Target] =
                     "Shares", "Tiering",
                 ], swiftSettings: settings),
             tests("Applying", ["ApusCore"]),
-            tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL"]),
+            tests("ManagementServer", ["ApusCore", "Logins", "Networking", "SASL", "SignOn"]),
             tests(
                 "RecordsAPI", ["ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "ManagementAPI", "SASL"]),
             tests(

@@ -29,7 +29,9 @@ class Site:
         self.urls = {"direct": f"http://127.0.0.1:{port + MANAGEMENT}/",
                      "proxied": stack.enter_context(nginx(folder, port + MANAGEMENT)) + "/"}
         self.provider = stack.enter_context(glewlwyd(folder, port + PROVIDER, list(self.urls.values())))
-        self.cluster = SecuredCluster(apus, folder, port, scram=[f"SCRAM-SHA-512=[name=carol,password={SECRETS['carol']}]"], extra=lambda node: [
+        self.proxy_authority = folder / "proxy.pem"
+        carol = f"SCRAM-SHA-512=[name=carol,password={SECRETS['carol']}]"
+        self.cluster = SecuredCluster(apus, folder / "cluster", port, scram=[carol], extra=lambda node: [
             f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}", HOSTS,
             AUTHORIZER, "super.users=User:admin;User:carol", f"apus.oidc.issuer={self.provider.issuer}",
             f"apus.oidc.client.id={CLIENT}", f"apus.oidc.client.secret={CLIENT_SECRET}", "apus.oidc.user.claim=login",
@@ -164,7 +166,7 @@ def test_the_console_and_the_commands_sign_on_as_one_user(site, browser, laptop,
     assert session(console, token).status == 401
 
     laptop.use(site)
-    assert laptop.log_in(name, url, "--tls-ca", site.cluster.folder / "proxy.pem") == {
+    assert laptop.log_in(name, url, "--tls-ca", site.proxy_authority) == {
         "context": "work", "principal": principal(name), "groups": ["ops"]}
     assert [path.stat().st_mode & 0o777 for path in (laptop.file.parent, laptop.file)] == [0o700, 0o600]
     laptop.age()
@@ -212,14 +214,11 @@ def test_a_password_and_a_stored_login_outlast_an_outage_of_the_provider(site, b
         assert "provider" in laptop.error("login")
         assert laptop.sees("ops-events")
     site.provider.change_user(user, groups=[])
-
-    def has_lost_the_group():
-        laptop.age()
-        result = laptop.run("topics list", code=None)
-        # The provider omits the claim now. Brokers may take that as no groups, or ask for a new login.
-        return "the login has ended" in result.stderr if result.returncode else "ops-events" not in result.stdout
-
-    wait_until(has_lost_the_group, 60, "the provider is asked again", pause=0.5)
+    laptop.age()
+    assert "no longer names the user's groups" in laptop.error("topics list")
+    assert laptop.log_in(user)["groups"] == []
+    laptop.age()
+    assert not laptop.sees("ops-events")
 
 
 def test_a_login_keeps_waiting_while_the_provider_restarts(site, laptop):
@@ -284,7 +283,7 @@ def test_a_login_that_cannot_begin_says_why(site, laptop):
         assert "s3cret" not in error
     assert "--tls-ca" in laptop.error("login", site.urls["proxied"])
     assert "check that the console opens at" in laptop.error(
-        "login", site.urls["proxied"].removesuffix("kafka/"), "--tls-ca", site.cluster.folder / "proxy.pem")
+        "login", site.urls["proxied"].removesuffix("kafka/"), "--tls-ca", site.proxy_authority)
 
 
 def test_a_running_command_and_an_open_console_follow_the_provider(apus, browser, laptop, tmp_path):

@@ -1,6 +1,7 @@
 """What brokers accept from an identity provider. A fake one sends what a real one would not."""
 
 import base64
+import concurrent.futures
 import contextlib
 import hashlib
 import hmac
@@ -15,6 +16,7 @@ import urllib.parse
 
 import pytest
 from cluster import free_port, log, wait_until
+from command_line import Shell, apus_tool
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, NewTopic
 from oauth import MODULE, OAUTH, Issuer, encode
@@ -34,15 +36,19 @@ class Person:
         self.failure = self.refresh_token = None
         self.alter = lambda token: token
         self.requests = 0
+        self.client = None
+        self.gate = threading.Lock()
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()))
         status, body = self.server.answer(self.path, form, self.headers.get("Authorization", ""))
+        content = json.dumps(body).encode()
         self.send_response(status)
+        self.send_header("Content-Length", str(len(content)))
         self.end_headers()
-        self.wfile.write(json.dumps(body).encode())
+        self.wfile.write(content)
 
     do_POST = do_GET
 
@@ -50,13 +56,30 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def self_signed(folder, name):
+    """Writes NAME.key and NAME.pem, and returns the context of a server with them."""
+    key, certificate = folder / f"{name}.key", folder / f"{name}.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    return context
+
+
 class Provider(http.server.ThreadingHTTPServer):
     def __init__(self, folder):
         super().__init__(("127.0.0.1", 0), Handler)
-        self.url, self.issuer, self.people = f"http://127.0.0.1:{self.server_port}", Issuer(folder), {}
+        self.url, self.issuer, self.people = f"https://127.0.0.1:{self.server_port}", Issuer(folder), {}
+        self.tls, self.authority = self_signed(folder, "provider"), folder / "provider.pem"
+        # Replaces members of a device authorization response.
+        self.device = {}
         self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys"} | {
             f"{name}_endpoint": f"{self.url}/{name}"
             for name in ("authorization", "token", "userinfo", "device_authorization", "revocation")}
+
+    def get_request(self):
+        connection, address = super().get_request()
+        return self.tls.wrap_socket(connection, server_side=True), address
 
     def add(self, *arguments, **claims):
         person = Person(*arguments, **claims)
@@ -73,20 +96,27 @@ class Provider(http.server.ThreadingHTTPServer):
             return 200, json.loads(self.issuer.keys.read_text())
         if path == "/userinfo":
             return self.people[login.removeprefix("Bearer ")].profile
-        if login != basic("apus", urllib.parse.quote(CLIENT_SECRET)):
+        clients = {(basic("apus", urllib.parse.quote(CLIENT_SECRET)), None): "basic", ("apus", CLIENT_SECRET): "post",
+                   ("apus", None): "public"}
+        client = clients.get((login or form.get("client_id"), form.get("client_secret")))
+        if not client:
             return 401, {"error": "invalid_client"}
         if path == "/device_authorization":
-            return 200, {"device_code": self.add().code, "user_code": "AB", "verification_uri": self.url, "expires_in": 60}
+            return 200, {"device_code": self.add().code, "user_code": "AB", "verification_uri": self.url, "expires_in": 60,
+                         "interval": 1} | self.device
         if path == "/revocation":
             self.people[form["token"].split("/")[0]].refresh_token = None
             return 200, {}
-        return self.tokens(form)
+        return self.tokens(form, client)
 
-    def tokens(self, form):
+    def tokens(self, form, client):
         person = self.people[(form.get("code") or form.get("device_code") or form["refresh_token"]).split("/")[0]]
-        person.requests += 1
-        if person.failure:
-            return person.failure
+        with person.gate:
+            failure = person.failure
+            person.client = client
+            person.requests += 1
+        if failure:
+            return failure
         # A code and a refresh token count only once.
         if form.get("refresh_token") != person.refresh_token or (
                 "code" in form and (form["code_verifier"], form["redirect_uri"]) != ("v", CONSOLE)):
@@ -107,11 +137,6 @@ def provider(tmp_path_factory):
 @pytest.fixture(scope="module")
 def cluster(apus, provider, tmp_path_factory):
     folder, port = tmp_path_factory.mktemp("sign-on"), free_port()
-    for name in ("sso:ann", "bob"):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
-                        f"/CN={name}", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.pem"],
-                       check=True, capture_output=True)
-    (folder / "users.pem").write_text((folder / "sso:ann.pem").read_text() + (folder / "bob.pem").read_text())
 
     def configs(node):
         def at(**offsets):
@@ -130,13 +155,18 @@ def cluster(apus, provider, tmp_path_factory):
             "listener.name.ssl.ssl.client.auth=required", "ssl.truststore.type=PEM", f"ssl.truststore.location={folder}/users.pem",
             "listener.name.ssl.ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",
             AUTHORIZER, "super.users=User:admin", "apus.inspection.enable=false",
-            f"apus.oidc.issuer={provider.url}", "apus.oidc.client.id=apus", f"apus.oidc.client.secret={CLIENT_SECRET}",
+            f"apus.oidc.issuer={provider.url}", "apus.oidc.client.id=apus", f"apus.oidc.ca.file={provider.authority}",
+            # Node 2 is a public client.
+            f"apus.oidc.client.secret={'' if node == 2 else CLIENT_SECRET}",
             f"apus.oidc.redirect.urls={CONSOLE}", f"apus.oidc.signing.key={KEY}",
             # Only node 1 renews often.
             f"apus.oidc.refresh.interval.ms={1000 if node == 1 else 300000}",
         ]
 
     cluster = SecuredCluster(apus, folder, port, extra=configs, scram=["SCRAM-SHA-256=[name=sso:ann,password=p]"])
+    for name in ("sso:ann", "bob"):
+        self_signed(folder, name)
+    (folder / "users.pem").write_text((folder / "sso:ann.pem").read_text() + (folder / "bob.pem").read_text())
     try:
         cluster.start()
         wait_until(lambda: all(call(cluster, "login/oidc", node=node)[0] == 200 for node in range(3)), 60, "sign-on is offered")
@@ -261,13 +291,128 @@ def test_a_session_ends_with_its_token_in_an_outage(cluster, provider):
     wait_until(lambda: who(cluster, token) == 401, 60, "the session ends")
 
 
-@pytest.mark.parametrize("told, groups", [({"groups": ["ops"]}, []), ({}, ["ops"])])
-def test_a_userinfo_takes_groups_away_only_if_it_had_them(cluster, provider, told, groups):
+def test_a_user_who_leaves_the_last_group_logs_in_again(cluster, provider):
     person = provider.add(groups=["ops"])
-    person.profile = (200, {"sub": "ann"} | told)
     renewal = call(cluster, "login/token", {"device_code": person.code})[1]["renewal"]
-    person.profile, person.alter = (200, {"sub": "ann"}), lambda token: None
-    assert call(cluster, "login/token", {"renewal": renewal})[1]["groups"] == groups
+    person.alter = lambda token: None
+    assert_refused(call(cluster, "login/token", {"renewal": renewal}), 401, "no longer names the user's groups")
+
+
+def test_a_provider_with_another_certificate_gets_no_code(cluster, provider, monkeypatch, tmp_path):
+    monkeypatch.setattr(provider, "tls", self_signed(tmp_path, "other"))
+    person = provider.add()
+    assert_refused(sign_on(cluster, person), 503, "cannot reach")
+    assert person.requests == 0
+    wait_until(lambda: "put its authority into apus.oidc.ca.file" in log(cluster), 20, "the remedy is logged")
+
+
+@pytest.mark.parametrize("node, offered, client", [
+    (0, ["post"], "post"), (0, ["post", "basic"], "basic"), (0, [], "basic"), (2, ["basic"], "public")])
+def test_the_client_authenticates_as_the_provider_asks(cluster, provider, monkeypatch, node, offered, client):
+    monkeypatch.setitem(provider.discovery, "token_endpoint_auth_methods_supported", [f"client_secret_{way}" for way in offered])
+    # This repeats the discovery.
+    assert call(cluster, "login/oidc", node=node)[0] == 200
+    person = provider.add()
+    assert (sign_on(cluster, person, node)[0], person.client) == (201, client)
+
+
+def test_an_address_has_at_most_32_calls_waiting(cluster, provider):
+    person = provider.add()
+    person.failure = (400, {"error": "slow_down"})
+    with concurrent.futures.ThreadPoolExecutor(33) as pool, person.gate:
+        calls = [pool.submit(call, cluster, "login/token", {"device_code": person.code}) for _ in range(33)]
+        assert_refused(next(concurrent.futures.as_completed(calls)).result(), 429, "Too many logins")
+        assert call(cluster, "session", login=basic("alice", SECRETS["alice"]))[0] == 200
+    assert [each.result() for each in calls].count((200, {"status": "slow_down"})) == 32
+    assert sign_on(cluster, provider.add())[0] == 201
+
+
+@pytest.mark.parametrize("field, value", [("claims", {"groups": ["dev"]}), ("failure", (400, {}))])
+def test_a_stream_outlasts_renewals_until_its_groups_or_its_login_end(cluster, provider, field, value):
+    topic = f"stream-{field}"
+    apus_tool(cluster, "acls", "add", "--allow-principal", "Group:writers", "--topic", topic)
+    apus_tool(cluster, "topics", "create", "--topic", topic)
+    admin = basic("admin", SECRETS["admin"])
+    wait_until(lambda: all(call(cluster, f"records?topic={topic}", login=admin, node=node)[0] == 200 for node in range(3)), 20, topic)
+    identifier = call(cluster, "overview", login=admin)[1]["cluster_id"]
+    person = provider.add(groups=["writers"])
+    headers = {"Authorization": "Bearer " + sign_on(cluster, person, node=1)[1]["token"], "Content-Type": "application/json",
+               "Transfer-Encoding": "chunked"}
+    record = b"2\r\n{}\r\n"
+    # The node ends an idle stream after a minute, which must not pass for an abort.
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", cluster.port + WEB + 1, timeout=50)) as connection:
+        connection.request("POST", f"/v3/clusters/{identifier}/topics/{topic}/records", record, headers)
+        with connection.sock.dup() as sender, connection.getresponse() as stream:
+            assert json.loads(stream.readline())["error_code"] == 200
+            before = person.requests
+            wait_until(lambda: person.requests > before + 2, 60, "the session is renewed")
+            sender.sendall(record)
+            assert json.loads(stream.readline())["error_code"] == 200
+            setattr(person, field, value)
+            with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+                stream.read()
+
+
+def test_a_denied_address_does_not_use_up_a_renewal(cluster, provider):
+    person = provider.add("roaming")
+    login = call(cluster, "login/token", {"device_code": person.code})[1]
+    apus_tool(cluster, "configs", "set", "--broker-defaults", "apus.account.sso%3Aroaming.allow.addresses=127.0.0.2")
+    wait_until(lambda: who(cluster, login["token"]) == 403, 20, "the list applies")
+    assert_refused(call(cluster, "login/token", {"renewal": login["renewal"]}), 403, "address")
+    assert person.requests == 1
+
+
+@pytest.fixture
+def shell(apus, cluster, monkeypatch, tmp_path):
+    """The command line, with a current context for the cluster."""
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    shell = Shell(apus)
+    shell.run("context set work -b", cluster.plain)
+    shell.run("context use work")
+    return shell
+
+
+@pytest.fixture
+def owner(provider, monkeypatch):
+    """The person who gets the next device codes."""
+    person = provider.add()
+    monkeypatch.setattr(provider, "device", {"device_code": person.code})
+    return person
+
+
+def login_command(cluster):
+    return f"login http://127.0.0.1:{cluster.port + WEB}"
+
+
+def test_the_command_keeps_polling_after_slow_down(cluster, shell, owner):
+    owner.failure = (400, {"error": "slow_down"})
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        login = pool.submit(shell.json, login_command(cluster))
+        wait_until(lambda: owner.requests, 20, "the command polls")
+        owner.failure = None
+        assert login.result()["principal"] == "User:sso:ann"
+
+
+@pytest.mark.parametrize("error, seconds, words", [
+    ("expired_token", 60, "(expired_token)"), ("access_denied", 60, "(access_denied)"),
+    ("authorization_pending", 1, "the code has expired"),
+    # The longer pause leaves no time for a third poll.
+    ("slow_down", 6, "the code has expired")])
+def test_the_command_gives_up_with_its_code(cluster, provider, shell, owner, error, seconds, words):
+    owner.failure = (400, {"error": error})
+    provider.device["expires_in"] = seconds
+    assert words in shell.error(login_command(cluster))
+    assert owner.requests <= 2
+    assert shell.run("logout").stdout == "context work has no login\n"
+
+
+def test_an_expired_login_survives_a_renewal_that_fails_halfway(cluster, shell, owner):
+    owner.claims = {"lifetime": 5}
+    shell.run(login_command(cluster))
+    owner.claims, owner.profile = {}, (503, {})
+    wait_until(lambda: "has not confirmed" in shell.run("topics list --timeout 2", code=None).stderr, 60, "the login expires", pause=0.5)
+    owner.profile = (200, {"sub": "ann"})
+    shell.run("topics list")
 
 
 def test_a_device_is_the_same_user_on_every_broker(cluster, provider):

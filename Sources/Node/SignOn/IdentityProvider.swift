@@ -117,23 +117,12 @@ package final class IdentityProvider: Sendable {
         guard let claims else { throw SignOnRules.invalid("is missing. Allow the scope openid for this client") }
         var grant = try self.settings.rules.grant(claims, profile: profile, nonce: nonce, now: self.clock.wall)
         grant.refreshToken = response["refresh_token"]?.string
-        guard grant.refreshToken != nil, !grant.groups.isEmpty else { return grant }
-        // A renewal may bring no ID token, and providers omit an empty claim. Only now can that be told from a userinfo
-        // that never has the claim.
-        do throws(SignOnError) {
-            var asked = profile
-            if asked == nil { asked = try self.profile(for: response) }
-            let groups = try self.settings.rules.groups(in: asked)
-            grant.hasGroupsOnlyInToken = groups == nil
-        } catch {
-            grant.hasGroupsOnlyInToken = true
-        }
         return grant
     }
 
     /// The claims of the ID token in a token response, and the userinfo if they do not suffice.
     private func identity(in response: JSONValue) throws(SignOnError) -> (claims: JSONValue?, profile: JSONValue?) {
-        guard response["access_token"]?.string?.isVisibleASCII == true else {
+        guard let access = response["access_token"]?.string, access.isVisibleASCII else {
             throw SignOnError(.unavailable, "The identity provider has sent no valid access token. Try again later.")
         }
         var claims: JSONValue?
@@ -146,18 +135,12 @@ package final class IdentityProvider: Sendable {
             }
         }
         guard try self.settings.rules.needsProfile(besides: claims) else { return (claims, nil) }
-        return (claims, try self.profile(for: response))
-    }
-
-    /// The userinfo for a token response that `identity` has checked; nil if the provider has none.
-    private func profile(for response: JSONValue) throws(SignOnError) -> JSONValue? {
         let document = try self.discover().document
-        guard let access = response["access_token"]?.string, document["userinfo_endpoint"]?.string != nil else {
-            return nil
-        }
+        guard document["userinfo_endpoint"]?.string != nil else { return (claims, nil) }
         var request = WebRequest(url: try self.url("userinfo_endpoint", in: document))
         request.headers["authorization"] = "Bearer \(access)"
-        return try self.read(request, "userinfo", remedy: "Put the user and the groups into the ID token")
+        let profile = try self.read(request, "userinfo", remedy: "Put the user and the groups into the ID token")
+        return (claims, profile)
     }
 
     // MARK: Requests

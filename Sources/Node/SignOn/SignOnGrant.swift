@@ -12,8 +12,6 @@ package struct SignOnGrant: Equatable, Sendable, CustomStringConvertible {
     package var expiry: Timestamp
     /// Nil if the provider does not renew the login.
     package var refreshToken: String?
-    /// Whether the userinfo lacked the groups of the first ID token. Their absence there then says nothing.
-    package var hasGroupsOnlyInToken = false
 
     package init(subject: String, user: String, groups: [String], expiry: Timestamp, refreshToken: String? = nil) {
         self.subject = subject
@@ -24,6 +22,11 @@ package struct SignOnGrant: Equatable, Sendable, CustomStringConvertible {
     }
 
     package var description: String { "SignOnGrant(\(self.user), \(self.groups), until \(self.expiry))" }
+
+    /// Whether the login counts after an attempt to renew it. A refusal ends it at once, and an outage at its expiry.
+    package func lasts(after failure: SignOnError?, now: Timestamp) -> Bool {
+        failure?.code != SignOnError.Code.refused && now < self.expiry
+    }
 
     /// The time until the next renewal; nil if there can be none. Half of the rest leaves time to try again.
     package func renewalDelay(every interval: Interval, now: Timestamp) -> Interval? {
@@ -39,7 +42,6 @@ package struct SignOnGrant: Equatable, Sendable, CustomStringConvertible {
         let claims = JSONValue.object([
             "subject": .string(self.subject), "user": .string(self.user), "groups": .array(groups),
             "expiry": .integer(self.expiry.rawValue), "refresh_token": token,
-            "groups_only_in_token": .boolean(self.hasGroupsOnlyInToken),
         ])
         return key.token(claims, for: .renewal)
     }
@@ -53,7 +55,6 @@ package struct SignOnGrant: Equatable, Sendable, CustomStringConvertible {
         self.init(
             subject: subject, user: user, groups: groups, expiry: Timestamp(expiry),
             refreshToken: claims["refresh_token"]?.string)
-        self.hasGroupsOnlyInToken = claims["groups_only_in_token"] == JSONValue.boolean(true)
     }
 }
 

@@ -58,7 +58,7 @@ package struct SignOnRules: Sendable {
         return SignOnGrant(subject: subject, user: user, groups: groups ?? [], expiry: Timestamp(expiry))
     }
 
-    /// A grant after the provider has accepted its refresh token. It is unchanged if the response says nothing about groups.
+    /// A grant after the provider has accepted its refresh token.
     ///
     /// - Parameters:
     ///   - claims: those of the new ID token; nil if the provider has sent none.
@@ -72,12 +72,18 @@ package struct SignOnRules: Sendable {
                 throw Self.invalid("names another user than before. Log in again")
             }
             new.refreshToken = old.refreshToken
-            new.hasGroupsOnlyInToken = old.hasGroupsOnlyInToken
             return new
         }
         try Self.check(profile, isOf: old.subject)
         let groups = try self.groups(in: profile)
-        if groups == nil, profile == nil || old.hasGroupsOnlyInToken { return old }
+        // Some providers omit an empty claim, and some have groups only in ID tokens. Keeping the old groups could keep a
+        // right, and dropping them could lose a denial.
+        if groups == nil, profile == nil || !old.groups.isEmpty {
+            throw SignOnError(
+                .refused,
+                "The identity provider no longer names the user's groups. Log in again. If this repeats, add the groups "
+                    + "to its userinfo.")
+        }
         var new = old
         new.groups = groups ?? []
         new.expiry = Timestamp(now.rawValue + (Self.milliseconds(lifetime) ?? Self.defaultLifetimeMs))
@@ -133,7 +139,7 @@ package struct SignOnRules: Sendable {
     }
 
     /// Nil if the claim is configured and absent.
-    func groups(in claims: JSONValue?) throws(SignOnError) -> [String]? {
+    private func groups(in claims: JSONValue?) throws(SignOnError) -> [String]? {
         guard let claim = self.groupsClaim else { return [] }
         guard let claims else { return nil }
         do throws(LoginFailure) {

@@ -78,8 +78,14 @@ enum SignOnCall: Sendable {
             case .renew(let old, let key):
                 let (grant, failure) = provider.renew(old)
                 let now = clock.wall
-                if let failure, failure.code == .refused || grant.expiry <= now { return .fail(failure) }
-                return Self.token(for: grant, key, lifetime: settings.refreshInterval, now: now)
+                guard let failure, !grant.lasts(after: failure, now: now) else {
+                    return Self.token(for: grant, key, lifetime: settings.refreshInterval, now: now)
+                }
+                guard failure.code != .refused, grant != old, let renewal = grant.renewal(signedWith: key) else {
+                    return .fail(failure)
+                }
+                // The provider replaced the refresh token before it failed, so the next attempt needs the new one.
+                return .respond(.object(["status": .string("pending"), "renewal": .string(renewal)]))
             case .revoke(let grant):
                 let isRevoked = try provider.revoke(grant)
                 return .respond(.object(["revoked": .boolean(isRevoked)]))

@@ -70,6 +70,10 @@ final class SignOnRequests: Sendable {
         if path != .revocation, let reason = self.logins.security.signOnRefusal {
             return completion(.failure(Refusal(409, "Single sign-on is not available yet: \(reason).")))
         }
+        // A refusal after the renewal would lose the new refresh token.
+        if case .renew(let grant, _) = call, !self.logins.security.admits(WebLogin(grant), on: exchange.connection) {
+            return completion(.failure(.deniedAddress))
+        }
         let address = exchange.peer.host
         let busy = Refusal(429, "Too many logins are waiting for the identity provider. Try again later.")
         guard self.addCall(from: address) else { return completion(.failure(busy)) }
@@ -154,7 +158,7 @@ final class SignOnRequests: Sendable {
             fields.add(omitted: omitted, as: "lines_left_out")
             self.log.warn("the identity provider has not renewed a session", fields)
         }
-        if let failure, failure.code == .refused { return self.logins.endSession(session) }
+        guard grant.lasts(after: failure, now: self.loop.clock.wall) else { return self.logins.endSession(session) }
         self.logins.updateSession(session, to: WebLogin(grant))
         self.scheduleRenewal(of: session, grant)
     }

@@ -88,7 +88,7 @@ enum SessionRoutes {
             o.declare("status", Output<String>.oneOf(["pending", "slow_down", "done"]))
             o.optional("token", self.text, "For OAUTHBEARER and HTTP, on every broker.") { _ in nil }
             o.optional("expires_in_ms", Output<Int>.int) { _ in nil }
-            o.optional("renewal", self.text, "A secret that gets the next token. Keep only the latest.") { _ in nil }
+            o.optional("renewal", self.text, "Gets the next token. Keep the latest, also while pending.") { _ in nil }
             o.optional("principal", self.text) { _ in nil }
             o.optional("groups", self.text.list) { _ in nil }
         }

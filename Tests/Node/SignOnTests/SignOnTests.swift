@@ -88,16 +88,17 @@ import Testing
         #expect(self.renewed(self.ann, claims: self.claims(#""sub":"bob""#)) == nil)
     }
 
-    @Test("without a new ID token, a login is extended only by a userinfo that tells groups")
+    @Test("without a new ID token, a login with groups ends unless the userinfo has the claim")
     func renewalWithoutToken() {
         let bare = self.claims(#""groups":null"#)
         let expected = SignOnGrant(subject: "ann", user: "sso:ann", groups: [], expiry: Timestamp(5_000_000))
-        #expect(self.renewed(self.ann, profile: bare) == expected)
-        #expect(self.renewed(self.ann) == self.ann)
+        #expect(self.renewed(self.ann, profile: self.claims(#""groups":[]"#)) == expected)
+        #expect(self.renewed(self.ann, profile: bare) == nil)
         #expect(self.renewed(self.ann, profile: self.claims(#""sub":"bob""#)) == nil)
-        var unsure = self.ann
-        unsure.hasGroupsOnlyInToken = true
-        #expect(self.renewed(unsure, profile: bare) == unsure)
+        var ungrouped = self.ann
+        ungrouped.groups = []
+        #expect(self.renewed(ungrouped, profile: bare) == expected)
+        #expect(self.renewed(ungrouped) == nil)
     }
 
     @Test("a login is renewed before it expires, at most once a second, and not afterwards")
@@ -142,7 +143,6 @@ import Testing
     func renewals() {
         var grant = self.ann
         grant.refreshToken = "r"
-        grant.hasGroupsOnlyInToken = true
         let renewal = grant.renewal(signedWith: self.key) ?? ""
         #expect(SignOnGrant(renewal: renewal, key: self.key) == grant)
         let claims = self.key.claims(of: Array(renewal.utf8)[...], for: .login)

@@ -11,7 +11,7 @@ struct StoredLogin: Codable, Sendable {
     let principal: String
     let token: String
     /// It may work only once.
-    let renewal: String
+    private(set) var renewal: String
     /// In milliseconds since the epoch, by the clock of this machine.
     private let receivedMs: Int64
     private let lifetimeMs: Int64
@@ -60,7 +60,7 @@ struct StoredLogin: Codable, Sendable {
     /// the used secret. The next command then asks the user to log in.
     private func current(inContext name: String) throws -> StoredLogin {
         if self.isFresh { return self }
-        return try ContextStore().change(name) { (context: inout ContextStore.Context) throws -> StoredLogin in
+        let latest = try ContextStore().change(name) { (context: inout ContextStore.Context) throws -> StoredLogin in
             // A running command must not change its user, or send a token to the brokers of another cluster.
             guard let stored = context.login, stored.server == self.server, stored.principal == self.principal else {
                 throw CommandFailure("the login of context '\(name)' was removed or replaced; run the command again")
@@ -69,12 +69,20 @@ struct StoredLogin: Codable, Sendable {
             context.login = login
             return login
         }
+        guard latest.isYounger(thanMs: latest.lifetimeMs) else {
+            throw CommandFailure(
+                "the identity provider has not confirmed the login; try again, or run 'apus login --context \(name)'")
+        }
+        return latest
     }
 
     private func renewed(inContext name: String) throws(CommandFailure) -> StoredLogin {
         do throws(LoginServer.Failure) {
             let response = try self.server.post("token", ["renewal": .string(self.renewal)])
-            return try StoredLogin(response, from: self.server)
+            guard response["status"]?.string == "pending" else { return try StoredLogin(response, from: self.server) }
+            var unconfirmed = self
+            unconfirmed.renewal = response["renewal"]?.string ?? self.renewal
+            return unconfirmed
         } catch {
             guard error.status != 401 else {
                 throw CommandFailure("the login has ended (\(error)); run 'apus login --context \(name)'")
