@@ -462,7 +462,8 @@ let targets: [Target] =
                     "Configuration", "Coordinators", "EventLoop", "FileSystem", "Inspection", "KafkaClient",
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "Lag", "LogStorage", "Networking",
                     "ObjectStore", "Replicas", "Reporting", "SASL", "ServiceContext", "Serving", "StateMachine",
-                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness", "ConnectClient", "Connectors",
+                    "Telemetry", "TimeZones", "Transactions", "RequestChannels", "Liveness", "ConnectClient",
+                    "Connectors",
                 ], exclude: ["Schemas"]),
             target(
                 "Elasticity",
@@ -566,7 +567,8 @@ let targets: [Target] =
             target(
                 "StoreAdministration",
                 [
-                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
+                    "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
                     "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
                 ]),

@@ -1,4 +1,5 @@
 package import ApusCore
+import Authorization
 import ClusterMetadata
 import Groups
 import KafkaPrimitives
@@ -122,10 +123,11 @@ package struct RestorePlanner {
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
     }
 
-    /// Features, users, ACLs, quotas and configs stay. Nodes register again.
+    /// Features, users, ACLs, roles, quotas and configs stay. Nodes register again.
     private func clusterRecords(at time: Timestamp) -> [MetadataRecord] {
         let dropped = BrokerListConfig.allCases.map(\.rawValue) + [CloudConfigKey.firstProducerID, SuspicionCauses.key]
-        let names = Set(self.brokers.map { ConfigResource.broker($0).name } + [ConfigResource.defaultBroker.name])
+        let shared: [String] = [ConfigResource.defaultBroker.name, RoleMember.resource.name]
+        let names = Set(self.brokers.map { ConfigResource.broker($0).name } + shared)
         let kept = self.old.snapshotRecords().filter { record in
             switch record {
             case .registerBroker, .registerController, .topic, .partition, .producerIds: false
