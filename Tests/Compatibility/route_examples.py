@@ -45,6 +45,7 @@ USUAL = {
     "id": "alice.g", "group": "alice.g", "consumer_group_id": "alice.g", "group_name": "alice.r", "instance": "i", "offset": 0,
     "subject": "alice.t-value", "version": 2, "mirror": "old", "source": "old.properties", "date": "today",
     "principal": "User:erin", "renewers": f"User:{SERIAL}", "host": "*", "where": condition, "key_where": condition, "column": "f0",
+    "cluster": "alice.c", "connector": "a", "plugin": "a",
     "metadata": lambda size: {"properties": {str(number): "" for number in range(min(size // 12, VALUES))}},
     "ruleSet": lambda size: {"domainRules": [{"name": str(number)} for number in range(min(size // 18, VALUES // 2))]},
 }
@@ -92,6 +93,7 @@ EXAMPLES = {operation: examples for operations, *examples in [
     ("answerMirrorPeer", {"payload": "00"}),
     ("deleteUser", {"name": "dora"}),
     ("changeRole", {"name": "grown", "add": f"User:{SERIAL}", "remove": f"Group:{SERIAL}"}),
+    ("createConnector", {"name": "a", "config": {"a": "b"}}),
     ("setAddressList", {"account": "erin", "allow": ADDRESSES, "deny": ADDRESSES}),
     ("changeQuotas", {"user": "erin", "values": {"producer_byte_rate": 1}}),
     ("deleteAcls deleteKafkaAcls", {"principal": "User:dora"}),
@@ -120,6 +122,14 @@ OBSTACLES = dict.fromkeys(["addVoter", "removeVoter", "drainZone", "emptyLogDir"
                      "getKafkaConsumer", "listKafkaConsumerAssignment", "getKafkaConsumerAssignment", "getVersionWithMetadata",
                      "deleteRole"], 404) \
     | {"answerMirrorPeer": 409}
+# The test's node has neither sign-on nor connectors.
+OBSTACLES |= dict.fromkeys(["getSignOn", "signOn", "beginDeviceLogin", "getLoginToken", "revokeLogin"], 404)
+OBSTACLES |= dict.fromkeys([
+    "getConnectCluster", "setConnectCluster", "getConnectVersion", "listConnectors", "createConnector", "getConnector",
+    "deleteConnector", "getConnectorConfig", "setConnectorConfig", "patchConnectorConfig", "getConnectorStatus",
+    "getConnectorTaskStatus", "listConnectorTasks", "pauseConnector", "resumeConnector", "stopConnector", "restartConnector",
+    "restartConnectorTask", "listConnectorTopics", "resetConnectorTopics", "getConnectorOffsets", "setConnectorOffsets",
+    "resetConnectorOffsets", "listConnectorPlugins", "getConnectorPlugin", "validateConnectorConfig"], 409)
 
 # These routes come last and in this order, because they take away what others need.
 LAST = {operation: index for index, operation in enumerate([

@@ -483,6 +483,22 @@ def test_the_members_of_a_role_follow_there_and_back(east, west, there, back):
 
 
 @configured(with_logins)
+def test_the_source_adds_no_member_to_a_role_that_covers_a_topic_of_the_target(east, west, there):
+    def members():
+        return {role["name"]: role["members"] for role in west.shell.json("roles list")}
+
+    topic = begin(there, "--acls")
+    west.shell.run(f"topics create --topic {topic}-own --partitions 1")
+    for broker in west, east:
+        broker.shell.run(f"acls add --allow-principal Role:wide --topic {topic} --resource-pattern-type prefixed")
+    east.shell.run(f"acls add --allow-principal Role:narrow --topic {topic}")
+    for role in "wide", "narrow":
+        east.shell.run(f"roles add {role} User:eve")
+    wait_until(lambda: members().get("narrow"), 10, "the later member is copied", pause=0.3)
+    assert members()["wide"] == []
+
+
+@configured(with_logins)
 def test_the_turns_need_the_rights_that_the_manual_names(east, west, there, back):
     grant = "acls add --allow-principal User:alice"
     for mirror in (there, back):

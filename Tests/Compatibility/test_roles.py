@@ -7,6 +7,7 @@ import uuid
 
 import pytest
 from cluster import wait_until
+from cold_topics import CLOUD, new_node, new_topic
 from command_line import Shell
 from confluent_kafka import KafkaError, Producer
 from managed import Client, managed_cluster
@@ -14,7 +15,8 @@ from messages import Connection
 from oauth import MODULE, OAUTH, encode
 from proxy import connection_to
 from records import consume, deliver
-from secured import PLAIN, SECRETS, jaas
+from secured import AUTHORIZER, PLAIN, SECRETS, jaas
+from stores import StoreNode
 
 NODES = range(3)
 USERS = ["viewer", "developer", "operator", "writer", "tuner"]
@@ -175,7 +177,28 @@ def test_an_operator_administers_but_is_no_broker(cluster):
 def test_a_preset_does_not_close_an_open_cluster(apus, request):
     with managed_cluster(apus, request, ["allow.everyone.if.no.acl.found=true"]) as cluster:
         status, error = Client(cluster).request("PATCH", "roles", {"preset": "viewer"}, name="viewers")
+        assert "lock out" in shell(cluster).error("roles add viewers User:viewer --preset viewer")
+        change(cluster, "roles add plain User:viewer")
+        assert shell(cluster).json("roles list") == [{"name": "plain", "members": ["User:viewer"], "acls": []}]
     assert (status, "lock out" in error["message"]) == (409, True)
+
+
+def test_a_restored_cluster_keeps_the_members_that_a_role_denies(apus, tmp_path):
+    configs = [AUTHORIZER, "super.users=User:ANONYMOUS", "apus.cloud.backup.interval.ms=100"]
+    with new_node(apus, tmp_path, None, *configs).start() as old:
+        admin = Shell(apus, "-b", old.address)
+        admin.run("acls add --allow-principal User:* --deny-principal Role:blocked --topic salaries")
+        admin.run("roles add blocked Group:/a/interns User:eve")
+        new_topic(old, CLOUD)
+        # Only a backup can name a local topic, and one that does also has the role.
+        marker = new_topic(old, {})
+        wait_until(lambda: list(old.store.glob("backups/metadata/*"))
+                   and marker in old.cloud("restore", "--brokers", "0", "--dry-run")["localTopics"], 20, "a backup has the role")
+    with StoreNode(apus, tmp_path / "new", old.store, *configs) as new:
+        new.cloud("restore", "--brokers", "0")
+        admin = Shell(apus, "-b", new.start().address)
+        assert [role["members"] for role in admin.json("roles list")] == [["Group:/a/interns", "User:eve"]]
+        assert admin.json("acls explain User:eve read topic:salaries")["outcome"] == "denied"
 
 
 def test_the_right_to_change_configs_does_not_change_roles(cluster):

@@ -4,16 +4,21 @@ scripts/upgrades.sh runs these tests. The steps are those of docs/upgrading.md.
 """
 
 import contextlib
+import http.server
+import json
 import re
+import threading
 import uuid
 
 import pytest
 from cluster import ROOT, wait_until
 from confluent_kafka import KafkaError, Producer, ShareConsumer
+from fake_connect import FakeWorker
 from load import PARTITIONS, Load
 from managed import MANAGEMENT, Client
 from mirrors import Broker, apus_node
 from mixed_cluster import NODES, MixedCluster
+from oauth import Issuer
 from records import consume, deliver, produce, read_to_end
 from registries import Registry, avro
 
@@ -278,6 +283,7 @@ def test_a_role_gets_members_only_after_the_last_node_is_upgraded(cluster):
     shell = cluster.shell(cluster.new)
     cluster.shell(cluster.old).run("acls add --allow-principal Role:readers --operation read --topic guarded")
     create_topics(cluster, cluster.old, {"guarded": []})
+    assert "upgrade all nodes" in shell.error("roles add viewers --preset viewer")
     for node in NODES:
         assert "changing role 'readers'" in shell.error("roles add readers User:alice")
         assert [(role["name"], role["members"]) for role in shell.json("roles list")] == [("readers", [])]
@@ -288,6 +294,64 @@ def test_a_role_gets_members_only_after_the_last_node_is_upgraded(cluster):
 
     wait_until(lambda: shell.run("roles add readers User:alice", code=None).returncode == 0, 20, "alice is added", 0.5)
     wait_until(lambda: all("guarded" in cluster.topics(node, "alice") for node in NODES), 20, "alice sees the topic", 0.2)
+
+
+@pytest.fixture
+def provider(tmp_path):
+    """The URL of an identity provider that takes every code for a login of ann."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            content = json.dumps(responses[self.path]).encode()
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(content)))
+            self.end_headers()
+            self.wfile.write(content)
+
+        do_POST = do_GET
+
+    issuer = Issuer(tmp_path)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        url = f"http://127.0.0.1:{server.server_port}"
+        responses = {
+            "/.well-known/openid-configuration": {"issuer": url, "jwks_uri": f"{url}/keys", "token_endpoint": f"{url}/token",
+                                                  "authorization_endpoint": f"{url}/authorization"},
+            "/keys": json.loads(issuer.keys.read_text()),
+            "/token": {"access_token": "a", "id_token": issuer.token("ann", 3600, iss=url, aud="apus", nonce="n", groups=[])[0]}}
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield url
+        server.shutdown()
+
+
+def test_sign_on_and_connectors_work_only_after_the_last_node_is_upgraded(provider, cluster):
+    def upgrade_with_both(node):
+        cluster.leave(node)
+        cluster.configure(node, [
+            f"apus.management.listeners=SASL_PLAINTEXT://127.0.0.1:{cluster.port + MANAGEMENT + node}",
+            "apus.inspection.enable=false", f"apus.connect.allowed.urls={worker.url}",
+            f"apus.oidc.issuer={provider}", "apus.oidc.client.id=apus", f"apus.oidc.redirect.urls={login['redirect_url']}",
+            f"apus.oidc.signing.key={'k' * 32}"])
+        cluster.programs[node] = cluster.new
+        cluster.resume(node)
+
+    api = Client(cluster)
+    login = {"code": "c", "verifier": "v", "nonce": "n", "redirect_url": f"http://127.0.0.1:{api.port}/"}
+    with FakeWorker() as worker:
+        for node in NODES[:-1]:
+            upgrade_with_both(node)
+            for request in ("POST", "login/oidc", login), ("POST", "login/device", {}), ("PUT", "connect/etl", {"urls": [worker.url]}):
+                status, error = api.request(*request)
+                assert status == 409 and "needs a later release" in error["message"], (request, error)
+        # The last node can still restart with its old program.
+        cluster.leave(NODES[-1])
+        cluster.resume(NODES[-1])
+        assert api.list("connect") == []
+
+        upgrade_with_both(NODES[-1])
+        wait_until(lambda: api.request("GET", "login/oidc")[0] == 200, 20, "sign-on is offered", 0.5)
+        assert api("POST", "login/oidc", login)["principal"] == "User:sso:ann"
+        api("PUT", "connect/etl", {"urls": [worker.url]})
+        wait_until(lambda: api.request("GET", "/connect/etl/connectors") == (200, []), 20, "the worker answers", 0.2)
 
 
 def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):

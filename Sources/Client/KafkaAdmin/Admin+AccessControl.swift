@@ -9,7 +9,7 @@ extension Admin {
     /// - Throws: `refused`, for example with `securityDisabled` or `clusterAuthorizationFailed`, or the errors of
     ///   `ClusterClient.request`.
     package func accessControlEntries(
-        _ filter: AccessControlFilter = AccessControlFilter()
+        _ filter: AccessControlFilter = AccessControlFilter(), at target: RequestTarget = .anyBroker
     ) async throws(ClientError) -> [AccessControlEntry] {
         var request = DescribeAclsRequest()
         request.resourceTypeFilter = filter.resourceType.rawValue
@@ -19,7 +19,7 @@ extension Admin {
         request.hostFilter = filter.host
         request.operation = filter.operation.rawValue
         request.permissionType = filter.permission.rawValue
-        let response = try await self.cluster.request(request, timeout: self.timeout)
+        let response = try await self.cluster.request(request, to: target, timeout: self.timeout)
         guard response.errorCode == .noError else {
             throw .refused(response.errorCode, response.errorMessage, "listing ACLs")
         }

@@ -16,17 +16,38 @@ extension Admin {
     /// The members of all roles, sorted. A cluster that does not support roles has none.
     ///
     /// - Throws: `refused` without Describe on the cluster, or the errors of `ClusterClient.request`.
-    package func roleMembers() async throws(ClientError) -> [RoleMember] {
+    package func roleMembers(at target: RequestTarget = .anyBroker) async throws(ClientError) -> [RoleMember] {
+        let configs = try await self.roleConfigs(named: nil, at: target)
+        return configs.compactMap { RoleMember($0.name) }.sorted()
+    }
+
+    /// Why the ACLs of a `RolePreset` must not be added to this cluster; nil if they may.
+    ///
+    /// - Throws: like `roleMembers`.
+    package func presetRefusal() async throws(ClientError) -> String? {
+        let configs = try await self.roleConfigs(named: [Authorizer.allowsEveryoneKey], at: .anyBroker)
+        guard let config = configs.first else {
+            return "roles need a later release than Apus 0.3.0; upgrade all nodes"
+        }
+        guard config.value == "true" else { return nil }
+        return "\(Authorizer.allowsEveryoneKey) is true, so a preset would lock out the clients that have no ACLs; "
+            + "give them ACLs, and turn that config off"
+    }
+
+    /// Empty if the broker does not support roles.
+    private func roleConfigs(
+        named names: [String]?, at target: RequestTarget
+    ) async throws(ClientError) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
         var resource = DescribeConfigsRequest.DescribeConfigsResource()
         resource.resourceType = ConfigResource.Kind.role.rawValue
-        resource.configurationKeys = nil
+        resource.configurationKeys = names
         var request = DescribeConfigsRequest()
         request.resources = [resource]
-        let result = try await self.cluster.request(request, timeout: self.timeout).results.first
+        let result = try await self.cluster.request(request, to: target, timeout: self.timeout).results.first
         let code: ErrorCode = result?.errorCode ?? .unknownServerError
-        if code == .invalidRequest || code == .securityDisabled { return [] }
+        if code == .invalidRequest { return [] }
         guard let result, code == .noError else { throw .refused(code, result?.errorMessage, "listing roles") }
-        return result.configs.compactMap { RoleMember($0.name) }.sorted()
+        return result.configs
     }
 
     /// All roles, sorted by name.

@@ -12,6 +12,8 @@ package struct Authorizer: Sendable {
     /// `allow.everyone.if.no.acl.found`.
     private let allowsWithoutEntries: Bool
 
+    package static let allowsEveryoneKey = "allow.everyone.if.no.acl.found"
+
     package init(superUsers: [Principal], allowsWithoutEntries: Bool) {
         self.superUsers = Set(superUsers.map { ExactText($0.description) })
         self.allowsWithoutEntries = allowsWithoutEntries

@@ -421,8 +421,13 @@ extension MirrorChange: ReportPart {
             self = .adopt(entries, link: link)
         case 11:
             let members = try [String](from: &reader)
+            let entries = try [AccessControlEntry](from: &reader)
             let link = try Int64(from: &reader)
-            self = .enroll(members, link: link)
+            self = .enroll(members, granting: entries, link: link)
+        case 12:
+            let members = try [String](from: &reader)
+            let link = try Int64(from: &reader)
+            self = .adoptMembers(members, link: link)
         default: throw reader.unknownLayout
         }
     }
@@ -470,8 +475,13 @@ extension MirrorChange: ReportPart {
             (10 as Int).encode(into: &writer)
             (entries as [AccessControlEntry]).encode(into: &writer)
             (link as Int64).encode(into: &writer)
-        case let .enroll(members, link: link):
+        case let .enroll(members, granting: entries, link: link):
             (11 as Int).encode(into: &writer)
+            (members as [String]).encode(into: &writer)
+            (entries as [AccessControlEntry]).encode(into: &writer)
+            (link as Int64).encode(into: &writer)
+        case let .adoptMembers(members, link: link):
+            (12 as Int).encode(into: &writer)
             (members as [String]).encode(into: &writer)
             (link as Int64).encode(into: &writer)
         }

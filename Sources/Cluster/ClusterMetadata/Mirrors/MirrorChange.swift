@@ -25,8 +25,10 @@ package enum MirrorChange: Equatable, Sendable {
     case release(link: Int64)
     /// Makes the link the owner of those of the ACLs that exist and belong to no link, so that `grant` can remove them.
     case adopt([AccessControlEntry], link: Int64)
-    /// All memberships that the link should own, as `RoleMember.description`. Its other memberships are removed.
-    case enroll([String], link: Int64)
+    /// Like `grant`, together with all role members that the link should own, as `RoleMember.description`.
+    case enroll([String], granting: [AccessControlEntry], link: Int64)
+    /// Like `adopt`, for role members.
+    case adoptMembers([String], link: Int64)
 
     /// The most partitions that one change adds, and the most topics that it has. Its records must fit into a batch.
     package static let partitionsMax = 4000

@@ -46,7 +46,7 @@ extension Controller {
             }
         case .grant(let entries, let id):
             let link = try draft.activeLink(id)
-            try self.grant(entries, for: link, in: &draft)
+            try self.grant(entries, members: nil, for: link, in: &draft)
         case .beginTurn(let link): try draft.beginTurn(link)
         case .stop(let topics, let id):
             let link = try draft.link(id)
@@ -55,9 +55,20 @@ extension Controller {
         case .adopt(let entries, let id):
             let link = try draft.link(id)
             try self.adopt(entries, for: link, in: &draft)
-        case .enroll(let members, let id):
+        case .enroll(let texts, let entries, let id):
+            let link = try draft.activeLink(id)
+            let members = texts.compactMap { RoleMember($0) }
+            guard members.count == texts.count else {
+                throw ControllerError(.invalidRequest, "a role member is invalid")
+            }
+            try self.grant(entries, members: Set(members), for: link, in: &draft)
+        case .adoptMembers(let texts, let id):
             let link = try draft.link(id)
-            try Self.enroll(members, for: link, in: &draft)
+            let taken = Set(draft.image.mirrorLinks.map(\.memberOrigin))
+            for member in texts.compactMap({ RoleMember($0) }) {
+                guard let origin = draft.image.accessControl.members[member], !taken.contains(origin) else { continue }
+                try draft.set(member, origin: link.memberOrigin)
+            }
         }
     }
 
@@ -85,29 +96,6 @@ extension Controller {
         )
     }
 
-    /// This many role members with the longest names fit into a batch.
-    private static let enrolledMax = 4000
-
-    /// Makes the link the owner of exactly these role members.
-    private static func enroll(_ texts: [String], for link: MirrorLink, in draft: inout RecordDraft)
-        throws(ControllerError)
-    {
-        guard link.state == .active || link.state == .turning else {
-            throw ControllerError(.policyViolation, "the mirror is \(link.state)")
-        }
-        let members = texts.compactMap { RoleMember($0) }
-        guard members.count == texts.count else { throw ControllerError(.invalidRequest, "a role member is invalid") }
-        let wanted = Set(members)
-        let gone = link.members(in: draft.image).filter { !wanted.contains($0) }
-        // Removals come first, so that a refused addition does not hold up a revocation.
-        for member in gone + members {
-            guard draft.records.count < Self.enrolledMax else {
-                throw ControllerError(.throttlingQuotaExceeded, "further role members follow in the next attempt")
-            }
-            try draft.set(member, origin: wanted.contains(member) ? link.memberOrigin : nil)
-        }
-    }
-
     /// Gives ACLs new ids. Each is removed and added in the same batch, so no broker is ever without it.
     private mutating func adopt(
         _ entries: [AccessControlEntry], for link: MirrorLink, in draft: inout RecordDraft
@@ -127,9 +115,10 @@ extension Controller {
         }
     }
 
-    /// Adds the missing ACLs of `entries`, and removes all other ACLs that the link has added before.
+    /// Adds the missing ACLs of `entries`, and removes all other ACLs that the link has added before. Does the
+    /// same with `members`, unless that is nil.
     private mutating func grant(
-        _ entries: [AccessControlEntry], for link: MirrorLink, in draft: inout RecordDraft
+        _ entries: [AccessControlEntry], members: Set<RoleMember>?, for link: MirrorLink, in draft: inout RecordDraft
     ) throws(ControllerError) {
         let wanted = Set(entries)
         let gone = draft.image.accessControl.entries.filter { link.owns($0.key) && !wanted.contains($0.value) }
@@ -138,22 +127,62 @@ extension Controller {
         if let invalid = new.first(where: { !$0.isKnown || !$0.isConcrete || Self.problem(with: $0) != nil }) {
             throw ControllerError(.invalidRequest, "the source has an ACL that Kafka 4.3 does not allow: \(invalid)")
         }
-        // In this order, a change that takes several batches never allows more than its start or its end.
-        var records: [MetadataRecord] = []
-        for (added, removed) in [(AccessPermission.deny, AccessPermission.allow), (.allow, .deny)] {
-            for entry in new where entry.permission == added {
-                let id = KafkaUUID(high: UInt64(bitPattern: link.id), low: self.random.next())
-                records.append(.accessControlEntry(entry.record(id: id)))
-            }
-            for (id, entry) in gone where entry.permission == removed {
-                var record = RemoveAccessControlEntryRecord()
-                record.id = id
-                records.append(.removeAccessControlEntry(record))
-            }
+        var leaving: [RoleMember] = []
+        var joining: [RoleMember] = []
+        if let members {
+            leaving = link.members(in: draft.image).filter { !members.contains($0) }
+            joining = members.filter { draft.image.accessControl.members[$0] == nil }.sorted()
         }
-        for record in records.prefix(RecordDraft.userRecordsMax) { draft.append(record) }
-        guard records.count <= RecordDraft.userRecordsMax else {
-            throw ControllerError(.throttlingQuotaExceeded, "further ACLs follow in the next round")
+        // In this order, a change that takes several batches, or is refused halfway, never allows more than its start or
+        // its end.
+        try self.add(new.filter { $0.permission == .deny }, for: link, in: &draft)
+        try draft.removeCopiedACLs(gone.filter { $0.value.permission == .allow }.map { $0.key })
+        let denying = Set(draft.image.accessControl.entries.values.filter { $0.permission == .deny }.compactMap(\.role))
+        try draft.setCopiedMembers(leaving.filter { !denying.contains($0.role) }, origin: nil)
+        // Joining and leaving a role with a denial can both allow more, so these members change all at once.
+        var together: [(member: RoleMember, origin: String?)] = []
+        for member in leaving where denying.contains(member.role) { together.append((member, nil)) }
+        for member in joining where denying.contains(member.role) { together.append((member, link.memberOrigin)) }
+        try draft.changeMembers(together)
+        try self.add(new.filter { $0.permission == .allow }, for: link, in: &draft)
+        try draft.removeCopiedACLs(gone.filter { $0.value.permission == .deny }.map { $0.key })
+        try draft.setCopiedMembers(joining.filter { !denying.contains($0.role) }, origin: link.memberOrigin)
+    }
+
+    private mutating func add(
+        _ entries: [AccessControlEntry], for link: MirrorLink, in draft: inout RecordDraft
+    ) throws(ControllerError) {
+        for entry in entries {
+            try draft.checkRoomForCopy(of: "ACLs", limit: RecordDraft.userRecordsMax)
+            let id = KafkaUUID(high: UInt64(bitPattern: link.id), low: self.random.next())
+            draft.append(.accessControlEntry(entry.record(id: id)))
+        }
+    }
+}
+
+extension RecordDraft {
+    /// This many role members with the longest escaped names fit into a batch.
+    private static let copiedMembersMax = 2000
+
+    fileprivate func checkRoomForCopy(of kind: String, limit: Int) throws(ControllerError) {
+        guard self.records.count < limit else {
+            throw ControllerError(.throttlingQuotaExceeded, "further \(kind) follow in the next round")
+        }
+    }
+
+    fileprivate mutating func removeCopiedACLs(_ ids: [KafkaUUID]) throws(ControllerError) {
+        for id in ids {
+            try self.checkRoomForCopy(of: "ACLs", limit: Self.userRecordsMax)
+            var record = RemoveAccessControlEntryRecord()
+            record.id = id
+            self.append(.removeAccessControlEntry(record))
+        }
+    }
+
+    fileprivate mutating func setCopiedMembers(_ members: [RoleMember], origin: String?) throws(ControllerError) {
+        for member in members {
+            try self.checkRoomForCopy(of: "role members", limit: Self.copiedMembersMax)
+            try self.set(member, origin: origin)
         }
     }
 }
@@ -165,7 +194,7 @@ extension MirrorChange {
         case .follow(let topics, let link): topics.map { .follow([$0], link: link) }
         case .move(let topics, let link): topics.map { .move([$0], link: link) }
         case .stop(let topics, let link): topics.map { .stop([$0], link: link) }
-        case .create, .replace, .delete, .grant, .note, .beginTurn, .release, .adopt, .enroll: [self]
+        case .create, .replace, .delete, .grant, .note, .beginTurn, .release, .adopt, .enroll, .adoptMembers: [self]
         }
     }
 }

@@ -23,7 +23,7 @@ extension RecordDraft {
     }
 
     /// - Parameter wanted: distinct members.
-    private mutating func changeMembers(_ wanted: [(member: RoleMember, origin: String?)]) throws(ControllerError) {
+    mutating func changeMembers(_ wanted: [(member: RoleMember, origin: String?)]) throws(ControllerError) {
         var records: [ConfigRecord] = []
         var count = self.image.accessControl.members.count
         var isAdding = false

@@ -9,6 +9,8 @@ package struct AccessCopy: Equatable, Sendable {
     package private(set) var omissions: [Omission] = []
     /// The roles with a copied ACL on a promoted topic. They keep their members, as the topic keeps its ACLs.
     private(set) var promotedRoles: Set<String> = []
+    /// The roles to which `entries` also open a topic of this cluster, such as a promoted one.
+    private(set) var rolesOnOwnTopics: Set<String> = []
 
     /// - Parameters:
     ///   - new: the topics that the link is about to create.
@@ -58,6 +60,9 @@ package struct AccessCopy: Equatable, Sendable {
             } else {
                 self.entries.append(entry)
             }
+        }
+        for entry in self.entries where entry.resourceType == .topic && entry.permission == .allow {
+            if let role = entry.role, entry.firstCovered(among: own) != nil { self.rolesOnOwnTopics.insert(role) }
         }
     }
 

@@ -71,11 +71,11 @@ package struct RoleCopy: Equatable, Sendable {
     }
 
     /// The roles that have permissions of this cluster's own. Those on aside topics only repeat others.
-    private static func widerRoles(than acls: AccessCopy, of link: MirrorLink, in ours: AccessControlList) -> Set<
-        String
-    > {
+    private static func widerRoles(
+        than acls: AccessCopy, of link: MirrorLink, in ours: AccessControlList
+    ) -> Set<String> {
         let copied = Set(acls.entries)
-        var roles: Set<String> = []
+        var roles = acls.rolesOnOwnTopics
         for (id, entry) in ours.entries where entry.permission == .allow && !link.owns(id) && !copied.contains(entry) {
             if let role = entry.role, !entry.resourceName.hasPrefix(AsideTopic.prefix) { roles.insert(role) }
         }

@@ -58,6 +58,13 @@ struct DescribeConfigsHandler: Sendable {
             if resource.resourceType == ConfigResource.Kind.role.rawValue {
                 result.configs = Self.members(ofRole: resource.resourceName, in: image.accessControl)
                     .filter { names?.contains($0.name) ?? true }
+                // Commands ask for this before they add a ready-made role. A broker's configs hide the value, as in Kafka.
+                if names?.contains(Authorizer.allowsEveryoneKey) == true {
+                    var config = DescribeConfigsResponse.DescribeConfigsResourceResult()
+                    config.name = Authorizer.allowsEveryoneKey
+                    config.value = self.configuration.authorizer?.allowsEveryoneWithoutACL == true ? "true" : "false"
+                    result.configs.append(config)
+                }
                 return result
             }
             switch self.describe(resource, names: names, image) {

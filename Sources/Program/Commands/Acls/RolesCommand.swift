@@ -32,7 +32,7 @@ enum RolesCommand {
         discussion: """
             A viewer sees everything except records. A developer does everything with the topics, groups and \
             transactional ids of a prefix. An operator administers the cluster. With \
-            allow.everyone.if.no.acl.found=true, the ACLs of a preset lock out the clients that have no ACLs.
+            allow.everyone.if.no.acl.found=true, presets are refused, because they would lock out clients without ACLs.
             """,
         options: [
             OptionDeclaration(
@@ -77,7 +77,10 @@ enum RolesCommand {
             throw CommandFailure("a member such as User:bob, or --preset, is required")
         }
         let entries = try preset?.entries(ofRole: role, prefix: prefix) ?? []
-        try ClientSession.administer(parsed) { try await $0.changeRole(role, adding: members, granting: entries) }
+        try ClientSession.administer(parsed) { admin in
+            if !entries.isEmpty, let refusal = try await admin.presetRefusal() { throw CommandFailure(refusal) }
+            try await admin.changeRole(role, adding: members, granting: entries)
+        }
         var lines = members.map { "Added \($0.description.printable) to role '\(role)'." }
         lines += entries.map { "Added: \($0)" }
         AdminOutput.show(self.json(role, members), or: lines, parsed, terminal)

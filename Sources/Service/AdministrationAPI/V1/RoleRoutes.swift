@@ -56,29 +56,21 @@ package enum RoleRoutes {
         let prefix = r.field("prefix", optional: .text(1...249), "For the preset developer.")
         r.authorize { call in try call.require(.alter, on: .cluster) }
         return r.returnsNothing { call in
-            let entries = try Self.entries(of: call[preset], role: call[name], prefix: call[prefix], call)
+            let entries = try Self.entries(of: call[preset], role: call[name], prefix: call[prefix])
             if entries.isEmpty, call[added].isEmpty, call[removed].isEmpty {
                 throw APIError.invalid("one of add, remove and preset is required", field: "body")
             }
+            if !entries.isEmpty, let refusal = try await call.admin.presetRefusal() { throw APIError.conflict(refusal) }
             try await call.admin.changeRole(call[name], adding: call[added], removing: call[removed], granting: entries)
         }
     }
 
     private static func entries(
-        of preset: RolePreset?, role: String, prefix: String?, _ call: Call
+        of preset: RolePreset?, role: String, prefix: String?
     ) throws(APIError) -> [AccessControlEntry] {
         guard let preset else {
             guard prefix == nil else { throw .invalid("needs the preset developer", field: "prefix") }
             return []
-        }
-        let subject = Authorizer.Subject(
-            principal: Principal(type: Principal.roleType, name: role), host: call.subject.host)
-        let withoutACLs = call.node.authorizer?.operations(
-            allowedTo: subject, on: .topic, role, in: AccessControlList())
-        if withoutACLs == OperationSet.every {
-            throw .conflict(
-                "allow.everyone.if.no.acl.found is true, so a preset would lock out the clients that have no ACLs; "
-                    + "give them ACLs, and turn that config off")
         }
         do throws(ClientError) {
             return try preset.entries(ofRole: role, prefix: prefix)

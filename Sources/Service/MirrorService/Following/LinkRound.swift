@@ -64,7 +64,7 @@ struct LinkRound {
             let status = await self.mirrors.status(of: self.link)
             if self.kind != .parting { try await self.copyTopics(source, status) }
             try await self.copyGroups(source, status)
-            if self.link.copiesACLs { try await self.copyACLs() }
+            if self.link.copiesACLs { try await self.copyACLs(source) }
             if self.link.copiesSchemas {
                 self.report.omissions += status.topics.compactMap(\.schemaOmission)
                 self.report.omissions += await self.memory.schemas.copy(source, self.clients, kind: self.kind)
@@ -273,7 +273,7 @@ struct LinkRound {
 
     // MARK: - ACLs
 
-    private mutating func copyACLs() async throws {
+    private mutating func copyACLs(_ source: ClientMetadata) async throws {
         let entries: [AccessControlEntry]
         do throws(ClientError) {
             entries = try await self.clients.source.accessControlEntries()
@@ -290,26 +290,35 @@ struct LinkRound {
             isGroup: Self.matcher(self.link.groups))
         self.report.omissions += copy.omissions
         await self.findMissingUsers()
-        // Members come first, so that a role's denial holds as soon as the permission that it limits.
-        try await self.copyRoles(for: copy)
-        let copied = copy.entries
-        guard self.kind != .dryRun, !self.link.hasGranted(copied, in: self.mirrors.image),
-            case let refusal?? = try await self.mirrors.send(.grant(copied, link: self.link.id)).first
+        guard let change = try await self.change(to: copy, of: entries, source), self.kind != .dryRun,
+            case let refusal?? = try await self.mirrors.send(change).first
         else { return }
         self.report.omissions.append(Omission(.acl, "some", refusal.description, isFault: true))
     }
 
-    private mutating func copyRoles(for acls: AccessCopy) async throws {
+    /// The one change that stores a copy of the source's `entries` with the members of its roles; nil if none is due.
+    private mutating func change(
+        to copy: AccessCopy, of entries: [AccessControlEntry], _ source: ClientMetadata
+    ) async throws -> MirrorChange? {
         let image = self.mirrors.image
         let owned = self.link.members(in: image)
-        guard !owned.isEmpty || acls.entries.contains(where: { $0.role != nil }) else { return }
-        let source = try await self.clients.source.roleMembers()
-        let roles = RoleCopy(source, for: acls, of: self.link, ours: image.accessControl)
+        let isGranted = self.link.hasGranted(copy.entries, in: image)
+        let grant = MirrorChange.grant(copy.entries, link: self.link.id)
+        if owned.isEmpty, copy.entries.allSatisfy({ $0.role == nil }) { return isGranted ? nil : grant }
+        let members = try await self.clients.source.roleMembers()
+        let roles = RoleCopy(members, for: copy, of: self.link, ours: image.accessControl)
         self.report.omissions += roles.omissions
-        guard self.kind != .dryRun, roles.members != owned else { return }
-        let change = MirrorChange.enroll(roles.members.map(\.description), link: self.link.id)
-        guard case let refusal?? = try await self.mirrors.send(change).first else { return }
-        self.report.omissions.append(Omission(.acl, "members of roles", refusal.description, isFault: true))
+        if isGranted, roles.members == owned { return nil }
+        guard let broker = source.brokers.keys.min(),
+            try await self.clients.source.has(entries, with: members, at: .broker(broker))
+        else {
+            let reason = "the source changed ACLs or roles while they were read; the next round copies them"
+            self.report.omissions.append(Omission(.acl, "some", reason, isFault: true))
+            return nil
+        }
+        // A controller of 0.3.0 knows only `grant`.
+        if owned.isEmpty, roles.members.isEmpty { return grant }
+        return MirrorChange.enroll(roles.members.map(\.description), granting: copy.entries, link: self.link.id)
     }
 
     private mutating func findMissingUsers() async {
@@ -321,6 +330,18 @@ struct LinkRound {
         } catch {
             self.report.omissions.append(Omission(.user, "all", "they cannot be compared: \(error)"))
         }
+    }
+}
+
+extension Admin {
+    /// Whether one broker has both at the same time. Old ACLs with new members could allow what the source never did.
+    fileprivate func has(
+        _ entries: [AccessControlEntry], with members: [RoleMember], at broker: RequestTarget
+    ) async throws(ClientError) -> Bool {
+        let before = try await self.roleMembers(at: broker)
+        let current = try await self.accessControlEntries(at: broker)
+        let after = try await self.roleMembers(at: broker)
+        return before == members && current == entries && after == members
     }
 }
 

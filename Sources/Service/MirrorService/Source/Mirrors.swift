@@ -116,7 +116,7 @@ package struct Mirrors: Sendable {
             case .replace(_, let link): self.image.mirrorLink(named: link.name) == link
             case .create(let link), .beginTurn(let link): self.image.mirrorLink(id: link.id) != nil
             case .delete(let id), .release(let id): self.image.mirrorLink(id: id) == nil
-            case .follow, .move, .grant, .note, .stop, .adopt, .enroll: true
+            case .follow, .move, .grant, .note, .stop, .adopt, .enroll, .adoptMembers: true
             }
         }
     }

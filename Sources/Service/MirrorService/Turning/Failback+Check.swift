@@ -140,7 +140,10 @@ extension Failback {
         let roles = RoleCopy(
             adopting: image.accessControl, source: members, for: adoption, of: plan.link, others: others)
         self.turn.note(omissions: roles.omissions)
-        changes.append(.enroll(roles.members.map(\.description), link: plan.link.id))
+        for start in stride(from: 0, to: roles.members.count, by: MirrorChange.topicsMax) {
+            let part: [String] = roles.members[start...].prefix(MirrorChange.topicsMax).map(\.description)
+            changes.append(.adoptMembers(part, link: plan.link.id))
+        }
         return changes
     }
 
