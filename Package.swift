@@ -567,7 +567,8 @@ let targets: [Target] =
             target(
                 "StoreAdministration",
                 [
-                    "ApusCore", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem", "Groups",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
+                    "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
                     "StateMachine", "StorageFormat", "StoredObjects", "Liveness", "Shares", "Coordinators",
                 ]),
