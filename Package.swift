@@ -529,7 +529,7 @@ let targets: [Target] =
                 [
                     "Alerts", "ApusCore", "Authorization", "ClusterMetadata", "CommandLineArguments", "Configuration",
                     "Inspection", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "KafkaRecords",
-                    "SASL", "YAML",
+                    "SASL", "YAML", "Connectors",
                 ]),
             target(
                 "MirrorService",
@@ -654,7 +654,7 @@ let targets: [Target] =
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",
-                    "ClientFiles", "RegistryClient", "SecurityConfigs", "Applying",
+                    "ClientFiles", "RegistryClient", "SecurityConfigs", "Applying", "Connectors",
                 ]),
             program("apus", ["Commands"]),
         ])

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import Connectors
 
 /// What a run may do.
 package struct ApplyOptions: Sendable {
@@ -270,7 +271,7 @@ package struct ApplyPlan: Sendable {
             } else if old[name] == JSONValue.null, new[name] != nil {
                 self.notes.append(
                     "\(name) of \(step.key) is not compared: that needs AlterConfigs on the workers' group")
-            } else if old[name] != new[name], new[name] != nil || name != ConnectorCall.groupKey {
+            } else if old[name] != new[name], new[name] != nil || name != ConnectorChange.groupKey {
                 changed.append(name)
             }
         }
@@ -279,7 +280,7 @@ package struct ApplyPlan: Sendable {
             step.details.append("\(name): (\(verb))")
             step.changedFields.insert("config")
         }
-        if step.old != nil, changed.contains(ConnectorCall.groupKey) {
+        if step.old != nil, changed.contains(ConnectorChange.groupKey) {
             step.losses = ["with another consumer group, the sink can skip or repeat records"]
         }
     }

@@ -1,4 +1,5 @@
 package import ApusCore
+import Connectors
 package import KafkaAdmin
 
 /// The requests about one connector, which a broker passes on to the workers. Each throws the broker's refusal.
@@ -11,8 +12,6 @@ package struct ConnectorCall: Sendable {
 
     /// The states that a user can ask for.
     package static let states = ["running", "paused", "stopped"]
-    /// Names the consumer group of a sink. The broker never removes it.
-    package static let groupKey = "consumer.override.group.id"
 
     package init(_ admin: Admin, cluster: String, name: String) {
         self.admin = admin
@@ -90,10 +89,7 @@ package struct ConnectorCall: Sendable {
     private func body(_ config: [String: JSONValue]) -> JSONValue {
         var named = config
         named["name"] = .string(self.name)
-        let members: [JSONValue.Member] = named.keys.sorted().map {
-            JSONValue.Member(name: $0, value: named[$0] ?? .null)
-        }
-        return .object(members)
+        return named.asObject
     }
 }
 

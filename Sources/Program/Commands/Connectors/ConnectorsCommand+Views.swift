@@ -1,6 +1,7 @@
 import Applying
 import ApusCore
 import CommandLineArguments
+import Connectors
 import KafkaAdmin
 import ManagementAPI
 
@@ -97,7 +98,7 @@ extension ConnectorsCommand {
             if !value.isEmpty { text += "\(key): \(value)\n" }
         }
         text += "\n" + self.table(connector["tasks"]?.array ?? [], ["id", "state", "worker", "cause"])
-        let config = self.members(of: connector["config"])
+        let config = ConnectorConfig(members: connector["config"])
         if !config.isEmpty { text += "\n" }
         for key in config.keys.sorted() {
             let value: String = config[key]?.string ?? "(hidden)"

@@ -2,6 +2,7 @@ import Applying
 import ApusCore
 import CommandLineArguments
 import Configuration
+import Connectors
 import KafkaAdmin
 
 /// `apus connectors`: manages the connectors of Kafka Connect through the brokers.
@@ -82,13 +83,13 @@ enum ConnectorsCommand {
             guard !given.isEmpty || !removed.isEmpty else {
                 throw parsed.misuse("give --config, --delete-config or --file")
             }
-            if let key = removed.first(where: { $0 == "name" || $0 == ConnectorCall.groupKey || given[$0] != nil }) {
+            if let key = removed.first(where: { $0 == "name" || $0 == ConnectorChange.groupKey || given[$0] != nil }) {
                 throw parsed.misuse("\(key) cannot be removed: the connector needs it, or --config sets it")
             }
             return try Self.change("Changed", parsed, terminal) { call in
                 if removed.isEmpty, !parsed.isGiven("--file") { return try await call.configure("PATCH", given) }
                 // Only PUT removes a secret. It would also create a missing connector, which this read prevents.
-                let stored = Self.members(of: try await call.send("GET", "/config"))
+                let stored = ConnectorConfig(members: try await call.send("GET", "/config"))
                 var config: [String: JSONValue] =
                     parsed.isGiven("--file") ? [:] : stored.mapValues { _ in JSONValue.null }
                 for key in removed {
@@ -220,7 +221,7 @@ enum ConnectorsCommand {
             if text.first(where: { !$0.isWhitespace }) == "{" {
                 do {
                     let json = try JSONValue(parsing: Array(text.utf8))
-                    config = self.members(of: json)
+                    config = ConnectorConfig(members: json)
                 } catch {
                     throw CommandFailure("\(AdminInput.name(of: path)) is not valid JSON: \(error)")
                 }
@@ -233,7 +234,7 @@ enum ConnectorsCommand {
             guard config["initial_state"] == nil else {
                 throw CommandFailure("remove initial_state from the file, and create the connector with --state")
             }
-            config = self.members(of: inner)
+            config = ConnectorConfig(members: inner)
         }
         for assignment in parsed.values("--config") { try properties.override(assignment) }
         for (key, value) in properties.values { config[key] = .string(value) }
@@ -242,11 +243,5 @@ enum ConnectorsCommand {
             throw CommandFailure("the config is for connector '\(name.excerpt)'; correct or remove its name")
         }
         return config
-    }
-
-    /// Empty unless `json` is an object.
-    static func members(of json: JSONValue?) -> [String: JSONValue] {
-        guard case .object(let members)? = json else { return [:] }
-        return Dictionary(members.map { ($0.name, $0.value) }, uniquingKeysWith: { $1 })
     }
 }
