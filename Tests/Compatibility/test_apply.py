@@ -282,6 +282,7 @@ def test_missing_rights_are_explained(apus, tmp_path):
         ]:
             broker.shell.run(f"acls add --deny-principal User:ANONYMOUS {resource}", code=None)
             wait_until(lambda line=line, remedy=remedy: remedy in broker.shell.error(line), 30, remedy)
+        broker.shell.run("export --kind Topic")
 
 
 def test_a_killed_run_is_repeated(broker, files):

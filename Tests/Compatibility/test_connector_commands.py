@@ -101,6 +101,10 @@ def test_roles_and_connectors_are_applied_exported_and_pruned(run, worker, tmp_p
     assert worker.configs == {"db": CONFIG | {"pin": "second-s3cret", "tasks.max": "4", "apus.tasks.max": "8"}}
     assert worker.states == {"db": "RUNNING"}
 
+    narrow = changed.replace("prefix: shop.", "prefix: shop.eu.")
+    assert "would keep ACL" in run("apply - --set shop --check", input=narrow, code=4)
+    assert steps(narrow, "--prune", "--yes") == [("create", "ACL")] * 3 + [("delete", "ACL")] * 3
+
     assert "members: ['Group:shop', 'User:bob']" in run("export")
     run("export", tmp_path / "export")
     run("apply --check", tmp_path / "export")

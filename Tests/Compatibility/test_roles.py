@@ -178,6 +178,7 @@ def test_a_preset_does_not_close_an_open_cluster(apus, request):
     with managed_cluster(apus, request, ["allow.everyone.if.no.acl.found=true"]) as cluster:
         status, error = Client(cluster).request("PATCH", "roles", {"preset": "viewer"}, name="viewers")
         assert "lock out" in shell(cluster).error("roles add viewers User:viewer --preset viewer")
+        assert "lock out" in shell(cluster).error("apply -", input="{kind: Role, name: viewers, members: [], preset: viewer}")
         change(cluster, "roles add plain User:viewer")
         assert shell(cluster).json("roles list") == [{"name": "plain", "members": ["User:viewer"], "acls": []}]
     assert (status, "lock out" in error["message"]) == (409, True)

@@ -36,6 +36,9 @@ package struct Applier: Sendable {
         if reader.state.resources.keys.contains(where: { $0.kind == .topic || $0.kind == .mirror }) {
             try await reader.readCopies()
         }
+        if self.resources.contains(where: { !$0.presetACLs.isEmpty }) {
+            reader.state.presetRefusal = try await self.admin.presetRefusal()
+        }
         reader.state.facts = facts
         reader.state.unknownRecords = unknown
         return ApplyPlan(self.resources, state: reader.state, options: self.options)

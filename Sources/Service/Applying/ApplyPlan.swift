@@ -27,6 +27,8 @@ package struct ObservedCluster: Sendable {
     package var facts: [SetFact] = []
     /// Whether a user has the password of the files; nil if the cluster does not tell.
     package var passwordMatches: [ResourceKey: Bool] = [:]
+    /// Why the ACLs of a preset must not be added.
+    package var presetRefusal: String?
     /// The configs in which a connector differs from its file; nil if the broker does not tell.
     var changedConfigs: [ResourceKey: [String]] = [:]
     /// Why the broker refuses the config in a connector's file.
@@ -99,6 +101,40 @@ package struct ApplyPlan: Sendable {
         if !deletions.isEmpty, known.isDisjoint(with: declared), !options.prunesAll {
             self.problems.append(
                 "the files have no resource of set '\(options.set)'; check the folder and --set, or use --prune-all")
+        }
+        self.checkRoles(resources, declared: declared, known: known)
+    }
+
+    /// Refuses a plan that gives the members of a role more permissions than the files show, or locks others out.
+    ///
+    /// - Parameter known: the resources about which the set has facts.
+    private mutating func checkRoles(_ resources: [Resource], declared: Set<ResourceKey>, known: Set<ResourceKey>) {
+        var undeclared: [String: [ResourceKey]] = [:]
+        for (key, resource) in self.state.resources where !declared.contains(key) {
+            guard let acl = resource.acl, acl.permission == .allow, let role = acl.role else { continue }
+            if self.otherSet(declaring: key) == nil { undeclared[role, default: []].append(key) }
+        }
+        let changed = Set(self.steps.map(\.key))
+        let growing = Set(self.steps.filter { !$0.addedMembers.isEmpty }.map(\.key))
+        for role in resources where role.key.kind == .role && role.isManaged {
+            if let refusal = self.state.presetRefusal, !changed.isDisjoint(with: role.presetACLs) {
+                self.problems.append("\(role.label): \(refusal)")
+            }
+            // Without a preset, the file may be only about the members.
+            let surplus = undeclared[role.key.name, default: []].filter {
+                !role.presetACLs.isEmpty || known.contains($0)
+            }
+            for key in surplus.sorted() where !changed.contains(key) {
+                let isOwn = self.facts[key, default: []].contains(SetFact(self.options.set, .created, key))
+                let remedy: String = isOwn ? "--prune" : "'apus acls remove'"
+                self.problems.append("\(role.label) would keep \(key); delete that with \(remedy), or declare it")
+            }
+            // Deletions come last, and a failure prevents them.
+            if growing.contains(role.key), !changed.isDisjoint(with: surplus) {
+                self.problems.append(
+                    "\(role.label): new members would get its earlier ACLs; prune these first, and add the members in a second run"
+                )
+            }
         }
     }
 

@@ -11,6 +11,8 @@ package struct Resource: Hashable, Sendable {
     /// The other configs of a connector: from variables and files, or hidden by the broker. Nil is an unknown value.
     package var secrets: [String: Password?] = [:]
     package var acl: AccessControlEntry?
+    /// The ACLs for which the preset of a role stands.
+    var presetACLs: [ResourceKey] = []
     package var password: Password?
     /// If false, it is neither created, changed nor pruned.
     package var isManaged = true

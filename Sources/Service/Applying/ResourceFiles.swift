@@ -190,7 +190,7 @@ package struct ResourceFiles {
         if let problem = RoleMember.problem(withRole: name) ?? problems.first {
             throw YAMLError(line: node.line, problem)
         }
-        let role = Resource(.role, name, ["members": JSONValue(words: members.map { $0.member.description })])
+        var role = Resource(.role, name, ["members": JSONValue(words: members.map { $0.member.description })])
         let prefix = declared.fields["prefix"]?.string
         guard let preset = RolePreset(rawValue: declared.fields["preset"]?.string ?? "") else {
             try node.require(prefix == nil, "prefix", "needs 'preset: developer'")
@@ -198,7 +198,9 @@ package struct ResourceFiles {
         }
         do throws(ClientError) {
             let entries = try preset.entries(ofRole: name, prefix: prefix)
-            return [role] + entries.map { Resource($0) }
+            let acls: [Resource] = entries.map { Resource($0) }
+            role.presetACLs = acls.map(\.key)
+            return [role] + acls
         } catch {
             throw YAMLError(line: node.line, error.message)
         }

@@ -11,10 +11,24 @@ struct RoleAndConnectorTests {
         return files.resources
     }
 
-    private func plan(_ text: String, over existing: String = "") -> ApplyPlan {
+    /// The plan of set `a`. The set `owner` has declared and created what exists.
+    private func plan(
+        _ text: String, over existing: String = "", owner: String? = nil, prunes: Bool = false, refusal: String? = nil
+    ) -> ApplyPlan {
         var state = ObservedCluster()
-        for resource in self.read(existing) { state.resources[resource.key] = resource }
-        return ApplyPlan(self.read(text), state: state, options: ApplyOptions(set: "a"))
+        state.presetRefusal = refusal
+        for resource in self.read(existing) {
+            state.resources[resource.key] = resource
+            guard let owner else { continue }
+            state.facts += [SetFact(owner, .declares, resource.key), SetFact(owner, .created, resource.key)]
+        }
+        var options = ApplyOptions(set: "a")
+        options.prunes = prunes
+        return ApplyPlan(self.read(text), state: state, options: options)
+    }
+
+    private func developer(_ prefix: String, member: String = "a") -> String {
+        "{kind: Role, name: r, members: ['User:\(member)'], preset: developer, prefix: \(prefix)}"
     }
 
     private func sink(_ config: String) -> String {
@@ -28,6 +42,31 @@ struct RoleAndConnectorTests {
         let step = self.plan("{kind: Role, name: r, members: ['User:a', 'User:c']}", over: old).steps.first
         #expect(step?.details == ["add User:c", "remove Group:b"])
         #expect(step?.losses.count == 1)
+    }
+
+    @Test("an open cluster refuses a preset only if it adds ACLs") func openCluster() {
+        let role = self.developer("shop")
+        #expect(self.plan(role, refusal: "open").problems == ["f:1: Role r: open"])
+        #expect(self.plan(self.developer("shop", member: "b"), over: role, refusal: "open").problems == [])
+    }
+
+    @Test("a role with a narrower preset does not keep its earlier ACLs") func narrowing() {
+        let wide = self.developer("shop")
+        let narrow = self.developer("shop.eu")
+        let plain = "{kind: Role, name: r, members: ['User:a']}"
+        let kept = "f:1: Role r would keep ACL allow all to Role:r from * on prefixed group shop; delete that with"
+        for text in [narrow, plain] {
+            #expect(self.plan(text, over: wide, owner: "a").problems.first == "\(kept) --prune, or declare it")
+            #expect(self.plan(text, over: wide, owner: "a", prunes: true).problems == [])
+        }
+        #expect(
+            self.plan(narrow, over: wide, prunes: true).problems.first == "\(kept) 'apus acls remove', or declare it")
+        #expect(self.plan(narrow, over: wide, owner: "b").problems == [])
+        #expect(self.plan(plain, over: wide).problems == [])
+        let denial = "{kind: ACL, principal: 'Role:r', resource: cluster, operations: [all], permission: deny}"
+        #expect(self.plan(narrow, over: denial).problems == [])
+        let joined = self.plan(self.developer("shop.eu", member: "b"), over: wide, owner: "a", prunes: true)
+        #expect(joined.problems.count == 1)
     }
 
     @Test("a member needs a type, and a Role of Kubernetes is ignored") func otherRoles() {
