@@ -110,7 +110,7 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case turnedGroups = "turned-groups"
     /// No topic is deleted while it is protected against deletion.
     case protectedTopics = "protected-topics"
-    /// `apply` deletes a topic only with `--prune`, and only if the same set has created it.
+    /// `apply` deletes a topic or a role only with `--prune`, and a topic only if the same set has created it.
     case ownPruning = "own-pruning"
     /// The controller enforces all acknowledged ACLs. A broker that has enforced one does so until it is deleted.
     case enforcedACLs = "enforced-acls"

@@ -1,5 +1,6 @@
 import Applying
 import ApusCore
+import Authorization
 import ClusterMetadata
 import KafkaAdmin
 import KafkaClient
@@ -7,6 +8,7 @@ import KafkaProtocol
 
 /// Two teams apply changing files with one topic in common, and some of their runs are killed. Another client creates,
 /// protects and deletes topics of the same names. In the end, the cluster must match the files, and both plans must be empty.
+/// With an authorizer, each team also has a role, which the other client joins.
 ///
 /// It takes the `metadataChanged` of its cluster, so it cannot run together with inspection.
 package final class ApplyWorkload: Workload, @unchecked Sendable {
@@ -18,6 +20,8 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
         var isRunning = false
         /// The names that one of its plans with `--prune` was to delete.
         var pruned: Set<String> = []
+        /// Whether its role has the `lastingMember` in the committed metadata.
+        var hasRole = false
         /// Why its last run does not show that nothing is left to do.
         var complaint: String? = "no run has ended"
     }
@@ -49,6 +53,8 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
     private static let finalTopics = [[0, 2], [3]]
     /// Each file sets it to the index of its team, so the metadata shows who has created a topic.
     private static let markKey = "segment.jitter.ms"
+    /// Every declared role has it, so only a prune removes it.
+    private static let lastingMember = "Group:team"
 
     /// - Parameter isScripted: true leaves all actions before the last files to the caller.
     package init(_ context: WorkloadContext, isScripted: Bool = false) {
@@ -82,13 +88,35 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
     /// The numbers of the topics in the committed metadata, in order.
     package var existing: [Int] { self.committed.keys.sorted() }
 
+    /// The members of a team's role in the committed metadata, in order.
+    package func members(of team: Int) -> [String] {
+        let role = Self.roleName(team)
+        let members: [RoleMember] = self.image.accessControl.members.keys.filter { $0.role == role }
+        return members.map { $0.member.description }.sorted()
+    }
+
     private var image: MetadataImage { self.context.watch.memory.metadata }
 
     private static func topicName(_ topic: Int) -> String { "applied-\(topic)" }
 
+    private static func roleName(_ team: Int) -> String { "role-\(team)" }
+
+    /// The members of the role in a file with these topics; empty if it has no role.
+    private func declaredMembers(_ topics: [Int]) -> [String] {
+        guard self.context.cluster.shape.isSecured, !topics.isEmpty else { return [] }
+        return [Self.lastingMember] + topics.map { "User:\($0)" }
+    }
+
     // MARK: - The checks
 
     private func observe() {
+        for team in self.teams.indices {
+            let hasRole = self.members(of: team).contains(Self.lastingMember)
+            if self.teams[team].hasRole, !hasRole, !self.teams[team].pruned.contains(Self.roleName(team)) {
+                self.context.watch.report(Violation(.ownPruning, "\(Self.roleName(team)) has lost a declared member"))
+            }
+            self.teams[team].hasRole = hasRole
+        }
         for number in Self.topics {
             let name = Self.topicName(number)
             let topic = self.image.topic(named: name)
@@ -122,7 +150,8 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
             let count = self.image.topic(named: name)?.partitions.count
             guard mark == "\(team)", count == 2 else { return "\(name) differs from its file" }
         }
-        return nil
+        let matches: Bool = self.members(of: team) == self.declaredMembers(Self.finalTopics[team])
+        return matches ? nil : "\(Self.roleName(team)) differs from its file"
     }
 
     // MARK: - The teams
@@ -139,6 +168,8 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
             text += "- {kind: Topic, name: \(name), partitions: \(count), "
             text += "config: {\(Self.markKey): \(team)\(protection)}}\n"
         }
+        let members = self.declaredMembers(topics)
+        if !members.isEmpty { text += "- {kind: Role, name: \(Self.roleName(team)), members: \(members)}\n" }
         var files = ResourceFiles(variables: [:], load: { _ in nil })
         files.read(text, file: "team.yaml")
         precondition(files.errors.isEmpty, "\(files.errors)")
@@ -227,10 +258,18 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
         self.requests.later(after: .zero) { admin in admin.ask(request, note) { $0.responses.first?.errorCode } }
     }
 
+    /// Asks to add anonymous clients to the role of a team, which creates the role if needed.
+    package func joinRole(of team: Int) {
+        let role = Self.roleName(team)
+        let note = self.requests.start("joining \(role)")
+        self.requests.later(after: .zero) { $0.changeMembership(.set, of: role, note) }
+    }
+
     private func interfere(_ admin: AdminClient) {
         guard !self.isScripted else { return }
         let topic = self.draw(Self.topics.count)
         guard self.draw(4) == 0 else { return self.toggle(topic) }
+        if self.context.cluster.shape.isSecured { self.joinRole(of: topic % self.teams.count) }
         let name = Self.topicName(topic)
         admin.set(DeletionProtection.key, to: "true", of: name, self.requests.start("protecting \(name)"))
     }
