@@ -71,8 +71,8 @@ STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, *SERIES, {"security"}, {"login-
                                  *mirror.MEASUREMENTS, "connectors", "builds", *SLOW])]
 #: A step that takes longer has hung.
 STEP_SECONDS_MAX = {"quick": 600, "short": 1800, "full": 3600}
-#: The same for the steps that build and test two commits, that start twelve clusters, and that wait for a sink to shrink.
-LONG_STEP_SECONDS_MAX = {"builds": 4 * 3600, "silent": 3600, "connectors": 3600}
+#: The same for the steps that build and test two commits, and that start twelve clusters.
+LONG_STEP_SECONDS_MAX = {"builds": 4 * 3600, "silent": 3600}
 
 
 def say(text):

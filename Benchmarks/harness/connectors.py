@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import http.client
 import itertools
 import json
 import os
@@ -16,16 +15,16 @@ from confluent_kafka import Producer
 
 from . import traffic
 from .cluster import Cluster, free_ports
-from .http_records import ask, managed
+from .http_records import ask, connect, managed
 from .plan import Plan
 
-TOPIC, PARTITIONS = "slow", 8
+TOPIC, PARTITIONS = "slow", 4
 #: Records a second. One task takes 50.
-CALM, BUSY = 25, 250
-#: All delays of the scaling follow the interval of the inspection.
-CONFIGS = "apus.connect.allowed.urls=http://127.0.0.1:*\napus.inspection.interval.ms=10000\n"
-SINK = {"connector.class": "Numbers$Sink", "topics": TOPIC, "record.ms": "20", "consumer.override.max.poll.records": "20",
-        "tasks.max": "1", "apus.tasks.max": str(PARTITIONS), "apus.lag.target.seconds": "10"}
+CALM, BUSY = 12, 120
+#: All delays of the scaling follow the interval of the inspection. Tasks must restart within one interval.
+CONFIGS = "apus.connect.allowed.urls=http://127.0.0.1:*\napus.inspection.interval.ms=4000\ngroup.initial.rebalance.delay.ms=0\n"
+SINK = {"connector.class": "Numbers$Sink", "topics": TOPIC, "record.ms": "20", "consumer.override.max.poll.records": "10",
+        "tasks.max": "1", "apus.tasks.max": str(PARTITIONS), "apus.lag.target.seconds": "5"}
 PLUGIN = Path(__file__).resolve().parents[2] / "Tests/Compatibility/Numbers.java"
 
 
@@ -36,8 +35,9 @@ def workers(cluster: Cluster) -> Iterator[None]:
     place = ["bench", "--dir", cluster.directory, "-b", cluster.bootstrap]
     try:
         subprocess.run([*cluster.program, "connect", "up", *place, "--plugins", plugins, "--port", str(free_ports(1)[0]), "--open-port",
-                        "--workers-max", "2", "--tasks-per-worker", "4", "-c", "offset.flush.interval.ms=1000",
-                        "-c", "scheduled.rebalance.max.delay.ms=5000"], stdout=subprocess.DEVNULL, check=True)
+                        "--workers-max", "2", "--tasks-per-worker", "2", "-c", "offset.flush.interval.ms=500",
+                        "-c", "scheduled.rebalance.max.delay.ms=1000", "-c", "consumer.heartbeat.interval.ms=500"],
+                       stdout=subprocess.DEVNULL, check=True)
         yield
     finally:
         subprocess.run([*cluster.program, "connect", "down", *place], stdout=subprocess.DEVNULL, check=False)
@@ -57,7 +57,7 @@ class Load:
         self.call("/connect/bench/connectors", json.dumps({"name": "slow", "config": SINK | {"file": str(self.file)}}).encode())
 
     def call(self, path: str, body: bytes | None = None) -> Any:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
+        with connect(self.port) as connection:
             return json.loads(ask(connection, path, body))
 
     def backlog(self) -> int:
@@ -67,7 +67,7 @@ class Load:
         """Returns the seconds that it took, which `is_done` gets too."""
         begin, first = time.monotonic(), self.sent
         while not is_done(seconds := time.monotonic() - begin):
-            if seconds > 1800:
+            if seconds > 600:
                 raise RuntimeError(f"the sink is stuck at {rate} records/s, with {self.tasks[-1]} tasks and a backlog of {self.backlog()}")
             while self.sent < first + seconds * rate:
                 self.producer.produce(TOPIC, str(self.sent).encode(), partition=self.sent % PARTITIONS)
@@ -85,11 +85,11 @@ def scale(make: Callable[..., Cluster], kind: str, _plan: Plan, say: Callable[[s
         traffic.create_topic(cluster, TOPIC, PARTITIONS)
         with workers(cluster):
             load = Load(cluster, port)
-            load.run(CALM, lambda seconds: seconds > 40)
+            load.run(CALM, lambda seconds: seconds > 15)
             drain = load.run(BUSY, lambda seconds: seconds > 10 and load.backlog() < BUSY)
             shrink = load.run(CALM, lambda _: load.tasks[-1] == load.workers[-1] == 1)
             # A step back up would come within this time.
-            load.run(CALM, lambda seconds: seconds > 60)
+            load.run(CALM, lambda seconds: seconds > 25)
             load.run(0, lambda _: load.backlog() == 0)
     steps = [count for count, _ in itertools.groupby(load.tasks)]
     directions = list(itertools.groupby(second > first for first, second in itertools.pairwise(steps)))

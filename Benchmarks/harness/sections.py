@@ -325,11 +325,11 @@ SECTIONS = [
         Figure("ledger-excess", "metered bytes above the acknowledged bytes after two kills", "bytes", 0, 0),
     ]),
     Section("Connectors", {"connectors"},
-            "The load of a slow sink grows tenfold until its backlog is drained. The brokers scale it six times as fast as by default.", [
-        Figure("sink-tasks", "a sink under a load for five tasks: its most tasks", "", 0, None, least=6),
-        Figure("sink-workers", "a sink under a load for five tasks: its most workers, with four tasks each", "", 0, None, least=2),
-        Figure("sink-drain", "time from the rise of the load until the sink's backlog is drained", "s", 0, 360),
-        Figure("sink-shrink", "time from the fall of the load until one task and one worker are left", "s", 0, 1500),
+            "The load of a slow sink grows tenfold until its backlog is drained. The brokers scale it 15 times as fast as by default.", [
+        Figure("sink-tasks", "a sink under a load for three tasks: its most tasks", "", 0, None, least=3),
+        Figure("sink-workers", "a sink under a load for three tasks: its most workers, with two tasks each", "", 0, None, least=2),
+        Figure("sink-drain", "time from the rise of the load until the sink's backlog is drained", "s", 0, 100),
+        Figure("sink-shrink", "time from the fall of the load until one task and one worker are left", "s", 0, 280),
         Figure("sink-reversals", "changes of direction in the number of tasks, beyond once up and down", "", 0, 0),
     ]),
     Section("Builds", {"builds"},
