@@ -89,7 +89,9 @@ public class Numbers {
                 Files.write(Path.of(configs.get("file")), records.stream().map(record -> record.value().toString()).toList(),
                     StandardOpenOption.APPEND);
             } catch (IOException error) {
-                throw new UncheckedIOException("cannot write with pin " + configs.get("pin"), error);
+                String message = "cannot write with pin " + configs.get("pin");
+                System.err.println(message);
+                throw new UncheckedIOException(message, error);
             }
         }
     }

@@ -62,6 +62,9 @@ class Workers:
                     found.append(int(path.name))
         return found
 
+    def logs(self):
+        return "".join(file.read_text() for file in (self.folder / "logs").iterdir())
+
     def configure(self, name, configs):
         self.api("PUT", f"{self.path}/connectors/{name}/config", configs)
 

@@ -99,11 +99,14 @@ def test_up_does_not_take_over_other_workers(workers, brokers, plugins, tmp_path
 
 
 @with_workers
-def test_a_failed_start_leaves_no_process(brokers, plugins, tmp_path):
+def test_a_failed_start_leaves_no_process(brokers, plugins, tmp_path, monkeypatch):
     broken = Workers(brokers, "broken", tmp_path, plugins)
     assert "a worker has exited" in broken.up("-c", "key.converter=Missing", code=1).stderr
     assert broken.pids() == []
-    assert "key.converter" in (broken.folder / "logs/worker-0.log").read_text()
+    assert "key.converter" in broken.logs()
+    monkeypatch.setenv("KAFKA_HEAP_OPTS", "-Xmx1q")
+    assert "cannot run Kafka" in broken.up(code=1).stderr
+    assert "-Xmx1q" in broken.logs()
     broken.down("--forget")
     broken.wait(lambda: "broken" not in broken.api.list("connect", "name"), "the registration ends")
 
@@ -128,7 +131,8 @@ def test_a_failed_sink_is_reported_without_its_secret_and_restarted(workers, bro
     reference = f"${{dir:{workers.folder}/secrets:{kind}}}" if kind == "reference" else None
     sink(workers, name, file, pin=reference or secret)
     seen = [workers.wait(lambda: findings(workers, name), "the failure is a finding")]
-    assert secret in (workers.folder / "logs/worker-0.log").read_text()
+    assert "Caused by: java.io.UncheckedIOException\n\tat Numbers$Appender.put(" in workers.logs()
+    assert secret not in workers.logs()
     path = f"{workers.path}/connectors/{name}"
 
     def has_trace():
@@ -142,6 +146,22 @@ def test_a_failed_sink_is_reported_without_its_secret_and_restarted(workers, bro
     workers.wait(lambda: numbers(file) == list(range(10)), "the restarted sink writes")
     workers.wait(lambda: findings(workers, name) == [], "the finding ends")
     assert secret not in json.dumps(seen) + "".join(log(brokers, node) + brokers.scrape(node) for node in range(3))
+
+
+@with_workers
+def test_messages_are_logged_on_request_and_a_hung_worker_is_replaced(brokers, plugins, tmp_path):
+    file = tmp_path / "out"
+    with Workers(brokers, "hung", tmp_path, plugins).running("--health-timeout", 20, "--log-messages") as hung:
+        sink(hung, "acme.hung", file, pin="pin-4711")
+        # By then, the supervisor has seen the worker healthy.
+        hung.wait(lambda: findings(hung, "acme.hung"), "the failure is a finding")
+        for name in ("worker-0.log", "worker-0.out"):
+            assert "pin-4711" in (hung.folder / "logs" / name).read_text()
+        [pid] = hung.pids()
+        os.kill(pid, signal.SIGSTOP)
+        hung.wait(lambda: pid not in hung.pids(), "the worker is killed")
+        file.touch()
+        hung.wait(lambda: numbers(file) == list(range(10)), "its successor writes")
 
 
 @with_workers

@@ -1,10 +1,8 @@
 import ApusCore
 import CommandLineArguments
-import Configuration
 import Glibc
 import KafkaAdmin
 import LocalCluster
-import WebClient
 
 /// `apus connect`: runs the workers of Kafka Connect on this machine.
 enum ConnectCommand {
@@ -51,6 +49,9 @@ enum ConnectCommand {
             "--login-config", value: "FILE", completion: .files,
             "The workers' login as Kafka's client configs, in place of a new SCRAM user."),
         OptionDeclaration("--principal", value: "PRINCIPAL", "The principal of --login-config, which gets the ACLs."),
+        OptionDeclaration(
+            "--health-timeout", value: "SECONDS", "Restart a worker that is unhealthy for this long; default: 300."),
+        .flag("--log-messages", "Log the messages and the output of plugins, which can quote secrets."),
         .flag("--open-port", "Set no password on the workers' port. Anyone who reaches it controls all connectors."),
     ]
 
@@ -73,7 +74,7 @@ enum ConnectCommand {
 
     private static let runDeclaration = CommandDeclaration(
         "run", "Run the workers of an earlier 'up' in the foreground, for a service manager.",
-        discussion: "Restarts workers that exit, and follows the number of tasks, until Ctrl-C or SIGTERM.",
+        discussion: "Restarts workers that exit or hang, and follows the number of tasks, until Ctrl-C or SIGTERM.",
         options: [WorkerFolder.option], operands: [Self.name])
 
     private static func up(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
@@ -114,6 +115,7 @@ enum ConnectCommand {
     /// Starts the supervisor, and stops it again unless the brokers reach healthy workers.
     private static func start(_ setup: WorkerSetup, _ terminal: Terminal) throws {
         let folder = setup.folder
+        try self.checkJava(folder)
         let brokers = try WorkerSession(folder)
         defer { brokers.close() }
         try self.awaitLogin(brokers)
@@ -126,10 +128,10 @@ enum ConnectCommand {
         defer { terminal.progress("") }
         do {
             let deadline = ContinuousClock.now + .seconds(self.startSecondsMax)
-            while !setup.urls.allSatisfy({ self.isHealthy($0, password: setup.password) }) {
+            while !setup.urls.allSatisfy({ WorkerSupervisor.isHealthy($0, password: setup.password) }) {
                 guard supervisor.isRunning, folder.text(of: log).firstRange(of: WorkerSupervisor.exitNotice) == nil
                 else {
-                    throw CommandFailure(self.causeOfExit(folder))
+                    throw CommandFailure("a worker has exited; see \(folder.logs), where --log-messages adds details")
                 }
                 guard ContinuousClock.now < deadline else {
                     throw CommandFailure("the workers did not become ready; see the files in \(folder.logs)")
@@ -159,26 +161,18 @@ enum ConnectCommand {
         }
     }
 
-    private static func isHealthy(_ url: String, password: String?) -> Bool {
-        var request = WebRequest(url: "\(url)/health")
-        request.timeout = .seconds(5)
-        if let password {
-            let credentials = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
-            request.headers["authorization"] = "Basic " + String(decoding: credentials, as: UTF8.self)
+    /// Loads the main class without running it. The output of real workers is discarded, so only this shows Java's errors.
+    private static func checkJava(_ folder: WorkerFolder) throws {
+        let plan = try self.plan(of: folder)
+        let log = "\(folder.logs)/java.log"
+        try folder.write("", to: log)
+        let java = try NodeProcess.start(
+            program: plan.java, arguments: ["--dry-run"] + plan.javaArguments, logFile: log)
+        guard java.waitForExit() == 0 else {
+            throw CommandFailure(
+                "\(plan.java) cannot run Kafka, which needs Java 17 or later; see \(log), "
+                    + "and check JAVA_HOME, KAFKA_HEAP_OPTS and KAFKA_OPTS")
         }
-        do {
-            return try request.sendAndWait().status == 200
-        } catch {
-            return false
-        }
-    }
-
-    /// It quotes nothing from the logs, which may have secrets.
-    private static func causeOfExit(_ folder: WorkerFolder) -> String {
-        let output = folder.text(of: "\(folder.logs)/worker-0.out")
-        return output.firstRange(of: "UnsupportedClassVersionError") == nil
-            ? "a worker has exited; the cause is in the files in \(folder.logs)"
-            : "this Java is too old for Kafka; install Java 17 or later, and name it in JAVA_HOME"
     }
 
     private static func stop(_ supervisor: NodeProcess) {

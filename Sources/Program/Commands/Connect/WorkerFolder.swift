@@ -17,9 +17,16 @@ struct WorkerFolder: Sendable {
         var clusterID: String
         /// Those of the workers that always run.
         var urls: [String]
+        var host: String
+        var firstPort: UInt16
+        /// That of the workers' port.
+        var password: String?
         var workerCountMax: Int
+        var healthTimeoutSeconds: UInt32
+        var logsMessages: Bool
         var java: String
-        var javaOptions: [String]
+        /// They end with the main class.
+        var javaArguments: [String]
     }
 
     /// Brokers take no more URLs for a cluster.
@@ -47,6 +54,8 @@ struct WorkerFolder: Sendable {
     /// The supervisor holds the lock of this directory.
     var logs: String { "\(self.path)/logs" }
     var loginFile: String { "\(self.path)/login.properties" }
+    /// The configs that all workers share.
+    var workerFile: String { "\(self.path)/worker.properties" }
     private var planFile: String { "\(self.path)/plan.json" }
     private var pidFile: String { "\(self.path)/supervisor.pid" }
 

@@ -5,11 +5,12 @@ package import ApusCore
 /// | From | To | Cause |
 /// |---|---|---|
 /// | down | running | it is needed, and its back-off has passed |
-/// | running | down | it has exited |
+/// | running | down | it has exited; it is killed if it hangs |
 /// | running | stopping | it is the last one, and fewer were wanted for `surplusDelay` |
 /// | stopping | down | it has exited; it is killed after `stopTimeout` |
 package struct WorkerPool {
     private let bounds: ClosedRange<Int>
+    private let healthTimeout: Interval
     private var states: [State]
     private var neededCount: Int
     private var surplusSince: Instant?
@@ -21,9 +22,24 @@ package struct WorkerPool {
         case reportExit(Int, restartDelay: Interval)
     }
 
+    /// The result of a health check.
+    package enum Health: Sendable {
+        case healthy
+        case failing
+        /// The check has failed, but so have the brokers. A restart would not help.
+        case unknown
+    }
+
+    private struct Run {
+        let since: Instant
+        let backoff: Interval
+        var wasHealthy = false
+        var failingSince: Instant?
+    }
+
     private enum State {
         case down(until: Instant, backoff: Interval)
-        case running(since: Instant, backoff: Interval)
+        case running(Run)
         case stopping(until: Instant)
     }
 
@@ -34,10 +50,13 @@ package struct WorkerPool {
     private static let backoffMax = Interval.seconds(60)
     /// Longer than a worker takes to give up on brokers that are down.
     private static let healthyRun = Interval.seconds(300)
+    /// A new worker reads its three topics before it is healthy, and would begin again after a restart.
+    private static let startTimeout = Interval.seconds(1800)
 
-    package init(bounds: ClosedRange<Int>, now: Instant) {
+    package init(bounds: ClosedRange<Int>, healthTimeout: Interval, now: Instant) {
         precondition(bounds.lowerBound >= 1, "without a worker, the number of tasks is unknown")
         self.bounds = bounds
+        self.healthTimeout = healthTimeout
         self.states = Array(repeating: State.down(until: now, backoff: .zero), count: bounds.upperBound)
         self.neededCount = bounds.lowerBound
     }
@@ -51,11 +70,11 @@ package struct WorkerPool {
             case .down(let until, let backoff):
                 precondition(!alive.contains(worker), "a worker runs that was not started")
                 guard worker < self.neededCount, now >= until else { continue }
-                self.states[worker] = .running(since: now, backoff: backoff)
+                self.states[worker] = .running(Run(since: now, backoff: backoff))
                 effects.append(.start(worker))
-            case .running(let since, let backoff):
+            case .running(let run):
                 if !alive.contains(worker) {
-                    let doubled: Interval = now - since >= Self.healthyRun ? .zero : backoff + backoff
+                    let doubled: Interval = now - run.since >= Self.healthyRun ? .zero : run.backoff + run.backoff
                     let delay = min(max(doubled, Interval.seconds(1)), Self.backoffMax)
                     self.states[worker] = .down(until: now + delay, backoff: delay)
                     effects.append(.reportExit(worker, restartDelay: delay))
@@ -73,6 +92,17 @@ package struct WorkerPool {
             }
         }
         return effects
+    }
+
+    /// - Returns: whether the worker hangs, and must be killed. A clean stop would need the thread that hangs.
+    package mutating func take(_ health: Health, of worker: Int, now: Instant) -> Bool {
+        guard case .running(var run) = self.states[worker] else { return false }
+        if health == .healthy { run.wasHealthy = true }
+        run.failingSince = health == .failing ? run.failingSince ?? now : nil
+        self.states[worker] = .running(run)
+        guard let since = run.failingSince else { return false }
+        let timeout: Interval = run.wasHealthy ? self.healthTimeout : max(self.healthTimeout, Self.startTimeout)
+        return now - since >= timeout
     }
 
     private mutating func follow(_ wanted: Int, now: Instant) {

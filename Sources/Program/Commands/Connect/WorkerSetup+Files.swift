@@ -9,20 +9,34 @@ extension WorkerSetup {
     ]
     private static let basicAuth = "org.apache.kafka.connect.rest.basic.auth.extension"
 
-    /// Below WARN, Connect logs the configs of connectors, and hides only the values that a plugin declares as passwords.
-    private static let logging = """
-        rootLogger.level=${env:KAFKA_LOG_LEVEL:-WARN}
-        rootLogger.appenderRef.file.ref=file
-        appender.file.name=file
-        appender.file.type=RollingFile
-        appender.file.fileName=${sys:worker.log}
-        appender.file.filePattern=${sys:worker.log}.%i
-        appender.file.layout.type=PatternLayout
-        appender.file.layout.pattern=[%d] %p %X{connector.context}%m (%c)%n
-        appender.file.policy.type=SizeBasedTriggeringPolicy
-        appender.file.policy.size=10MB
+    /// What a log keeps of an event. A plugin can quote a secret in any message, and in any encoding.
+    private static let loggedParts: [String] = [
+        // Whole events about the worker's start and its connections to brokers.
+        #"^org.apache.kafka.(?:connect.cli[.]|clients.NetworkClient:).*\S"#,
+        // Of all others: the logger and line, the classes of exceptions, and their frames.
+        #"^\S+"#,
+        #"\n(?:Caused by: )?[\w.$]+(?:Exception|Error)(?=[:\n])"#,
+        #"\n\tat [\w.$/<>@-]+[(][\w.: ]*[)]"#,
+    ]
 
-        """
+    private var logging: [String: String] {
+        let whole = "%c:%L %m%n%ex"
+        let kept = Self.loggedParts.joined(separator: "|")
+        let event: String = self.logsMessages ? whole : "%replace{\(whole)}{(?s)(\(kept))|.[^\\n]*}{$1}%n"
+        return [
+            "rootLogger.level": self.logsMessages ? "${env:KAFKA_LOG_LEVEL:-WARN}" : "WARN",
+            "rootLogger.appenderRef.file.ref": "file",
+            "appender.file.name": "file",
+            "appender.file.type": "RollingFile",
+            "appender.file.fileName": "${sys:worker.log}",
+            "appender.file.filePattern": "${sys:worker.log}.%i",
+            "appender.file.layout.type": "PatternLayout",
+            "appender.file.layout.alwaysWriteExceptions": "false",
+            "appender.file.layout.pattern": "[%d] %p %X{connector.context}\(event)",
+            "appender.file.policy.type": "SizeBasedTriggeringPolicy",
+            "appender.file.policy.size": "10MB",
+        ]
+    }
 
     /// The worker configs that `--config` replaces.
     private var defaultConfigs: [String: String] {
@@ -43,14 +57,13 @@ extension WorkerSetup {
         ]
     }
 
-    /// The worker configs that `--config` cannot set.
-    func fixedConfigs(port: Int) -> [String: String] {
+    /// The worker configs that `--config` cannot set. The supervisor adds `listeners`.
+    var fixedConfigs: [String: String] {
         var configs: [String: String] = [
             "group.id": self.name,
             "config.storage.topic": self.topic("configs"),
             "offset.storage.topic": self.topic("offsets"),
             "status.storage.topic": self.topic("status"),
-            "listeners": self.url(port: port),
             "admin.listeners": "",
         ]
         if !self.plugins.isEmpty { configs["plugin.path"] = self.plugins.joined(separator: ",") }
@@ -67,13 +80,10 @@ extension WorkerSetup {
     func writeFiles(clusterID: String) throws {
         let folder = self.folder
         let shared = self.defaultConfigs.merging(self.overrides) { $1 }
-        for worker in 0..<self.workerCountMax {
-            let port = worker < self.ports.count ? self.ports.lowerBound + worker : 0
-            let configs = shared.merging(self.fixedConfigs(port: port)) { $1 }
-            try folder.write(configs: configs, to: folder.file(of: worker))
-        }
+        let configs = shared.merging(self.fixedConfigs) { $1 }
+        try folder.write(configs: configs, to: folder.workerFile)
         try folder.write(configs: self.login.configs, to: folder.loginFile)
-        try folder.write(Self.logging, to: "\(folder.path)/log4j2.properties")
+        try folder.write(configs: self.logging, to: "\(folder.path)/log4j2.properties")
         var options: [String] = [
             "-XX:+ExitOnOutOfMemoryError", "-Dlog4j2.configurationFile=\(folder.path)/log4j2.properties",
             // Otherwise the config of a connector can declare a provider that reads any file.
@@ -91,9 +101,12 @@ extension WorkerSetup {
                 to: "\(folder.path)/jaas.conf")
             options.append("-Djava.security.auth.login.config=\(folder.path)/jaas.conf")
         }
+        options += ["-cp", self.kafka.classPath, "org.apache.kafka.connect.cli.ConnectDistributed"]
         try folder.save(
             WorkerFolder.Plan(
-                clusterID: clusterID, urls: self.urls, workerCountMax: self.workerCountMax, java: self.kafka.java,
-                javaOptions: options + ["-cp", self.kafka.classPath]))
+                clusterID: clusterID, urls: self.urls, host: self.host, firstPort: UInt16(self.ports.lowerBound),
+                password: self.password, workerCountMax: self.workerCountMax,
+                healthTimeoutSeconds: UInt32(self.healthTimeoutSeconds), logsMessages: self.logsMessages,
+                java: self.kafka.java, javaArguments: options))
     }
 }

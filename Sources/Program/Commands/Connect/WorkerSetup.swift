@@ -22,6 +22,8 @@ struct WorkerSetup: Sendable {
     let plugins: [String]
     let overrides: [String: String]
     let topicPrefixes: [String]
+    let healthTimeoutSeconds: Int
+    let logsMessages: Bool
     private let tasksPerWorker: Int?
 
     init(_ parsed: ParsedCommand, _ folder: WorkerFolder, _ kafka: KafkaDistribution, _ login: WorkerLogin) throws {
@@ -38,6 +40,8 @@ struct WorkerSetup: Sendable {
         self.plugins = parsed.values("--plugins").map { ClusterCommand.absolute($0) }
         self.topicPrefixes = parsed.values("--topic-prefix")
         self.tasksPerWorker = try parsed.integer("--tasks-per-worker", least: 1)
+        self.healthTimeoutSeconds = try parsed.integer("--health-timeout", least: 10, most: 86_400) ?? 300
+        self.logsMessages = parsed.has("--log-messages")
         var given = Properties()
         for assignment in parsed.values("--config") { try given.override(assignment) }
         self.overrides = given.values
@@ -56,8 +60,8 @@ struct WorkerSetup: Sendable {
             throw parsed.misuse(
                 "--topic-prefix '\(prefix)' covers the configs of all Connect clusters; use a longer one")
         }
-        let fixed = self.fixedConfigs(port: port)
-        for key in self.overrides.keys.sorted() where fixed[key] != nil || WorkerLogin.covers(key) {
+        let fixed = Set(self.fixedConfigs.keys).union(["listeners"])
+        for key in self.overrides.keys.sorted() where fixed.contains(key) || WorkerLogin.covers(key) {
             throw parsed.misuse("--config cannot set \(key), which follows from NAME and the other options")
         }
     }
@@ -67,7 +71,7 @@ struct WorkerSetup: Sendable {
     var urls: [String] { self.ports.compactMap { WebAddress(self.url(port: $0))?.origin } }
     private var sinkGroupPrefix: String { "\(self.name).sink." }
 
-    func url(port: Int) -> String { "http://\(self.host):\(port)" }
+    private func url(port: Int) -> String { "http://\(self.host):\(port)" }
 
     /// It does not begin with the account's name, so that the account's ACLs do not open the connectors' secrets.
     func topic(_ kind: String) -> String { "connect-\(self.name)-\(kind)" }

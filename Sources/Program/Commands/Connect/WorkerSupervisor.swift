@@ -1,12 +1,14 @@
 import ApusCore
 import ClientFiles
 import CommandLineArguments
+import Configuration
 import EventLoop
 import Glibc
 import KafkaAdmin
 import KafkaClient
 import LocalCluster
 import Networking
+import WebClient
 
 /// Runs the workers that `WorkerPool` asks for. The kernel kills them if this process dies, so none is ever left behind.
 struct WorkerSupervisor {
@@ -19,6 +21,8 @@ struct WorkerSupervisor {
     /// `apus connect up` looks for these words in the log.
     static let exitNotice = "has exited"
     private static let pollInterval = Interval.seconds(5)
+    /// The exit code of `-XX:+ExitOnOutOfMemoryError`.
+    private static let outOfMemoryCode: Int32 = 3
 
     init(_ folder: WorkerFolder, _ plan: WorkerFolder.Plan, _ terminal: Terminal) {
         self.folder = folder
@@ -36,16 +40,27 @@ struct WorkerSupervisor {
         let brokers = try WorkerSession(self.folder)
         defer { brokers.close() }
         let bounds = self.plan.urls.count...self.plan.workerCountMax
-        var pool = WorkerPool(bounds: bounds, now: MonotonicClock.now())
+        let urls = try self.assignListeners()
+        let healthTimeout = Interval.seconds(Int64(self.plan.healthTimeoutSeconds))
+        var pool = WorkerPool(bounds: bounds, healthTimeout: healthTimeout, now: MonotonicClock.now())
         var nextPoll: Instant = MonotonicClock.now() + Self.pollInterval
         var wanted: Int?
+        var unchecked: [Int] = []
         var pause = timespec(tv_sec: 0, tv_nsec: 500_000_000)
         repeat {
-            if bounds.count > 1, MonotonicClock.now() >= nextPoll {
-                wanted = self.wanted(brokers)
+            if unchecked.isEmpty, MonotonicClock.now() >= nextPoll {
+                if bounds.count > 1 { wanted = self.wanted(brokers) }
+                unchecked = self.processes.keys.sorted()
                 nextPoll = MonotonicClock.now() + Self.pollInterval
+            } else if let worker = unchecked.popLast() {
+                // A check blocks, so signals and exits are handled between two of them.
+                let health = self.health(of: urls[worker], brokers)
+                if pool.take(health, of: worker, now: MonotonicClock.now()) {
+                    self.log("worker \(worker) stays unhealthy although the brokers answer, killing it")
+                    self.processes[worker]?.send(signal: SIGKILL)
+                }
             }
-            self.processes = self.processes.filter { $0.value.isRunning }
+            self.reap()
             let effects = pool.tick(alive: Set(self.processes.keys), wanted: wanted, now: MonotonicClock.now())
             for effect in effects { self.execute(effect) }
         } while sigtimedwait(&signals, nil, &pause) < 0
@@ -56,6 +71,50 @@ struct WorkerSupervisor {
             !remaining.values.contains { $0.isRunning }
         }
         for (worker, process) in remaining where process.isRunning { self.execute(.kill(worker)) }
+    }
+
+    static func isHealthy(_ url: String, password: String?) -> Bool {
+        var request = WebRequest(url: "\(url)/health")
+        request.timeout = .seconds(5)
+        if let password {
+            let credentials = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
+            request.headers["authorization"] = "Basic " + String(decoding: credentials, as: UTF8.self)
+        }
+        do {
+            return try request.sendAndWait().status == 200
+        } catch {
+            return false
+        }
+    }
+
+    private func health(of url: String, _ brokers: WorkerSession) -> WorkerPool.Health {
+        if Self.isHealthy(url, password: self.plan.password) { return .healthy }
+        return brokers.isReachable() ? .failing : .unknown
+    }
+
+    /// Writes the file of each worker, and returns their URLs.
+    private func assignListeners() throws -> [String] {
+        let shared = self.folder.text(of: self.folder.workerFile)
+        var urls: [String] = []
+        for worker in 0..<self.plan.workerCountMax {
+            var port = Int(self.plan.firstPort) + worker
+            if worker >= self.plan.urls.count { port = Int(try ReservedPort.take()) }
+            let url = "http://\(self.plan.host):\(port)"
+            try self.folder.write("\(shared)listeners=\(url)\n", to: self.folder.file(of: worker))
+            urls.append(url)
+        }
+        return urls
+    }
+
+    private mutating func reap() {
+        for (worker, process) in self.processes {
+            var status: Int32 = 0
+            guard waitpid(process.pid, &status, WNOHANG) != 0 else { continue }
+            self.processes[worker] = nil
+            if status >> 8 == Self.outOfMemoryCode {
+                self.log("worker \(worker) ran out of memory; raise -Xmx in KAFKA_HEAP_OPTS for 'apus connect up'")
+            }
+        }
     }
 
     private mutating func wanted(_ brokers: WorkerSession) -> Int? {
@@ -87,14 +146,15 @@ struct WorkerSupervisor {
 
     private mutating func start(_ worker: Int) {
         let stem = "\(self.folder.logs)/worker-\(worker)"
-        let arguments = [
-            "-Dworker.log=\(stem).log", "org.apache.kafka.connect.cli.ConnectDistributed", self.folder.file(of: worker),
-        ]
+        let arguments: [String] =
+            ["-Dworker.log=\(stem).log"] + self.plan.javaArguments + [self.folder.file(of: worker)]
+        // Plugins and their uncaught exceptions print past Log4j.
+        let output: String = self.plan.logsMessages ? "\(stem).out" : "/dev/null"
         // Only the output of the last two runs is kept, so that a worker that keeps failing cannot fill the disk.
         _ = rename("\(stem).out", "\(stem).out.1")
         do {
             let process = try NodeProcess.startBound(
-                program: self.plan.java, arguments: self.plan.javaOptions + arguments, logFile: "\(stem).out")
+                program: self.plan.java, arguments: arguments, logFile: output)
             self.processes[worker] = process
             self.log("started worker \(worker) as process \(process.pid)")
         } catch {
@@ -126,14 +186,29 @@ final class WorkerSession {
         self.runtime = try ClientRuntime()
     }
 
-    /// What the brokers know about the Connect cluster. After a failure, the next call logs in again.
+    /// What the brokers know about the Connect cluster.
     func overview() throws -> JSONValue {
+        let path = "/connect/\(self.name)"
+        return try self.ask { (admin: Admin) in try await RouteCall(admin: admin).json("GET", path) }
+    }
+
+    /// Unlike `overview`, it does not depend on a worker.
+    func isReachable() -> Bool {
+        do {
+            _ = try self.ask { (admin: Admin) in try await admin.describeCluster().clusterID }
+            return true
+        } catch {
+            return false
+        }
+    }
+
+    /// After a failure, the next call logs in again.
+    private func ask<Value: Sendable>(_ body: @escaping @Sendable (Admin) async throws -> Value) throws -> Value {
         let cluster = self.cluster ?? ClusterClient(self.configuration, runtime: self.runtime)
         self.cluster = cluster
-        let call = RouteCall(admin: Admin(cluster, timeout: .seconds(15)))
-        let path = "/connect/\(self.name)"
+        let admin = Admin(cluster, timeout: .seconds(15))
         do {
-            return try OneShot.run { try await call.json("GET", path) }
+            return try OneShot.run { try await body(admin) }
         } catch {
             cluster.close()
             self.cluster = nil

@@ -8,7 +8,7 @@ struct WorkerPoolTests {
 
     private func check(_ bounds: ClosedRange<Int>, _ steps: [Step]) {
         let start = Instant(nanoseconds: 0)
-        var pool = WorkerPool(bounds: bounds, now: start)
+        var pool = WorkerPool(bounds: bounds, healthTimeout: .seconds(300), now: start)
         for step in steps {
             let effects = pool.tick(alive: step.alive, wanted: step.wanted, now: start + .seconds(step.second))
             #expect(effects == step.effects, "at second \(step.second)")
