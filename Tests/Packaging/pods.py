@@ -34,6 +34,8 @@ def build_root(apus, root):
         for library in "${libraries[@]}" "${plugins[@]}"; do install -D "$library" "$2$library"; done
         copy_system_files "$2"; mkdir -p "$2/tmp"; echo 'hosts: files' >"$2/etc/nsswitch.conf" """,
             ROOT / "packaging" / "runtime.sh", apus, root)
+    (root / "dev").mkdir(exist_ok=True)
+    (root / "dev/fd").symlink_to("/proc/self/fd")
     return root
 
 
@@ -130,7 +132,8 @@ class Pod:
         volumes = {volume["name"]: self.mount(volume, self.fetch) for volume in self.spec.get("volumes", [])}
         (self.folder / "message").write_text("")
         (self.folder / "message").chmod(0o666)
-        mounts = {"/usr/bin/apus": self.runner.programs[tag], container["terminationMessagePath"]: self.folder / "message"}
+        image = self.runner.images.get(container["image"]) or {"/usr/bin/apus": self.runner.programs[tag]}
+        mounts = image | {container["terminationMessagePath"]: self.folder / "message"}
         mounts |= {entry["mountPath"]: volumes[entry["name"]] / entry.get("subPath", "")
                    for entry in container.get("volumeMounts", [])}
         context = self.context | container.get("securityContext", {})
@@ -249,6 +252,8 @@ class Runner:
         folder.mkdir()
         self.api, self.root, self.folder = api, root, folder
         self.programs, self.held = collections.defaultdict(lambda: apus), set()
+        # The mounts that stand for each image other than that of Apus.
+        self.images = {}
         # As on OpenShift: pods get this user and fsGroup, with the primary group 0, and may not ask for others.
         self.assigned_id = None
         self.aliases = {"localhost": "127.0.0.1", "kubernetes.default.svc": API_ADDRESS}

@@ -3,36 +3,9 @@
 import json
 
 import pytest
-import yaml
-from hosts import succeed
 from pods import NODE_ADDRESS
 from releases import SMALL, zones
-
-SECURE = [*zones(("zone-a", 100, 2)), "--set", (
-    "controllers.replicas=1,tls.secretName=tls,sasl.secretName=logins,console.enabled=true,"
-    f"external.type=NodePort,external.host={NODE_ADDRESS}")]
-
-
-def issue(release, folder):
-    """Plays cert-manager: fills the Secret of the chart's Certificate. Each certificate is its own authority."""
-    text = release.helm("template", release.chart, *release.required, *SECURE, "--set", "tls.issuerRef.name=test")
-    [spec] = [item["spec"] for item in yaml.safe_load_all(text) if item and item["kind"] == "Certificate"]
-    names = [f"DNS:{name}" for name in spec["dnsNames"]] + [f"IP:{address}" for address in spec["ipAddresses"]]
-    succeed("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={spec['commonName']}",
-            "-addext", "subjectAltName=" + ",".join(names), "-keyout", "key", "-out", "ca.crt", cwd=folder)
-    # The default encoding of cert-manager is PKCS #1.
-    key, certificate = succeed("openssl", "rsa", "-traditional", "-in", folder / "key"), (folder / "ca.crt").read_text()
-    release.secret(spec["secretName"], {"tls.key": key, "tls.crt": certificate, "ca.crt": certificate})
-
-
-def login(folder, user="admin", password="a/$b+=", mechanism="PLAIN"):
-    module = "plain.Plain" if mechanism == "PLAIN" else "scram.Scram"
-    (folder / user).write_text(f"""security.protocol=SASL_SSL
-        ssl.truststore.type=PEM
-        ssl.truststore.location={folder}/ca.crt
-        sasl.mechanism={mechanism}
-        sasl.jaas.config=org.apache.kafka.common.security.{module}LoginModule required username="{user}" password="{password}";""")
-    return ["--command-config", folder / user]
+from secure_release import SECURE, issue, login
 
 
 @pytest.fixture
@@ -103,6 +76,18 @@ def test_the_job_applies_the_resources(secured, tmp_path):
     secured.upgrade(*SECURE, "--set", "apply.secrets={users}", "--set-json", f"resources={json.dumps(resources)}")
     secured.apus("produce", "-t", "orders", *login(tmp_path, "shop", "secret", "SCRAM-SHA-512"), input="hello\n")
     secured.apus("topics", "list", *login(tmp_path, "billing", "other", "SCRAM-SHA-512"))
+
+
+def test_brokers_offer_sign_on_and_start_without_the_provider(release):
+    release.secret("logins", {"admin": "a", "node": "b"})
+    release.secret("sso", {"signingKey": "k" * 32})
+    release.install(*SMALL, "--wait", "--set", "sasl.secretName=logins,console.enabled=true,console.allowInsecure=true",
+                    "--set", "signOn.issuer=https://127.0.0.1:1,signOn.clientId=apus,signOn.secretName=sso")
+    url = "http://kafka-console:8080/apus/v1/login"
+    assert "oidc" in json.loads(release.get(url))["methods"]
+    # Without the signing key, the status would be 404.
+    assert json.loads(release.run(*release.runner.command("curl", "-sS", "--json", "{}", f"{url}/device")))["error_code"] == 503
+    assert "unknown config" not in release.runner.output("kafka-")
 
 
 def test_the_job_of_an_install_waits_for_the_brokers(release):

@@ -11,6 +11,11 @@ from hosts import attempt, succeed
 
 SECURE = "tls: {secretName: tls}, sasl: {secretName: logins}, "
 NAMES = "host: 'k-{id}.example.com'"
+SIGN_ON = "signOn: {issuer: 'https://id.example.com', clientId: apus, secretName: sso}, "
+
+
+def connect(values="", name="etl"):
+    return f"connect: {{{name}: {{image: kafka, secretName: etl, {values}}}}}, "
 
 
 @pytest.fixture
@@ -47,6 +52,9 @@ def variables(objects, name="broker-zone-a"):
     SECURE + "console: {enabled: true, ingress: {host: a.example.com}}, external: {type: NodePort}",
     SECURE + f"external: {{type: LoadBalancer, {NAMES}, loadBalancerSourceRanges: [192.0.2.0/24], overrides: {{100: {{host: '::1'}}}}}}",
     "resources: [{kind: Topic, name: a}], clientSecret: a, apply: {secrets: [a.b]}",
+    SECURE + SIGN_ON + "console: {enabled: true}",
+    SECURE + connect("maxReplicas: 3, filesSecret: a, topicPrefixes: [a], podAnnotations: {a: 1}", "a." + "b" * 38),
+    "connect: {'1': {image: a, openPort: true, replicas: null, resources: null, config: null}, gone: null}, apply: null",
     "metrics: {dashboard: {enabled: true}, kafkaExporter: {enabled: true}}"])
 def test_the_api_server_accepts_what_the_chart_accepts(render, kubernetes, values):
     done = attempt("kubectl", "create", "--dry-run=server", "--filename", "-", input=yaml.dump_all(render(values).values()), env=kubernetes)
@@ -88,6 +96,22 @@ def test_null_removes_any_value_that_is_not_required(template):
     ("brokers: {config: {listeners: a}}", "which the chart sets"),
     ("tls: {issuerRef: {name: a}}", "also set tls.secretName"),
     ("console: {enabled: true, ingress: {host: a}}", "console.allowInsecure"),
+    (SECURE + SIGN_ON, "set console.enabled"),
+    (SIGN_ON + "console: {enabled: true}", "sasl.secretName"),
+    ("signOn: {issuer: 'https://a'}", "also set signOn.clientId"),
+    ("signOn: {issuer: 'http://a', clientId: a}", "issuer"),
+    ("connect: {etl: {image: a}}", "set connect.etl.secretName"),
+    ("connect: {a.b: {image: a, openPort: true}, a-b: {image: a, openPort: true}}", "which is taken"),
+    (connect(name="a" * 41), "more than 54"),
+    (connect() + "image: {tag: 0.3.0}", "upgrade image.tag first"),
+    (connect() + "config: {listener.security.protocol.map: 'CLIENTS:SSL'}", "workers cannot log in"),
+    (connect("prometheusUrl: 'http://a'"), "must be above replicas"),
+    (connect("maxReplicas: 2, resources: {requests: {memory: 1Gi}}"), "requests.cpu"),
+    (connect("resources: {limits: {memory: 1GB}}"), "connect.etl.resources.limits.memory is 1GB"),
+    (connect("config: {rest.extension.classes: a}"), "which the chart sets"),
+    (connect('config: {a: "b\\ngroup.id=c"}'), "one line"),
+    (connect("topicPrefixes: [a]"), "restricts nothing"),
+    (SECURE + connect("topicPrefixes: [con]"), "configs of all Connect clusters"),
     ("external: {type: NodePort}", "external.allowInsecure"),
     (SECURE + "external: {type: LoadBalancer}", "set external.host"),
     (SECURE + "external: {type: LoadBalancer, host: a}", "100 and 200 would share a:9095"),
@@ -209,6 +233,61 @@ def test_the_job_mounts_the_secrets_of_strimzi_users(render):
     assert found == [(f"/etc/apus/.secrets/{name}", name, name != "a") for name in ("a", "d", "shared")]
 
 
+def test_only_brokers_get_the_secrets_of_sign_on(render):
+    objects = render(SECURE + SIGN_ON + "console: {enabled: true, ingress: {host: a.example.com}}")
+    assert variables(objects)["KAFKA_APUS_OIDC_REDIRECT_URLS"] == "https://a.example.com/"
+    assert variables(objects, "controller")["KAFKA_APUS_OIDC_ISSUER"] == "https://id.example.com"
+    assert ["'sso'" in str(pod(objects, name)) for name in ("broker-zone-a", "controller")] == [True, False]
+
+
+def test_only_brokers_and_its_own_workers_reach_a_connect_cluster(render):
+    def selected(rule):
+        return {name.partition("/kafka-")[2] for name, item in objects.items() if "template" in item.get("spec", {})
+                and rule["podSelector"]["matchLabels"].items() <= item["spec"]["template"]["metadata"]["labels"].items()}
+
+    objects = render("connect: {a: {image: a, openPort: true}, b: {image: a, openPort: true}}")
+    policy = objects["NetworkPolicy/kafka-connect-a"]["spec"]
+    assert selected(policy) == {"connect-a"}
+    assert [selected(peer) for rule in policy["ingress"] for peer in rule["from"]] == [
+        {"connect-a"}, {"broker-zone-a", "broker-zone-b", "broker-zone-c"}]
+
+
+def test_the_image_of_workers_gets_no_secret_of_the_nodes(render):
+    found = set()
+    for item in render(SECURE + connect() + "filesSecret: files, clientSecret: client").values():
+        spec = item.get("spec", {}).get("template", {}).get("spec", {})
+        mounted = {mount["name"] for entry in spec.get("initContainers", []) + spec.get("containers", [])
+                   if entry["image"] == "kafka" for mount in entry["volumeMounts"]}
+        found |= {(volume["secret"]["secretName"], key["key"]) for volume in spec.get("volumes", [])
+                  if volume["name"] in mounted and "secret" in volume for key in volume["secret"]["items"]}
+    assert found == {("etl", "login"), ("etl", "port"), ("tls", "ca.crt")}
+
+
+@pytest.mark.parametrize("values, restarted", [
+    ("replicas: 2, maxReplicas: 9", []), ("topicPrefixes: [a]", ["Job"]), ("config: {a: b}", ["Deployment"])])
+def test_a_change_of_workers_restarts_only_what_it_must(render, values, restarted):
+    before, after = ({name: item.get("spec", {}).get("template") for name, item in render(SECURE + text).items()}
+                     for text in (connect(), connect(values)))
+    assert [name.partition("/")[0] for name in after if after[name] != before.get(name) and "keeper" not in name] == restarted
+
+
+def test_configs_add_to_those_for_connect(render):
+    objects = render(connect(r"config: {a.B: [c, d], e: 'f\g', h: 10000000, i: 0, j: false, config.providers: ''}")
+                     + "config: {apus.connect.allowed.urls: 'http://a:1'}")
+    lines = objects["ConfigMap/kafka-connect-etl"]["data"]["worker.properties"].splitlines()
+    assert {"a.B=c,d", r"e=f\\g", "h=10000000", "i=0", "j=false", "config.providers=", "admin.listeners="} < set(lines)
+    assert variables(objects)["KAFKA_APUS_CONNECT_ALLOWED_URLS"] == "http://kafka-connect-etl.default.svc.cluster.local:8083,http://a:1"
+
+
+def test_keda_alone_sets_the_number_of_workers(render):
+    objects = render(connect("maxReplicas: 4, prometheusUrl: 'http://a'", "acme.etl"))
+    spec = objects["ScaledObject/kafka-connect-acme-etl"]["spec"]
+    assert "replicas" not in objects["Deployment/" + spec["scaleTargetRef"]["name"]]["spec"]
+    assert "HorizontalPodAutoscaler/kafka-connect-acme-etl" not in objects
+    assert spec["triggers"][0]["metadata"]["query"] == (
+        'max(apus_connect_workers_wanted{namespace="default",service="kafka-nodes",connect_cluster="acme.etl"})')
+
+
 def test_the_largest_long_is_not_rounded(render):
     never = 2**63 - 1
     objects = render(f"config: {{a: {never}}}, resources: [{{kind: Topic, name: a, config: {{flush.ms: {never}}}}}]")
@@ -218,6 +297,7 @@ def test_the_largest_long_is_not_rounded(render):
 
 def test_the_examples_of_the_manual_work_together(render):
     values = {}
-    for block in re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.DOTALL):
+    text = "".join((ROOT / "docs" / name).read_text() for name in ("kubernetes.md", "kubernetes-connectors.md"))
+    for block in re.findall(r"```yaml\n(.*?)```", text, re.DOTALL):
         values |= yaml.safe_load(block)
     assert {"Ingress/kafka-console", "Job/kafka-apply", "ServiceMonitor/kafka-nodes"} < set(render(json.dumps(values)[1:-1]))

@@ -50,7 +50,7 @@ zoneLabel: topology.kubernetes.io/zone
 decommissioned: []
 
 # Configs of all nodes, which take precedence over those of the chart. The listeners are CLIENTS, INTERNAL, CONTROLLER
-# and EXTERNAL. super.users, config.providers and apus.management.hosts add to the chart's lists.
+# and EXTERNAL. super.users, config.providers, apus.management.hosts and apus.connect.allowed.urls add to the chart's lists.
 config: {}
 
 # Restarts the nodes one at a time after a change, and guards upgrades and rollbacks.
@@ -91,6 +91,44 @@ console:
     className: ""
     tlsSecretName: ""
     annotations: {}
+
+# Single sign-on with OpenID Connect. It needs console and sasl. Other apus.oidc.* configs go into `config`.
+signOn:
+  issuer: ""
+  clientId: ""
+  # A Secret with signingKey, for `apus login`, and with clientSecret unless the client is public.
+  secretName: ""
+  # The URLs of the console. Default: that of console.ingress, or else of a port-forward to localhost:8080.
+  redirectUrls: []
+
+# Clusters of Kafka Connect workers, by name. A name has lower-case letters, digits, '-' and '.'.
+connect: {}
+#   etl:
+#     # Required: an image with bash, Java, Kafka 4.2 or later in /opt/kafka, and your plugins in /opt/connectors.
+#     image: apache/kafka:4.3.1
+#     # A Secret with two passwords: `login` for the user etl.connect if sasl is set, and `port` for the workers' port.
+#     secretName: ""
+#     # Sets no password on the port, so that only the NetworkPolicy protects the connectors and their secrets.
+#     openPort: false
+#     # With sasl, the connectors may read and write these topics.
+#     topicPrefixes: []
+#     # A Secret whose keys the connectors name as ${dir:/etc/kafka/secrets:KEY}.
+#     filesSecret: ""
+#     replicas: 1
+#     # Adds workers up to this number: by CPU, or with prometheusUrl by KEDA, one for every tasksPerWorker tasks.
+#     maxReplicas: null
+#     prometheusUrl: ""
+#     tasksPerWorker: 8
+#     # Configs of the workers. They go into a ConfigMap, so refer to filesSecret for passwords.
+#     config: {}
+#     # Logs whole messages and the output of plugins, which can have secrets.
+#     logMessages: false
+#     javaOptions: [-Xmx1g]
+#     resources:
+#       requests: {cpu: 500m, memory: 1536Mi}
+#     # An existing service account, such as one with a cloud's role.
+#     serviceAccountName: ""
+#     podAnnotations: {}
 
 # Access for Kafka clients outside Kubernetes. In host and annotations, {id} is a broker's id, or "bootstrap".
 external:
@@ -163,7 +201,7 @@ commonLabels: {}
 podLabels: {}
 # Of the nodes' pods.
 podAnnotations: {}
-# Of the other pods: the keeper, the Jobs and the test.
+# Of the pods of the keeper, the Jobs and the test.
 toolAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -34,9 +34,11 @@
 {{- $context := dict "root" .root "zone" .zone "configs" $configs }}
 {{- include "apus.setSecurity" $context }}
 {{- include "apus.setStore" $context }}
+{{- include "apus.setSignOn" $context }}
 {{- if .zone }}
 {{- include "apus.setExternal" $context }}
 {{- include "apus.setConsole" $context }}
+{{- include "apus.setConnect" $context }}
 {{- if (($values.metrics).kafkaExporter).enabled }}
 {{- $_ := set $configs "apus.metrics.kafka.exporter.enable" true }}
 {{- end }}
@@ -45,7 +47,7 @@
 {{- $_ := set $configs "config.providers" "chart" }}
 {{- $_ := set $configs "config.providers.chart.class" "org.apache.kafka.common.config.provider.DirectoryConfigProvider" }}
 {{- end }}
-{{- $separators := dict "super.users" ";" "config.providers" "," "apus.management.hosts" "," }}
+{{- $separators := dict "super.users" ";" "config.providers" "," "apus.management.hosts" "," "apus.connect.allowed.urls" "," }}
 {{- range $key, $value := $own }}
 {{- /* Kubernetes expands $(NAME) and $$. */}}
 {{- $value = replace "$" "$$" $value }}
@@ -76,6 +78,15 @@
 - name: {{ . }}
   valueFrom: {secretKeyRef: {name: {{ quote $secret }}, key: {{ . }}}}
 {{- end }}
+{{- end }}
+{{- with and .zone ($values.signOn).secretName }}
+{{- if pick $configs "apus.oidc.signing.key" "apus.oidc.client.secret" }}
+{{- fail "signOn.secretName sets apus.oidc.signing.key and apus.oidc.client.secret; remove them from config" }}
+{{- end }}
+- name: KAFKA_APUS_OIDC_SIGNING_KEY
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: signingKey}}
+- name: KAFKA_APUS_OIDC_CLIENT_SECRET
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: clientSecret, optional: true}}
 {{- end }}
 {{- range $key, $value := $configs }}
 - name: KAFKA_{{ $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}

@@ -25,9 +25,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- if or .Values.controllers.hasRun (dig "data" "hasRun" "" $identity) (dig "status" "readyReplicas" 0 $controllers) }}true{{ end }}
 {{- end }}
 
+{{/* "true" if the tag names a release before 0.4.0. */}}
+{{- define "apus.hasOldImage" -}}
+{{- if regexMatch "^v?0\\.[123]($|[^0-9])" (toString .Values.image.tag) }}true{{ end }}
+{{- end }}
+
 {{/* "true" if the release has the keeper, the guard and the test. Images before 0.4.0 lack their commands. */}}
 {{- define "apus.hasKeeper" -}}
-{{- $isOld := and (not (.Values.keeper).image) (regexMatch "^v?0\\.[123]($|[^0-9])" (toString .Values.image.tag)) }}
+{{- $isOld := and (not (.Values.keeper).image) (include "apus.hasOldImage" .) }}
 {{- if not (or $isOld (eq (toString (.Values.keeper).enabled) "false")) }}true{{ end }}
 {{- end }}
 

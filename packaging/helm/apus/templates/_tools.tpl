@@ -1,4 +1,4 @@
-{{/* What keeper, guard and test share. The argument has root and name, such as "keeper", and for a hook annotations. */}}
+{{/* What the pods other than nodes share. The argument has root and name, such as "keeper", and for a hook annotations. */}}
 
 {{/* The services and the disruption budget of the nodes must not select these pods. */}}
 {{- define "apus.toolLabels" -}}
@@ -55,4 +55,16 @@ rules:
 {{- end }}
 {{- end }}
 {{- toJson $pods }}
+{{- end }}
+
+{{/* Init containers for an install. Topics that are created while the first brokers start would lack replicas or zones. */}}
+{{- define "apus.awaitBrokers" -}}
+{{- range $zone := .Release.IsInstall | ternary .Values.zones list }}
+{{- range untilStep (int .firstId) (int (add .firstId (min 3 .replicas))) 1 }}
+- name: broker-{{ . }}
+  {{- include "apus.containerSettings" $ | nindent 2 }}
+  args: [health, --ready, "{{ $.Release.Name }}-broker-{{ $zone.name }}-{{ . }}.{{ include "apus.domain" $ }}:9404"]
+  resources: {{ include "apus.resources" ($.Values.apply).resources }}
+{{- end }}
+{{- end }}
 {{- end }}

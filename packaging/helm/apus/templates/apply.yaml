@@ -44,17 +44,9 @@ spec:
       {{- include "apus.podSettings" . | nindent 6 }}
       automountServiceAccountToken: false
       restartPolicy: Never
-      {{- if .Release.IsInstall }}
-      # Topics that are created while the first brokers start would lack replicas or zones.
+      {{- with include "apus.awaitBrokers" . }}
       initContainers:
-        {{- range $zone := .Values.zones }}
-        {{- range untilStep (int .firstId) (int (add .firstId (min 3 .replicas))) 1 }}
-        - name: broker-{{ . }}
-          {{- include "apus.containerSettings" $ | nindent 10 }}
-          args: [health, --ready, "{{ $.Release.Name }}-broker-{{ $zone.name }}-{{ . }}.{{ include "apus.domain" $ }}:9404"]
-          resources: {{ include "apus.resources" $apply.resources }}
-        {{- end }}
-        {{- end }}
+        {{- nindent 8 . }}
       {{- end }}
       containers:
         - name: apply

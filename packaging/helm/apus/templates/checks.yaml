@@ -22,8 +22,17 @@
 {{- fail "image.repository must look like registry.example.com/apus; put a tag into image.tag, and a digest into image.digest" }}
 {{- end }}
 
-{{- range $name := list "controllers" "brokers" "keeper" "apply" }}
-{{- $group := get $.Values $name | default dict }}
+{{- $workers := include "apus.connectClusters" . | fromJsonArray }}
+{{- if and (or $workers (.Values.signOn).issuer) (include "apus.hasOldImage" .) }}
+{{- fail "connect and signOn need Apus 0.4.0 or later; upgrade image.tag first" }}
+{{- end }}
+
+{{- $groups := pick .Values "controllers" "brokers" "keeper" "apply" }}
+{{- range $workers }}
+{{- $_ := set $groups (print "connect." .id) . }}
+{{- end }}
+{{- range $name, $group := $groups }}
+{{- $group = $group | default dict }}
 {{- with $group.storage }}
 {{- if lt (include "apus.quantity" (list (print $name ".storage.size") .size) | float64) 1.0 }}
 {{- fail (printf "%s.storage.size is less than a byte; write a size such as 100Gi" $name) }}
@@ -60,7 +69,8 @@
 {{- end }}
 {{- end }}
 
-{{- range list "tls issuerRef secretName" "tls caSecretName secretName" "serviceAccount annotations create" }}
+{{- range list "tls issuerRef secretName" "tls caSecretName secretName" "serviceAccount annotations create"
+  "signOn issuer clientId" "signOn clientId issuer" "signOn secretName issuer" "signOn redirectUrls issuer" }}
 {{- $words := split " " . }}
 {{- $group := get $.Values $words._0 | default dict }}
 {{- if and (get $group $words._1) (not (get $group $words._2)) }}

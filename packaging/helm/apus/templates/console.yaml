@@ -17,6 +17,25 @@
 {{- end }}
 {{- end }}
 
+{{- define "apus.setSignOn" -}}
+{{- $values := .root.Values }}
+{{- if and ($values.signOn).issuer $values.signOn.clientId }}
+{{- $protocol := include "apus.protocol" (list .root "CLIENTS") }}
+{{- if not (and ($values.console).enabled (hasPrefix "SASL" $protocol)) }}
+{{- fail "signOn needs the console and logins; set console.enabled and sasl.secretName" }}
+{{- end }}
+{{- $_ := set .configs "apus.oidc.issuer" (replace "$" "$$" $values.signOn.issuer) }}
+{{- $_ := set .configs "apus.oidc.client.id" (replace "$" "$$" $values.signOn.clientId) }}
+{{- if .zone }}
+{{- $url := print (hasSuffix "SSL" $protocol | ternary "https" "http") "://localhost:8080/" }}
+{{- with ($values.console.ingress).host }}
+{{- $url = printf "https://%s/" . }}
+{{- end }}
+{{- $_ := set .configs "apus.oidc.redirect.urls" ($values.signOn.redirectUrls | default (list $url) | join "," | replace "$" "$$") }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- $ingress := (.Values.console).ingress | default dict }}
 {{- if and (.Values.console).enabled (hasKey (include "apus.ownConfigs" (dict "root" . "role" "broker") | fromJson) "apus.management.listeners") }}
 {{- fail "console.enabled sets apus.management.listeners; remove one of the two" }}

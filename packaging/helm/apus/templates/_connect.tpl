@@ -1,0 +1,169 @@
+{{/* The Connect clusters with their defaults, as a JSON list. `id` is the name in Kafka, and `name` ends those of its objects. */}}
+{{- define "apus.connectClusters" -}}
+{{- $all := list }}
+{{- range $id, $values := .Values.connect }}
+{{- if kindIs "map" $values }}
+{{- $name := print "connect-" (replace "." "-" $id) }}
+{{- $url := printf "http://%s-%s.%s.svc.%s:8083" $.Release.Name $name $.Release.Namespace $.Values.clusterDomain }}
+{{- $all = append $all (merge (dict "id" $id "name" $name "url" $url
+  "replicas" ($values.replicas | default 1)
+  "resources" ($values.resources | default (dict "requests" (dict "cpu" "500m" "memory" "1536Mi")))) $values) }}
+{{- end }}
+{{- end }}
+{{- toJson $all }}
+{{- end }}
+
+{{/* Brokers call the Service, so they need no restart when the number of workers changes. */}}
+{{- define "apus.setConnect" -}}
+{{- $urls := list }}
+{{- range include "apus.connectClusters" .root | fromJsonArray }}
+{{- $urls = append $urls .url }}
+{{- $_ := set $.configs "apus.connect.allowed.urls" (join "," $urls) }}
+{{- end }}
+{{- end }}
+
+{{/* The argument of the templates below is one of those clusters, with root. Names and guards equal those of `apus connect up`. */}}
+{{- define "apus.workerConfigs" -}}
+{{- $defaults := dict
+  "key.converter" "org.apache.kafka.connect.storage.StringConverter"
+  "value.converter" "org.apache.kafka.connect.json.JsonConverter"
+  "value.converter.schemas.enable" false
+  "consumer.isolation.level" "read_committed"
+  "connector.client.config.override.policy" "Allowlist"
+  "connector.client.config.override.allowlist" (list "group.id" "auto.offset.reset" "isolation.level" "max.poll.records"
+    "max.poll.interval.ms" "fetch.max.bytes" "max.partition.fetch.bytes" "batch.size" "linger.ms" "compression.type" "max.request.size")
+  "config.providers" "dir"
+  "config.providers.dir.class" "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
+  "config.providers.dir.param.allowed.paths" "/etc/kafka/secrets"
+  "scheduled.rebalance.max.delay.ms" 30000
+  "offset.flush.interval.ms" 10000 }}
+{{- $fixed := dict "group.id" .id "listeners" "http://0.0.0.0:8083" "admin.listeners" "" "offset.storage.partitions" 5 }}
+{{- /* Without logins, a worker may create the topics before the Job does. */}}
+{{- range $key, $topic := dict "config" "configs" "offset" "offsets" "status" "status" }}
+{{- $_ := set $fixed (print $key ".storage.topic") (printf "connect-%s-%s" $.id $topic) }}
+{{- $_ := set $fixed (print $key ".storage.replication.factor") -1 }}
+{{- end }}
+{{- $login := dict "bootstrap.servers" (include "apus.bootstrap" .root) "security.protocol" (include "apus.protocol" (list .root "CLIENTS")) }}
+{{- if (.root.Values.tls).secretName }}
+{{- $_ := merge $login (dict "ssl.truststore.type" "PEM" "ssl.truststore.location" "/etc/apus/ca/ca.crt") }}
+{{- end }}
+{{- if (.root.Values.sasl).secretName }}
+{{- $_ := set $login "sasl.mechanism" "SCRAM-SHA-512" }}
+{{- end }}
+{{- /* The clients of connectors do not inherit the worker's login. */}}
+{{- range $prefix := list "" "producer." "consumer." "admin." }}
+{{- range $key, $value := $login }}
+{{- $_ := set $fixed (print $prefix $key) $value }}
+{{- end }}
+{{- end }}
+{{- range $key, $value := .config }}
+{{- if not (kindIs "invalid" $value) }}
+{{- if or (hasKey $fixed $key) (regexMatch `^rest\.(advertised|extension)\.|^((producer|consumer|admin)\.)?sasl\.` $key) }}
+{{- fail (printf "connect.%s.config has %s, which the chart sets; remove it" $.id $key) }}
+{{- end }}
+{{- $_ := set $defaults $key $value }}
+{{- end }}
+{{- end }}
+{{- range $key, $value := merge $fixed $defaults }}
+{{- $text := kindIs "slice" $value | ternary (join "," $value) (include "apus.text" $value) }}
+{{- /* Java reads properties as Latin-1. */}}
+{{- if regexMatch "[^ -~]" $text }}
+{{- fail (printf "connect.%s.config.%s must be one line of ASCII; put other text into filesSecret, and refer to it" $.id $key) }}
+{{- end }}
+{{ $key }}={{ replace `\` `\\` $text }}
+{{- end }}
+{{ end }}
+
+{{/* The workers' user and its ACLs, for `apus apply`. */}}
+{{- define "apus.workerAccess" -}}
+{{- $use := list "read" "write" "describe-configs" }}
+{{- /* Connect resets the offsets of a sink by deleting its group. */}}
+{{- $rules := list (list "group" "literal" .id (list "read")) (list "group" "prefixed" (print .id ".sink.") (list "read" "delete")) }}
+{{- range list "configs" "offsets" "status" }}
+{{- $rules = append $rules (list "topic" "literal" (printf "connect-%s-%s" $.id .) $use) }}
+{{- end }}
+{{- range .topicPrefixes }}
+{{- $rules = append $rules (list "topic" "prefixed" . $use) }}
+{{- end }}
+{{- if ne (get (.config | default dict) "exactly.once.source.support" | default "disabled" | toString | lower) "disabled" }}
+{{- $rules = append $rules (list "transactional_id" "literal" (print "connect-cluster-" .id) (list "write")) }}
+{{- $rules = append $rules (list "transactional_id" "prefixed" (print .id "-") (list "write")) }}
+{{- end -}}
+- {kind: User, name: {{ .id }}.connect, password: {file: /etc/apus/passwords/login}}
+{{- range $rules }}
+- {{ dict "kind" "ACL" "principal" (printf "User:%s.connect" $.id) "resource" (first .) "pattern" (index . 1) "name" (index . 2) "operations" (last .) | toJson }}
+{{- end }}
+{{ end }}
+
+{{/* The volumes that worker.sh reads, as a JSON list. A pod waits while a key of the Secret is missing. */}}
+{{- define "apus.workerVolumes" -}}
+{{- $volumes := list (dict "name" "worker" "configMap" (dict "name" (print .root.Release.Name "-" .name))) }}
+{{- $items := list }}
+{{- range list (and (.root.Values.sasl).secretName "login") (and (not .openPort) "port") | compact }}
+{{- $items = append $items (dict "key" . "path" .) }}
+{{- end }}
+{{- if $items }}
+{{- $secret := required (printf "set connect.%s.secretName to a Secret with the passwords 'login' and 'port'" .id) .secretName }}
+{{- $volumes = append $volumes (dict "name" "passwords" "secret" (dict "secretName" $secret "defaultMode" 0440 "items" $items)) }}
+{{- end }}
+{{- toJson $volumes }}
+{{- end }}
+
+{{/* Lines of a container that runs worker.sh. */}}
+{{- define "apus.workerContainer" -}}
+{{ set (include "apus.containerSettings" .root | fromYaml) "image" .image | toYaml }}
+terminationMessagePolicy: FallbackToLogsOnError
+command: [bash, /etc/apus/worker/worker.sh]
+env:
+  - {name: CONNECT_NAME, value: {{ quote .id }}}
+  - {name: LOG_MESSAGES, value: {{ .logMessages | default false | quote }}}
+  - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+{{- end }}
+
+{{/* The pod that registers the cluster and creates its topics, user and ACLs. Each step can be repeated. */}}
+{{- define "apus.connectSetup" -}}
+{{- $key := print "apus.connect.cluster." .id }}
+{{- $create := list "topics" "create" "--if-not-exists" "--config=cleanup.policy=compact" }}
+{{- $topic := print "--topic=connect-" .id }}
+{{- $steps := list
+  (list "register" (list "configs" "set" "--broker-defaults" "--add-config-file=/run/apus/registration" (print $key ".urls=" .url)
+    (print $key ".group=" .id) (print $key ".sink.group.prefix=" .id ".sink.") (print $key ".tasks.per.worker=" (.tasksPerWorker | default 8))))
+  (list "configs" (concat $create (list "--partitions=1" (print $topic "-configs"))))
+  (list "offsets" (concat $create (list "--partitions=5" (print $topic "-offsets"))))
+  (list "status" (concat $create (list "--partitions=5" (print $topic "-status")))) }}
+{{- if (.root.Values.sasl).secretName }}
+{{- /* The set has no topics, so pruning only revokes ACLs. */}}
+{{- $steps = append $steps (list "access" (list "apply" "/etc/apus/worker/access.yaml" (print "--set=helm-connect-" .id) "--prune" "--yes")) }}
+{{- end }}
+{{- $own := include "apus.workerVolumes" . }}
+{{- $mounts := append (include "apus.mounts" $own | fromJsonArray) (dict "name" "private" "mountPath" "/run/apus") }}
+{{- $resources := include "apus.resources" (.root.Values.apply).resources -}}
+metadata:
+  labels: {{ include "apus.toolPodLabels" (dict "root" .root "name" (print .name ".setup")) }}
+  annotations: {{ include "apus.strings" (list .root.Values.toolAnnotations) }}
+spec:
+  {{- include "apus.podSettings" .root | nindent 2 }}
+  automountServiceAccountToken: false
+  restartPolicy: OnFailure
+  volumes: {{ concat (fromJsonArray $own) (include "apus.clientVolumes" .root | fromJsonArray)
+    (list (dict "name" "private" "emptyDir" (dict "medium" "Memory"))) | toJson }}
+  initContainers:
+    # The image of the workers never gets the password of admin.
+    - name: passwords
+      {{- include "apus.workerContainer" . | nindent 6 }}
+      args: [registration]
+      resources: {{ $resources }}
+      volumeMounts: {{ toJson $mounts }}
+    {{- include "apus.awaitBrokers" .root | nindent 4 }}
+  {{- range $index, $step := $steps }}
+  {{- if eq (add1 $index) (len $steps) }}
+  containers:
+  {{- end }}
+    - name: {{ first $step }}
+      {{- include "apus.containerSettings" $.root | nindent 6 }}
+      terminationMessagePolicy: FallbackToLogsOnError
+      args: {{ concat (last $step) (list "--bootstrap-server" (include "apus.bootstrap" $.root) "--command-config" "/etc/apus/client/client.properties") | toJson }}
+      resources: {{ $resources }}
+      volumeMounts: {{ concat $mounts (include "apus.clientMounts" $.root | fromJsonArray) | toJson }}
+  {{- end }}
+{{- end }}
