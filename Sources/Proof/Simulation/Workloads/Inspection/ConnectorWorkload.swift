@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
 import ConnectClient
 import Inspection
