@@ -27,6 +27,8 @@ declare namespace API {
     "client-metrics/{instance}": ClientMetricsList;
     "clients": ConnectedClientPage;
     "configs": ConfigList;
+    "connect": ConnectClusterList;
+    "connect/{cluster}": ConnectOverview;
     "features": FeatureList;
     "findings": Findings;
     "group": GroupDetails;
@@ -34,6 +36,7 @@ declare namespace API {
     "groups": GroupSummaryPage;
     "log-dirs": LogDirectoryList;
     "login": LoginMethods;
+    "login/oidc": SignOn;
     "losses": LossReportList;
     "mirrored-topics": MirroredTopics;
     "mirrors": MirrorList;
@@ -50,6 +53,7 @@ declare namespace API {
     "reports": ReportList;
     "reports/{date}": DailyReport;
     "rights": Rights;
+    "roles": RolePage;
     "schemas/bundles/{schema}": SchemaBundle;
     "schemas/configs": ScopedConfigs;
     "session": Session;
@@ -75,6 +79,10 @@ declare namespace API {
     explanation: string;
     /** The ACL that decides. */
     acl: Acl | null;
+    /** The user, group or role of that ACL. */
+    deciding_principal: string | null;
+    /** The roles of the principal and of its groups. */
+    roles: string[];
     /** Why the user cannot connect from the host. Needs DescribeConfigs. */
     address_refusal: string | null;
   }
@@ -87,6 +95,8 @@ declare namespace API {
     /** Its tokens that the caller may describe. */
     tokens: number;
     acls: number;
+    /** The roles that have it as a member. */
+    roles: string[];
     /** Empty allows all addresses. */
     allow: string[];
     deny: string[];
@@ -298,6 +308,42 @@ declare namespace API {
     data: Config[];
   }
 
+  interface ConnectCluster {
+    name: string;
+    /** Its ACLs decide who may use the connectors. */
+    group: string;
+    urls: string[];
+    sink_group_prefix: string | null;
+    tasks_per_worker: number;
+    may_see_configs: boolean;
+    /** Whether the caller may pause, resume and restart. */
+    may_operate: boolean;
+    may_change: boolean;
+  }
+
+  interface ConnectClusterList {
+    /** Whether this broker has apus.connect.allowed.urls. */
+    enabled: boolean;
+    data: ConnectCluster[];
+  }
+
+  interface ConnectOverview {
+    name: string;
+    /** Its ACLs decide who may use the connectors. */
+    group: string;
+    urls: string[];
+    sink_group_prefix: string | null;
+    tasks_per_worker: number;
+    may_see_configs: boolean;
+    /** Whether the caller may pause, resume and restart. */
+    may_operate: boolean;
+    may_change: boolean;
+    /** Why the connectors are unknown. */
+    error: string | null;
+    workers_wanted: number | null;
+    connectors: Connector[];
+  }
+
   interface ConnectedClient {
     broker: number;
     listener: string;
@@ -323,6 +369,43 @@ declare namespace API {
     missing_brokers: number[];
     /** Whether a broker has more than the 20,000 that it reports. */
     truncated: boolean;
+  }
+
+  interface Connector {
+    name: string;
+    /** sink, source or unknown. */
+    type: string;
+    class: string | null;
+    /** Of the connector together with its tasks. */
+    state: string;
+    /** Without DescribeConfigs, only the class of the exception. */
+    cause: string | null;
+    group: string | null;
+    /** In records. It needs Describe on the sink's group and topics. */
+    lag: Int64 | null;
+    lag_seconds: number | null;
+    tasks_max: number;
+    bounds: ConnectorBounds | null;
+    /** Recent automatic restarts. */
+    restarts: number | null;
+    restarted_at: Time | null;
+    /** The last automatic change of the tasks. */
+    scaling: string | null;
+    scaled_at: Time | null;
+    tasks: ConnectorTask[];
+  }
+
+  interface ConnectorBounds {
+    min: number;
+    max: number;
+    lag_seconds: number;
+  }
+
+  interface ConnectorTask {
+    id: number;
+    state: string;
+    worker: string;
+    cause: string | null;
   }
 
   interface Credential {
@@ -416,6 +499,17 @@ declare namespace API {
     seconds_left: number | null;
     /** Why replicas do not move. */
     problems: string[];
+  }
+
+  interface DeviceLogin {
+    device_code: string;
+    user_code: string;
+    verification_uri: string;
+    verification_uri_complete: string | null;
+    /** In seconds. */
+    expires_in: number;
+    /** In seconds. */
+    interval: number;
   }
 
   interface DirectoryMove {
@@ -630,7 +724,18 @@ declare namespace API {
   }
 
   interface LoginMethods {
-    methods: ("password" | "bearer" | "certificate" | "anonymous")[];
+    methods: ("password" | "bearer" | "certificate" | "anonymous" | "oidc")[];
+  }
+
+  interface LoginToken {
+    status: "pending" | "slow_down" | "done";
+    /** For OAUTHBEARER and HTTP, on every broker. */
+    token?: string;
+    expires_in_ms?: number;
+    /** Gets the next token. Keep the latest, also while pending. */
+    renewal?: string;
+    principal?: string;
+    groups?: string[];
   }
 
   interface LossGroup {
@@ -1404,8 +1509,28 @@ declare namespace API {
     lag: Int64;
   }
 
+  interface Revocation {
+    revoked: boolean;
+  }
+
   interface Rights {
     operations: ("READ" | "WRITE" | "CREATE" | "DELETE" | "ALTER" | "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER_CONFIGS")[];
+  }
+
+  interface Role {
+    name: string;
+    members: string[];
+    acls: Acl[];
+  }
+
+  interface RolePage {
+    data: Role[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+    /** False if the node has no authorizer and allows everything. */
+    enabled: boolean;
   }
 
   interface RunningMove {
@@ -1500,9 +1625,17 @@ declare namespace API {
 
   interface Session {
     principal: string;
-    method: "password" | "bearer" | "certificate" | "anonymous";
+    method: "password" | "bearer" | "certificate" | "anonymous" | "oidc";
     listener: string;
     node_id: number;
+    groups: string[];
+  }
+
+  interface SignOn {
+    issuer: string;
+    /** Add redirect_uri, state, nonce and code_challenge. */
+    authorization_url: string;
+    redirect_urls: string[];
   }
 
   interface Silence {
