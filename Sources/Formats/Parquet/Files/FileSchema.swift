@@ -90,8 +90,10 @@ enum FileSchema {
         else { return nil }
         var candidates = Self.simpleTypes
         if element[5] != nil {
-            let group: Thrift? = element[6] == nil ? element : rest.popFirst()
-            guard let group, let fields = Self.children(of: group, from: &rest, depth: depth + 1) else { return nil }
+            let inner: Thrift? = element[6] == nil ? element : rest.popFirst()
+            guard let group = inner, let fields = Self.children(of: group, from: &rest, depth: depth + 1) else {
+                return nil
+            }
             candidates = [.structure(fields), .list(fields[0]), .map(key: fields[0], value: fields[fields.count - 1])]
             if fields.count != 2 { candidates.removeLast() }
         } else if let scale = element[7]?.integer, let precision = element[8]?.integer {
