@@ -46,7 +46,7 @@ let settings: [SwiftSetting] =
 let hot: Set = [
     "ApusCore", "ByteSlices", "FileSystem", "EventLoop", "Telemetry", "KafkaPrimitives", "KafkaRecords", "LogStorage",
     "Replication", "PageCaching", "Networking", "RequestChannels", "Replicas", "Serving", "Broker", "ManagementAPI",
-    "KafkaProtocol", "Quotas", "Shares", "CoordinatorRuntime",
+    "KafkaProtocol", "Quotas", "Shares", "CoordinatorRuntime", "Parquet",
 ]
 
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
@@ -178,6 +178,7 @@ let targets: [Target] =
             target("ConfigValues", ["ApusCore", "JavaPatterns", "TimeZones"]),
             target("Configuration", ["ApusCore", "ConfigValues", "JavaPatterns"]),
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
+            target("Parquet", ["ApusCore", "CZstd", "KafkaPrimitives", "KafkaRecords"]),
             target("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
     + room(
@@ -696,6 +697,7 @@ let targets: [Target] =
                 resources: [.copy("Golden")]),
             tests("Configuration", ["ApusCore"], resources: [.copy("Fixtures")]),
             tests("KafkaRecords", ["ApusCore", "KafkaPrimitives", "TestSupport"], resources: [.copy("Golden")]),
+            tests("Parquet", ["ApusCore", "KafkaPrimitives"]),
             tests("TimeZones", ["ApusCore"]),
             tests("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
         ])
