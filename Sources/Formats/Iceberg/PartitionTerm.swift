@@ -31,7 +31,8 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
             guard let term = Self.term(item.trimmed) else {
                 throw IcebergError(
                     code: .invalidPartitioning,
-                    message: "cannot partition by '\(item.trimmed.excerpt)'; write COLUMN, year(COLUMN), month(COLUMN), "
+                    message:
+                        "cannot partition by '\(item.trimmed.excerpt)'; write COLUMN, year(COLUMN), month(COLUMN), "
                         + "day(COLUMN), hour(COLUMN), bucket(N, COLUMN) or truncate(N, COLUMN), with N above 0")
             }
             guard !terms.contains(where: { $0.column == term.column }) else {

@@ -63,8 +63,9 @@ package enum PartitionTransform: Hashable, Sendable, LosslessStringConvertible {
         case .identity: return source
         case .bucket: return source == .boolean ? nil : .int
         case .truncate:
+            // Iceberg also allows binary columns, but ClickHouse truncates those as text and then misses rows.
             switch source {
-            case .int, .long, .decimal, .string, .binary: return source
+            case .int, .long, .decimal, .string: return source
             default: return nil
             }
         case .year, .month: return isTimestamp || source == .date ? .int : nil
@@ -94,7 +95,7 @@ package enum PartitionTransform: Hashable, Sendable, LosslessStringConvertible {
             let result = number.subtractingReportingOverflow(rest < 0 ? rest + Int128(width) : rest)
             return result.overflow ? nil : .decimal(result.partialValue)
         case (.truncate(let width), .bytes(let bytes)):
-            return .bytes(Self.start(of: bytes, count: Int(width), isText: source == .string))
+            return .bytes(Self.start(of: bytes, count: Int(width)))
         case (.hour, .long(let time)): return .long(Self.floor(time, by: Self.microsecondsPerHour))
         case (_, .long(let time)):
             let days = source == .date ? time : Self.floor(time, by: 24 * Self.microsecondsPerHour)
@@ -111,10 +112,10 @@ package enum PartitionTransform: Hashable, Sendable, LosslessStringConvertible {
         return result.remainder < 0 ? result.quotient - 1 : result.quotient
     }
 
-    /// The first bytes, or the first code points of a text.
-    private static func start(of bytes: UnsafeRawBufferPointer, count: Int, isText: Bool) -> UnsafeRawBufferPointer {
+    /// The first code points of a text.
+    private static func start(of bytes: UnsafeRawBufferPointer, count: Int) -> UnsafeRawBufferPointer {
         var left = count
-        for index in bytes.indices where !isText || bytes[index] & 0xC0 != 0x80 {
+        for index in bytes.indices where bytes[index] & 0xC0 != 0x80 {
             if left == 0 { return UnsafeRawBufferPointer(rebasing: bytes[..<index]) }
             left -= 1
         }

@@ -119,7 +119,8 @@ package struct TableMetadata: Hashable, Sendable {
             counts.contains(file.rowCount), counts.contains(file.byteCount),
             file.statistics.count <= TableFile.statisticsCountMax
         else {
-            throw IcebergError(code: .damaged, message: "\(file.key) is not a valid file of table \(self.id.hyphenated)")
+            throw IcebergError(
+                code: .damaged, message: "\(file.key) is not a valid file of table \(self.id.hyphenated)")
         }
     }
 

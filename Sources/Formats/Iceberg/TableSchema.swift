@@ -107,6 +107,7 @@ package struct TableSchema: Hashable, Sendable {
     private static func child(_ name: String, of json: JSONValue) throws(IcebergError) -> ColumnField {
         let isRequired = name == "key" || json["\(name)-required"] == .boolean(true)
         return try ColumnField(
-            id: json.id(at: "\(name)-id"), name: name, type: Self.type(from: json[name] ?? .null), isRequired: isRequired)
+            id: json.id(at: "\(name)-id"), name: name, type: Self.type(from: json[name] ?? .null),
+            isRequired: isRequired)
     }
 }
