@@ -180,6 +180,7 @@ let targets: [Target] =
             target("KafkaRecords", ["ApusCore", "KafkaPrimitives", "CISAL", "CLZ4", "CSnappy", "CZlib", "CZstd"]),
             target("Parquet", ["ApusCore", "CZstd", "KafkaPrimitives", "KafkaRecords"]),
             target("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
+            target("Iceberg", ["ApusCore", "KafkaPrimitives", "KafkaRecords", "Parquet"]),
         ])
     + room(
         "Storage",
@@ -700,6 +701,7 @@ let targets: [Target] =
             tests("Parquet", ["ApusCore", "KafkaPrimitives"]),
             tests("TimeZones", ["ApusCore"]),
             tests("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
+            tests("Iceberg", ["ApusCore", "KafkaPrimitives", "Parquet"]),
         ])
     + room(
         "Storage",
