@@ -42,6 +42,15 @@ struct AvroDecoder {
         }
     }
 
+    /// Converts one value at the position of another reader.
+    mutating func decode(_ type: Int, from reader: inout PayloadReader, into json: inout JSONWriter)
+        throws(PayloadFault)
+    {
+        self.reader = reader
+        try self.value(type, depth: 0, into: &json)
+        reader = self.reader
+    }
+
     private mutating func value(_ type: Int, depth: Int, into json: inout JSONWriter) throws(PayloadFault) {
         if self.isReadable, let logical = self.types[type].logical,
             !self.isExpanded || self.types[type].kind != .record

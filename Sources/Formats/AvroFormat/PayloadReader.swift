@@ -1,7 +1,8 @@
 import SchemaLanguage
 
 /// Why a payload cannot be read. It has no text, so that a search does not allocate for a damaged record.
-enum PayloadFault: Error {
+@usableFromInline
+package enum PayloadFault: Error {
     case truncated
     case invalidInteger
     case invalidBoolean
@@ -17,7 +18,7 @@ enum PayloadFault: Error {
         [.tooDeep, .tooManyValues, .tooMuchOutput].contains(self) ? .tooLarge : .invalidData
     }
 
-    var cause: String {
+    package var cause: String {
         switch self {
         case .truncated: "the payload ends within a value"
         case .invalidInteger: "an integer is too large for its type"
@@ -37,26 +38,29 @@ enum PayloadFault: Error {
 /// `ByteReader` cannot read.
 ///
 /// Source: Avro 1.12 specification, "Binary Encoding".
-struct PayloadReader {
-    private let bytes: UnsafeRawBufferPointer
-    private(set) var position = 0
+@usableFromInline
+package struct PayloadReader {
+    @usableFromInline let bytes: UnsafeRawBufferPointer
+    @usableFromInline var position = 0
     /// The outermost value is counted already.
     private var valuesLeft = SchemaLimits.valuesMax - 1
     private let depthMax = SchemaLimits.depthMax
 
     /// A part of an array or a map.
-    struct Block {
-        let count: Int
+    package struct Block {
+        package let count: Int
         /// The position after the last element, if the writer has stated the size.
         let end: Int?
     }
 
-    init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+    package init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    var remaining: Int { self.bytes.count &- self.position }
+    @inlinable
+    package var remaining: Int { self.bytes.count &- self.position }
 
+    @inlinable
     @inline(__always)
-    mutating func long() throws(PayloadFault) -> Int64 {
+    package mutating func long() throws(PayloadFault) -> Int64 {
         var value: UInt64 = 0
         var shift: UInt64 = 0
         while true {
@@ -71,45 +75,48 @@ struct PayloadReader {
         }
     }
 
-    mutating func int() throws(PayloadFault) -> Int64 {
+    package mutating func int() throws(PayloadFault) -> Int64 {
         let value = try self.long()
         guard Int32(exactly: value) != nil else { throw .invalidInteger }
         return value
     }
 
-    mutating func boolean() throws(PayloadFault) -> Bool {
+    package mutating func boolean() throws(PayloadFault) -> Bool {
         let byte = try self.take(1)[0]
         guard byte <= 1 else { throw .invalidBoolean }
         return byte == 1
     }
 
-    mutating func float() throws(PayloadFault) -> Float {
+    package mutating func float() throws(PayloadFault) -> Float {
         Float(bitPattern: UInt32(littleEndian: try self.take(4).loadUnaligned(as: UInt32.self)))
     }
 
-    mutating func double() throws(PayloadFault) -> Double {
+    package mutating func double() throws(PayloadFault) -> Double {
         Double(bitPattern: UInt64(littleEndian: try self.take(8).loadUnaligned(as: UInt64.self)))
     }
 
     /// Reads the position of a branch or a symbol.
+    @inlinable
     @inline(__always)
-    mutating func index(below count: Int) throws(PayloadFault) -> Int {
+    package mutating func index(below count: Int) throws(PayloadFault) -> Int {
         let index = try self.long()
         guard index >= 0, index < count else { throw .invalidIndex }
         return Int(index)
     }
 
     /// - Parameter count: not negative.
+    @inlinable
     @inline(__always)
-    mutating func take(_ count: Int) throws(PayloadFault) -> UnsafeRawBufferPointer {
+    package mutating func take(_ count: Int) throws(PayloadFault) -> UnsafeRawBufferPointer {
         guard count <= self.remaining else { throw .truncated }
         defer { self.position &+= count }
         return UnsafeRawBufferPointer(start: self.bytes.baseAddress?.advanced(by: self.position), count: count)
     }
 
     /// Reads a length and that many bytes.
+    @inlinable
     @inline(__always)
-    mutating func sizedBytes() throws(PayloadFault) -> UnsafeRawBufferPointer { try self.take(self.length()) }
+    package mutating func sizedBytes() throws(PayloadFault) -> UnsafeRawBufferPointer { try self.take(self.length()) }
 
     mutating func text() throws(PayloadFault) -> UnsafeRawBufferPointer {
         let bytes = try self.sizedBytes()
@@ -136,7 +143,7 @@ struct PayloadReader {
     }
 
     /// Reads the start of the next block; nil at the end of the array or map.
-    mutating func block(depth: Int) throws(PayloadFault) -> Block? {
+    package mutating func block(depth: Int) throws(PayloadFault) -> Block? {
         let signedCount = try self.long()
         let count = Int(clamping: signedCount.magnitude)
         try self.enter(valueCount: count, depth: depth)
@@ -146,12 +153,13 @@ struct PayloadReader {
     }
 
     /// Checks the size of a block after its elements, because a reader that skips the block relies on it.
-    func leave(_ block: Block) throws(PayloadFault) {
+    package func leave(_ block: Block) throws(PayloadFault) {
         if let end = block.end, end != self.position { throw .invalidLength }
     }
 
+    @inlinable
     @inline(__always)
-    private mutating func length() throws(PayloadFault) -> Int {
+    mutating func length() throws(PayloadFault) -> Int {
         let length = try self.long()
         guard length >= 0 else { throw .invalidLength }
         guard length <= self.remaining else { throw .truncated }

@@ -41,6 +41,18 @@ package struct JSONSchema: ParsedSchema {
     /// The properties, also those of references and branches.
     package func fields(of message: MessagePath) -> [SchemaField] { PropertyOutline.fields(of: self.document.root) }
 
+    /// The types of its values. The first is that of a whole record.
+    package var valueTypes: [ValueType] { TypeListing(root: self.document.root).types }
+
+    /// Debezium's decimal of a variable scale as a JSON number; nil if the JSON is not such a decimal.
+    package static func number(ofVariableScale json: [UInt8]) -> [UInt8]? {
+        ConnectType.variableScaleDecimal.withValue(of: json) { value -> [UInt8] in
+            var writer = JSONWriter()
+            value.write(to: &writer)
+            return writer.bytes
+        }
+    }
+
     /// An open object has every name.
     package func hasField(at path: [String]) -> Bool { PathCheck.allows(path, in: self.document.root) }
 

@@ -164,6 +164,13 @@ package struct ProtobufSchema: ParsedSchema {
         return self.message(at: message).flatMap { example.message($0) } ?? .object([])
     }
 
+    /// The types of a message.
+    ///
+    /// - Throws: `invalidData` if the schema has no such message.
+    package func layout(of message: MessagePath) throws(SchemaError) -> ProtobufLayout {
+        try ProtobufLayout(of: self.type(at: message), pool: self.makeRecordPool())
+    }
+
     private func message(at path: MessagePath) -> MessageType? {
         self.recordName(of: path).flatMap { self.linked.types.messages[$0] }
     }

@@ -193,7 +193,7 @@ extension LinkedField {
         self.kind == .group ? .group(ByteSlice(bytes)) : .bytes(ByteSlice(bytes))
     }
 
-    fileprivate func accepts(_ value: ProtobufField.Value) -> Bool {
+    func accepts(_ value: ProtobufField.Value) -> Bool {
         value.hasWireType(of: self.zero)
             || self.isRepeated && self.kind.isNumeric && value.hasWireType(of: .bytes(.empty))
     }

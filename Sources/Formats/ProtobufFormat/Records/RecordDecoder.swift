@@ -8,7 +8,7 @@ import SchemaLanguage
 /// Source: protobuf.dev, "ProtoJSON Format".
 struct RecordDecoder {
     typealias Value = ProtobufField.Value
-    private typealias Slot = TypePool.Slot
+    typealias Slot = TypePool.Slot
 
     private let pool: TypePool
     private let style: RecordStyle
@@ -95,7 +95,7 @@ struct RecordDecoder {
         return self.style == .complete && !field.isProto3 && field.kind.scalar != nil && field.oneof == nil
     }
 
-    private mutating func field(_ slot: Slot, _ writer: inout JSONWriter) throws(SchemaError) {
+    mutating func field(_ slot: Slot, _ writer: inout JSONWriter) throws(SchemaError) {
         guard slot.field.isRepeated else { return try self.element(slot.values, of: slot.field, &writer) }
         if let entry = self.pool.entry(of: slot.field) { return try self.map(slot.values, of: entry, &writer) }
         writer.beginArray()
