@@ -214,6 +214,8 @@ package final class RowTranslator {
         if let name, header == nil { payload = value[name.size..<value.count] }
         if let plan = source.plan { return .decode(plan, payload) }
         switch source.schema {
+        case .bytes where self.mode == .debezium:
+            throw RowFault("the topic has no schema; give Debezium a converter that uses the schema registry")
         case .bytes: return .copy
         case .pending: return .stop(.needsSchema(name))
         case .refused(let reason): throw RowFault(reason)

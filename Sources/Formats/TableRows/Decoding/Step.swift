@@ -150,6 +150,7 @@ final class Step {
 
     /// Sets a time or an instant. Nanoseconds stay a plain number.
     func set(time: Int64, _ unit: LogicalValue.Unit) throws {
+        guard self.column != nil else { return }
         let (value, overflows) = time.multipliedReportingOverflow(by: unit == .milliseconds ? 1000 : 1)
         guard !overflows else { throw RowFault("the time \(time) does not fit into 64 bits as microseconds") }
         if case .time = self.kind, unit != .nanoseconds, !(0..<Self.microsecondsPerDay).contains(value) {
