@@ -44,6 +44,7 @@ let settings: [SwiftSetting] =
 
 /// Fully optimized: these handle every record or request of a Kafka client, or every byte that the API sends.
 let hot: Set = [
+    "TableRows",
     "ApusCore", "ByteSlices", "FileSystem", "EventLoop", "Telemetry", "KafkaPrimitives", "KafkaRecords", "LogStorage",
     "Replication", "PageCaching", "Networking", "RequestChannels", "Replicas", "Serving", "Broker", "ManagementAPI",
     "KafkaProtocol", "Quotas", "Shares", "CoordinatorRuntime", "Parquet",
@@ -181,6 +182,12 @@ let targets: [Target] =
             target("Parquet", ["ApusCore", "CZstd", "KafkaPrimitives", "KafkaRecords"]),
             target("StoredObjects", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("Iceberg", ["ApusCore", "KafkaPrimitives", "KafkaRecords", "Parquet"]),
+            target(
+                "TableRows",
+                [
+                    "ApusCore", "AvroFormat", "JSONSchemaFormat", "KafkaPrimitives", "KafkaRecords", "Parquet",
+                    "Protobuf", "ProtobufFormat", "SchemaFormats", "SchemaLanguage",
+                ]),
         ])
     + room(
         "Storage",
@@ -689,6 +696,9 @@ let targets: [Target] =
             tests("AvroFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
             tests("ProtobufFormat", ["ApusCore", "KafkaPrimitives", "Protobuf", "SchemaLanguage"]),
             tests("JSONSchemaFormat", ["ApusCore", "KafkaPrimitives", "SchemaLanguage"]),
+            tests(
+                "TableRows",
+                ["ApusCore", "KafkaPrimitives", "KafkaRecords", "Parquet", "SchemaFormats", "SchemaLanguage"]),
             tests("MessageSchema", ["generate-messages"]),
             tests(
                 "KafkaProtocol", ["ApusCore", "KafkaPrimitives", "MessageSchema", "MessageSchemaTestSupport"],
