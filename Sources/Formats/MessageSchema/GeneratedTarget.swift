@@ -18,7 +18,7 @@ public struct GeneratedTarget: Sendable {
     private static let withCodecs = [
         "Formats/KafkaPrimitives", "Cluster/Alerts", "Cluster/BrokerReports", "Cluster/ClientMetrics",
         "Cluster/ClusterMetadata", "Cluster/Inspection", "Cluster/Liveness", "Cluster/LossReports", "Cluster/Mirroring",
-        "Cluster/SchemaRegistry", "Cluster/Shares", "Cluster/Tiering", "Service/Inspector",
+        "Cluster/SchemaRegistry", "Cluster/Shares", "Cluster/Tables", "Cluster/Tiering", "Service/Inspector",
     ]
 
     /// The targets of the package at `root`.

@@ -19,6 +19,8 @@ package final class BrokerCoordinators: NodeComponent {
     package let shareState: ShareStateClient
     /// For the state machine of the inspector.
     package let management: HostedCoordinator
+    /// For the commits of tables.
+    package let tables: HostedCoordinator
     package let schemas: RegistryService
     package let rebalances = GroupRebalances()
     private let ends: PartitionEnds
@@ -59,6 +61,7 @@ package final class BrokerCoordinators: NodeComponent {
         self.hangingTransactions = HangingTransactions(
             services: services, replicas: replicas.replicas, transactions: self.transactions, access: access)
         self.management = HostedCoordinator(topic: InternalTopic.management, services: services)
+        self.tables = HostedCoordinator(topic: InternalTopic.tables, services: services)
         self.schemas = RegistryService(
             services, calls: calls, access: access, creation: topicCreation, metrics: metrics)
         self.services = services
@@ -76,7 +79,7 @@ package final class BrokerCoordinators: NodeComponent {
         [
             InternalTopic.offsets: self.groups, InternalTopic.transactions: self.transactions.shards,
             InternalTopic.shares: self.shares.shards, InternalTopic.management: self.management.observer,
-            InternalTopic.schemas: self.schemas.shards,
+            InternalTopic.schemas: self.schemas.shards, InternalTopic.tables: self.tables.observer,
         ]
     }
 
@@ -155,6 +158,7 @@ package final class BrokerCoordinators: NodeComponent {
         self.groups.abandon()
         self.shares.shards.abandon()
         self.management.abandon()
+        self.tables.abandon()
         self.transactions.shards.abandon()
     }
 }

@@ -1,4 +1,4 @@
-/// The internal topics of Kafka, and those that Apus has for inspection and schemas.
+/// The internal topics of Kafka, and those that Apus has for inspection, schemas and tables.
 package enum InternalTopic {
     package static let offsets = "__consumer_offsets"
     package static let transactions = "__transaction_state"
@@ -11,8 +11,11 @@ package enum InternalTopic {
     package static let probe = "__apus_probe"
     /// The schema registry.
     package static let schemas = "__apus_schemas"
+    /// The commits of Iceberg tables.
+    package static let tables = "__apus_tables"
     package static let names: Set<String> = [
         Self.offsets, Self.transactions, Self.shares, Self.management, Self.history, Self.probe, Self.schemas,
+        Self.tables,
     ]
 
     /// The client id with which brokers write to `history` and `probe`.
@@ -20,9 +23,10 @@ package enum InternalTopic {
 
     package static func isInternal(_ name: String) -> Bool { self.names.contains(name) }
 
-    /// Whether the topic belongs to inspection or the schema registry. Only brokers create, write, alter and delete these.
+    /// Whether the topic belongs to inspection, the schema registry or tables. Only brokers create, write, alter and delete these.
     package static func isOwn(_ name: String) -> Bool {
         name == Self.management || name == Self.history || name == Self.probe || name == Self.schemas
+            || name == Self.tables
     }
 
     /// One of the groups to which probes commit offsets.

@@ -11,7 +11,11 @@ extension BrokerConfigs {
         ),
         ConfigKey(
             "apus.log.stray.delete.delay.ms", .long, "604800000", valid: .atLeast(-1), .low,
-            "How long stray partition directories are kept; -1 keeps them forever."),
+            "How long stray partition directories and the tables of deleted topics are kept; -1 keeps them forever."),
+        ConfigKey(
+            "apus.table.delete.delay.ms", .long, "3600000", valid: .atLeast(1000), .low,
+            "How long a table keeps a replaced snapshot, and then its files. Set it above the time of the longest query."
+        ),
         ConfigKey(
             "apus.log.cache.hot.bytes", .long, "-1", valid: .atLeast(-1), .medium, update: .clusterWide,
             "The page cache for records that a follower, a consumer or an upload has yet to read. -1 is a "

@@ -171,13 +171,7 @@ package final class RegistryService: NodeComponent {
         guard image.topic(named: InternalTopic.schemas) == nil, !self.isStopped.load(ordering: .relaxed) else { return }
         let replicas = self.services.configuration.offsetsTopic.replicationFactor
         if image.brokerIDs.count(where: image.isActive) >= replicas {
-            var topic = CreateTopicsRequest.CreatableTopic(own: InternalTopic.schemas, replicationFactor: replicas)
-            topic.configs += [
-                .init("cleanup.policy", "compact"), .init("flush.messages", "1"),
-                .init("delete.retention.ms", "86400000"), .init("unclean.leader.election.enable", "false"),
-                .init("min.insync.replicas", replicas > 2 ? "2" : "1"),
-            ]
-            self.creation.create(own: topic)
+            self.creation.create(own: .init(flushed: InternalTopic.schemas, replicationFactor: replicas))
         }
         let loop = self.services.loops.largeRequests.loop
         loop.execute { _ = loop.schedule(after: Self.creationPause) { [weak self] in self?.createTopic() } }

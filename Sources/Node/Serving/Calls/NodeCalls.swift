@@ -11,7 +11,8 @@ import Synchronization
 /// The subject of a call between nodes. Each component declares its own. A number never changes its meaning.
 ///
 /// Reports use 1 to 15, the inspection 16 to 31, throughput and metering 32 to 47, storage 48 to 63, configs 64, liveness
-/// 65 to 69, unclean recovery 70 to 79, client metrics 80, the schema registry 81, mirrors 82 and 83, share groups 90.
+/// 65 to 69, unclean recovery 70 to 79, client metrics 80, the schema registry 81, mirrors 82 and 83, share groups 90,
+/// tables 100 to 119.
 package struct NodeCallKind: Hashable, Sendable {
     let number: Int16
     /// Part of the client id of the connections.

@@ -187,4 +187,14 @@ extension CreateTopicsRequest.CreatableTopic {
             ("retention.bytes", "-1"), ("segment.bytes", "16777216"), ("preallocate", "false"),
         ].map { .init($0, $1) }
     }
+
+    /// Such a topic that is compacted, and whose committed records survive a power loss of all brokers.
+    package init(flushed name: String, replicationFactor: Int16) {
+        self.init(own: name, replicationFactor: replicationFactor)
+        self.configs += [
+            .init("cleanup.policy", "compact"), .init("flush.messages", "1"),
+            .init("delete.retention.ms", "86400000"), .init("unclean.leader.election.enable", "false"),
+            .init("min.insync.replicas", replicationFactor > 2 ? "2" : "1"),
+        ]
+    }
 }

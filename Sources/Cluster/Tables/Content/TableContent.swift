@@ -1,0 +1,117 @@
+import ApusCore
+import ClusterMetadata
+import Iceberg
+import KafkaPrimitives
+import Parquet
+import TableRows
+
+/// A table as one metadata file describes it, with the files of the current snapshot.
+struct TableContent: Sendable {
+    /// Of the metadata file.
+    var key: TableKey
+    var metadata: TableMetadata
+    var ledger: TableLedger
+    var manifests: [Manifest] = []
+    var files: [TableKey: File] = [:]
+    /// The only delete file of each data file that has one.
+    var deletes: [TableKey: TableKey] = [:]
+
+    /// Statistics stay encoded until the manifest is rewritten, which takes far less memory.
+    struct Manifest: Sendable {
+        var file: ManifestFile
+        var bytes: ByteSlice
+    }
+
+    struct File: Sendable {
+        /// Without statistics.
+        var file: TableFile
+        var sequenceNumber: Int64
+        /// Nil until the file is in a manifest.
+        var manifest: TableKey?
+        /// The timestamp of the newest row; nil if a row has none.
+        var lastTime: Timestamp?
+
+        /// The partition of the topic, in a keyed table.
+        var owner: PartitionIndex? {
+            guard let first = self.file.partition.values.first, case .long(let index)? = first else { return nil }
+            return PartitionIndex(Int32(clamping: index))
+        }
+    }
+
+    mutating func insert(_ file: TableFile, sequenceNumber: Int64, manifest: TableKey?) {
+        var entry = File(file: file, sequenceNumber: sequenceNumber, manifest: manifest)
+        entry.file.statistics = []
+        entry.file.splitOffsets = []
+        let column = KafkaColumn.timestamp.rawValue
+        if file.statistics.contains(where: { $0.fieldID == column && $0.nullCount == 0 }) {
+            entry.lastTime = file.longBounds(of: column).map { Timestamp($0.upperBound / 1000) }
+        }
+        self.files[file.key] = entry
+        if let target = file.referencedFile { self.deletes[target] = file.key }
+    }
+
+    mutating func insert(_ manifest: Manifest, entries: [ManifestEntry]) {
+        self.manifests.append(manifest)
+        for entry in entries where entry.status != .deleted {
+            self.insert(entry.file, sequenceNumber: entry.sequenceNumber, manifest: manifest.file.key)
+        }
+    }
+
+    func deleteFile(of key: TableKey) -> TableFile? { self.deletes[key].flatMap { self.files[$0]?.file } }
+
+    func state(filesOf partitions: [PartitionIndex]) -> TableState {
+        var files: [TableFile] = []
+        if !partitions.isEmpty, self.ledger.isKeyed {
+            let wanted = Set(partitions)
+            for entry in self.files.values {
+                if let owner = entry.owner, wanted.contains(owner) { files.append(entry.file) }
+            }
+        }
+        return TableState(
+            generation: self.key.generation, location: self.metadata.location, columns: self.ledger.columns,
+            spec: self.metadata.spec, positions: self.ledger.positions, files: files.sorted { $0.key < $1.key })
+    }
+
+    var summary: TableSummary {
+        let files = self.files.values.map { $0.file }
+        return TableSummary(
+            topic: TopicID(self.key.table), metadata: self.key, positions: self.ledger.positions,
+            rowCount: Self.rowCount(of: files), byteCount: files.reduce(Int64(0)) { $0.addingClamped($1.byteCount) },
+            fileCount: files.count, snapshotCount: self.metadata.snapshots.count,
+            committedAt: Timestamp(self.metadata.currentSnapshot?.timestampMs ?? self.metadata.updatedMs),
+            skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount, lostAt: self.ledger.lostAt)
+    }
+
+    /// The rows of the data files, less those of the delete files.
+    static func rowCount(of files: [TableFile]) -> Int64 {
+        files.reduce(Int64(0)) { $1.key.kind == .rows ? $0.addingClamped($1.rowCount) : $0.subtractingClamped($1.rowCount) }
+    }
+}
+
+/// What Iceberg has no place for. It is a property of each metadata file, so a table can continue from any of them.
+package struct TableLedger: Equatable, Sendable {
+    /// `apus.table` at the creation.
+    var mode: String
+    var partitionBy: String
+    var columns: TableColumns
+    var positions: [PartitionIndex: TablePosition] = [:]
+    var skippedCount: Int64 = 0
+    var divergedCount: Int64 = 0
+    var lostAt: Timestamp?
+
+    /// Its value is the payload in Base64.
+    static let property = "apus.state"
+
+    var isKeyed: Bool { self.mode != TableConfig.Mode.append.rawValue }
+
+    /// The terms of `partitionBy`, and why one of them is left out.
+    var partitioning: (terms: [PartitionTerm], remark: String?) {
+        do {
+            let terms = try PartitionTerm.parse(self.partitionBy)
+            let fields = self.columns.fields
+            return (terms, terms.compactMap { $0.problem(in: fields) }.first)
+        } catch {
+            return ([], "\(error)")
+        }
+    }
+}

@@ -1,0 +1,74 @@
+package import ApusCore
+import ClusterMetadata
+import Iceberg
+package import StateMachine
+
+/// All tables of the cluster, for one leadership of `__apus_tables`.
+///
+/// It encodes and decodes manifests, so it does not belong on an event loop.
+package struct TableCoordinator: Sendable {
+    private var keepers: [TopicID: TableKeeper] = [:]
+    private var random: SeededRandom
+
+    /// The cause of a wait for the store.
+    package static let storeCause = "the coordinator of tables waits for the object store; check it with 'apus cloud check'"
+
+    package enum Event: Sendable {
+        /// Time has passed. It has the topics whose table is on.
+        case tick([TopicID])
+        case request(TableRequest, CallID)
+        case completed(TableTask, TableStep.Outcome)
+    }
+
+    /// - Parameters:
+    ///   - log: committed.
+    ///   - folders: those below `tables/`, which may have tables that the log has lost.
+    package init(log: TableLog, folders: [String], seed: UInt64) {
+        self.random = SeededRandom(seed: seed)
+        let stored = folders.compactMap { TableKey.table(ofKey: $0) }.map { TopicID($0) }
+        for topic in Set(stored).union(log.entries.keys).sorted() { self.add(topic, entry: log.entries[topic]) }
+    }
+
+    /// Each request gets one response, now or after a later event.
+    package mutating func handle(_ event: Event, _ context: TableContext) -> [TableEffect] {
+        switch event {
+        case .tick(let topics):
+            for topic in topics { self.addIfOn(topic, context.image) }
+            var effects: [TableEffect] = []
+            for topic in self.keepers.keys.sorted() { effects += self.change(topic) { $0.advance(context) } }
+            return effects
+        case .request(let request, let call):
+            self.addIfOn(request.topic, context.image)
+            guard self.keepers[request.topic] != nil else {
+                return [.respond(call, .refused(.unavailable("the coordinator does not know the table yet")))]
+            }
+            return self.change(request.topic) { $0.receive(request.action, call: call, context) }
+        case .completed(let task, let outcome):
+            return self.change(task.topic) { $0.completed(task, outcome, context) }
+        }
+    }
+
+    /// Of the tables that wait or have a remark.
+    package func notes(_ context: TableContext) -> [TableNote] {
+        self.keepers.values.compactMap { $0.note(context) }.sorted { $0.topic < $1.topic }
+    }
+
+    private mutating func addIfOn(_ id: TopicID, _ image: MetadataImage) {
+        guard self.keepers[id] == nil, let topic = image.topic(id: id), image.tableConfig(ofTopic: topic.name).isOn
+        else { return }
+        self.add(id, entry: nil)
+    }
+
+    private mutating func add(_ topic: TopicID, entry: TableLog.Entry?) {
+        let seed = self.random.next()
+        self.keepers[topic] = TableKeeper(topic: topic, entry: entry, seed: seed)
+    }
+
+    private mutating func change(_ topic: TopicID, _ body: (inout TableKeeper) -> Void) -> [TableEffect] {
+        guard var keeper = self.keepers.removeValue(forKey: topic) else { preconditionFailure("the table is unknown") }
+        body(&keeper)
+        let effects = exchange(&keeper.effects, with: [])
+        if !keeper.isErased { self.keepers[topic] = keeper }
+        return effects
+    }
+}

@@ -1,0 +1,376 @@
+import ApusCore
+import ClusterMetadata
+import Iceberg
+import KafkaPrimitives
+import Parquet
+import StateMachine
+import TableRows
+
+/// The life of one table on the coordinator.
+///
+/// | From | To | Cause |
+/// |---|---|---|
+/// | closed | loading | the topic exists, and the pause after a failure has passed |
+/// | loading | committing, closed | the table was read or is new; or it cannot be read |
+/// | open | committing | proposals, new columns, a config, retention, or a new generation is due |
+/// | committing | open | its record is committed |
+/// | closed, open | doubting | the metadata lacks the topic |
+/// | doubting | closed, dropping | after a look, the metadata has the topic, or still lacks it |
+/// | dropping | dropped | the time of the drop is committed |
+/// | dropped | purging, erasing, erased | the delay has passed; the files are deleted; the tombstone is committed |
+struct TableKeeper: Sendable {
+    /// The coordinator takes them after each event.
+    var effects: [TableEffect] = []
+    private let topic: TopicID
+    private var phase = Phase.closed(retry: nil)
+    private var record: TableRecord.Value?
+    /// The epoch of a record that an earlier coordinator wrote.
+    private var recordEpoch: LeaderEpoch?
+    /// Nil until this coordinator has committed.
+    private var content: TableContent?
+    private var oldestTime: Timestamp?
+    private var remark: String?
+    private var queue: [(call: CallID, action: TableRequest.Action)] = []
+    private var pending: (isAppend: Bool, since: Instant)?
+    private var merges = MergePlanner()
+    /// When the next generation begins; nil while there is nothing to collect.
+    private var renewal: Instant?
+    private var hasChanged = true
+    /// Made at the start of this generation. It runs at the start of the next one, when earlier queries have ended.
+    private var nextSweep: TableSweep?
+    private var sweep: TableSweep?
+    private var hasSeenTopic = false
+    private var random: SeededRandom
+
+    /// A broker has one request at a time, so this many wait only if commits fail.
+    private static let queueCountMax = 256
+    /// If a step takes longer, requests are refused, so that leaders stop writing files.
+    private static let patience = Interval.seconds(10)
+    private static let retryPause = Interval.seconds(30)
+
+    private typealias Caller = (id: CallID, partitions: [PartitionIndex])
+
+    private enum Phase {
+        case closed(retry: (due: Instant, cause: String)?)
+        case loading(TableLoader)
+        case open(TableContent)
+        case committing(Commit)
+        case doubting
+        case dropping(Timestamp)
+        case dropped(until: Instant)
+        case purging, erasing, erased
+    }
+
+    private struct Commit {
+        var content: TableContent
+        var record: TableRecord.Value
+        var steps: ArraySlice<TableStep>
+        var calls: [Caller]
+    }
+
+    init(topic: TopicID, entry: TableLog.Entry?, seed: UInt64) {
+        self.topic = topic
+        self.record = entry?.value
+        self.recordEpoch = entry?.epoch
+        self.random = SeededRandom(seed: seed)
+    }
+
+    var isErased: Bool {
+        if case .erased = self.phase { true } else { false }
+    }
+
+    /// Nil if there is nothing to say.
+    func note(_ context: TableContext) -> TableNote? {
+        guard let topic = context.image.topic(id: self.topic) else { return nil }
+        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now)
+        return cause == nil && self.remark == nil ? nil : TableNote(topic: self.topic, cause: cause, remark: self.remark)
+    }
+
+    // MARK: - Events
+
+    mutating func receive(_ action: TableRequest.Action, call: CallID, _ context: TableContext) {
+        guard self.queue.count < Self.queueCountMax else {
+            return self.effects.append(.respond(call, .refused(.unavailable("too many commits of the table wait"))))
+        }
+        self.queue.append((call, action))
+        self.advance(context)
+    }
+
+    mutating func completed(_ task: TableTask, _ outcome: TableStep.Outcome, _ context: TableContext) {
+        defer { self.advance(context) }
+        guard !task.isSweep else { return self.continueSweep(outcome) }
+        self.pending = nil
+        switch self.phase {
+        case .loading(let loader): self.continueLoad(loader, outcome, context)
+        case .committing(let commit): self.continueCommit(commit, context)
+        case .doubting: self.confirmDrop(context)
+        case .dropping(let time): self.keepFiles(since: time, context)
+        case .erasing:
+            self.phase = .erased
+            self.refuseAll("the table is not created yet")
+        case .closed, .open, .dropped, .purging, .erased: preconditionFailure("no step was requested")
+        }
+    }
+
+    /// Answers what can be answered, and starts what is due.
+    mutating func advance(_ context: TableContext) {
+        guard let topic = context.image.topic(id: self.topic) else { return self.advanceDrop(context) }
+        self.hasSeenTopic = true
+        let config = context.image.tableConfig(ofTopic: topic.name)
+        let cause = config.isOn ? self.cause(config, now: context.now) : "the table is off"
+        if let cause { self.refuseAll(cause) }
+        if let content = self.content { self.answerReads(content, topic, now: context.now) }
+        switch self.phase {
+        case .closed(let retry):
+            if let retry, context.now < retry.due { return }
+            if self.sweep == nil { self.load(context) }
+        case .open(let content):
+            if let due = self.renewal, due <= context.now, self.sweep == nil { return self.renew(content, context) }
+            if cause == nil { self.commitChanges(to: content, topic, config, context) }
+        case .loading, .committing, .doubting, .dropping, .dropped, .purging, .erasing, .erased: break
+        }
+    }
+
+    // MARK: - Requests
+
+    private func cause(_ config: TableConfig, now: Instant) -> String? {
+        if case .closed(let retry?) = self.phase { return retry.cause }
+        if let mode = self.content?.ledger.mode, config.isOn, config.mode.rawValue != mode {
+            return "the table was created with apus.table=\(mode) and keeps its mode; set apus.table=off, and then \(mode)"
+        }
+        guard let pending = self.pending, now - pending.since >= Self.patience else { return nil }
+        return pending.isAppend
+            ? "\(InternalTopic.tables) takes no commits; start the brokers of its replicas" : TableCoordinator.storeCause
+    }
+
+    private mutating func refuseAll(_ cause: String) {
+        for request in self.queue { self.effects.append(.respond(request.call, .refused(.unavailable(cause)))) }
+        self.queue = []
+    }
+
+    private mutating func answerReads(_ content: TableContent, _ topic: TopicImage, now: Instant) {
+        for request in exchange(&self.queue, with: []) {
+            switch request.action {
+            case .state(let shapes, let partitions)
+            where shapes.reduce(into: content.ledger.columns, { $0.add($1) }) == content.ledger.columns:
+                self.effects.append(.respond(request.call, .state(content.state(filesOf: partitions))))
+            case .merge(let broker):
+                let merge = self.merges.next(in: content, of: topic, for: broker, now: now)
+                self.effects.append(.respond(request.call, .merge(merge)))
+            case .state, .propose: self.queue.append(request)
+            }
+        }
+    }
+
+    private mutating func perform(_ step: TableStep, as phase: Phase, now: Instant) {
+        precondition(self.pending == nil, "a table has one step at a time")
+        let isAppend = if case .append = step { true } else { false }
+        self.pending = (isAppend, now)
+        self.phase = phase
+        self.effects.append(.perform(step, TableTask(topic: self.topic)))
+    }
+
+    // MARK: - Loading
+
+    private mutating func load(_ context: TableContext) {
+        var mayBeOutdated = false
+        if let epoch = self.recordEpoch, let log = context.image.topic(named: InternalTopic.tables) {
+            mayBeOutdated = epoch < context.image.lossReports.lastElection(of: TopicIDPartition(topicID: log.id, partition: 0))
+        }
+        let loader = TableLoader(recorded: self.record?.summary?.metadata, mayBeOutdated: mayBeOutdated)
+        self.perform(.announce, as: .loading(loader), now: context.now)
+    }
+
+    private mutating func continueLoad(_ loader: TableLoader, _ outcome: TableStep.Outcome, _ context: TableContext) {
+        var loader = loader
+        switch loader.completed(outcome) {
+        case .perform(let step): self.perform(step, as: .loading(loader), now: context.now)
+        case .failed(let cause): self.close(cause, now: context.now)
+        case .loaded(let content, let warning):
+            if let warning { self.effects.append(.warn(self.topic, warning)) }
+            self.renew(content, context)
+        case .empty:
+            let config = context.image.topic(id: self.topic).map { context.image.tableConfig(ofTopic: $0.name) }
+            guard let config, config.isOn else { return self.erase(now: context.now) }
+            if self.record?.summary != nil {
+                self.effects.append(.warn(self.topic, "the store has lost the table; building it again from the topic"))
+            }
+            let ledger = TableLedger(mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
+            let key = TableKey(
+                table: self.topic.uuid, kind: .metadata, generation: loader.generation, number: loader.number, id: .zero)
+            let metadata = TableMetadata(
+                id: key.table, location: context.location, fields: ledger.columns.fields,
+                timestampMs: context.time.rawValue)
+            self.renew(TableContent(key: key, metadata: metadata, ledger: ledger), context)
+        }
+    }
+
+    private mutating func close(_ cause: String, now: Instant) {
+        self.phase = .closed(retry: (now + Self.retryPause, cause))
+        self.content = nil
+        // The next load may go back to a commit whose files this sweep would delete.
+        self.nextSweep = nil
+        self.hasChanged = true
+        self.effects.append(.warn(self.topic, cause))
+    }
+
+    // MARK: - Commits
+
+    /// Begins a generation, without the snapshots that were replaced before the delay.
+    private mutating func renew(_ content: TableContent, _ context: TableContext) {
+        var draft = TableDraft(content)
+        draft.content.key.generation += 1
+        let limit = context.time.rawValue - context.deleteDelay.milliseconds
+        draft.content.metadata.expire(keeping: 1 + content.metadata.snapshots.count(where: { $0.timestampMs > limit }))
+        if content.metadata.snapshots.count > 1 { self.hasChanged = true }
+        self.commit(draft, calls: [], context)
+    }
+
+    private mutating func commitChanges(
+        to content: TableContent, _ topic: TopicImage, _ config: TableConfig, _ context: TableContext
+    ) {
+        var draft = TableDraft(content)
+        if config.retentionMilliseconds >= 0, let oldest = self.oldestTime {
+            let limit = Timestamp(context.time.rawValue - config.retentionMilliseconds)
+            if oldest < limit {
+                draft.removeFiles(before: limit)
+                let text = "removing \(draft.removed.count) files from the table for apus.table.retention.ms"
+                self.effects.append(.inform(self.topic, text))
+                return self.commit(draft, calls: [], context)
+            }
+        }
+        draft.content.ledger.partitionBy = config.partitionBy
+        var calls: [Caller] = []
+        for request in exchange(&self.queue, with: []) {
+            switch request.action {
+            case .propose(let proposal) where draft.hasRoom(for: proposal):
+                do throws(TableRefusal) {
+                    try draft.take(proposal, of: topic, at: context.time)
+                    calls.append((request.call, []))
+                } catch {
+                    if error == .stale { self.merges.release(proposal.removed) }
+                    self.effects.append(.respond(request.call, .refused(error)))
+                }
+            case .state(let shapes, let partitions):
+                for shape in shapes { draft.content.ledger.columns.add(shape) }
+                calls.append((request.call, partitions))
+            case .propose, .merge: self.queue.append(request)
+            }
+        }
+        guard !draft.isChanged else { return self.commit(draft, calls: calls, context) }
+        for call in calls { self.effects.append(.respond(call.id, .state(content.state(filesOf: call.partitions)))) }
+    }
+
+    /// The metadata file follows all that it names, and the record follows it. A kill before the record leaves only orphans.
+    private mutating func commit(_ draft: TableDraft, calls: [Caller], _ context: TableContext) {
+        do {
+            let commit = try TableCommit(draft, at: context.time, seed: self.random.next())
+            let record = TableRecord.Value.committed(commit.content.summary)
+            var steps = commit.objects.sorted { $0.key < $1.key }.map { TableStep.put($0.key, $0.value) }
+            steps.append(.look)
+            steps.append(.put(commit.content.key, commit.content.metadata.encoded))
+            steps.append(.append(TableRecord(topic: self.topic, value: record)))
+            self.continueCommit(Commit(content: commit.content, record: record, steps: steps[...], calls: calls), context)
+        } catch {
+            for call in calls { self.effects.append(.respond(call.id, .refused(.invalid("\(error)")))) }
+            self.close("a manifest cannot be written, which is a bug to report: \(error)", now: context.now)
+        }
+    }
+
+    private mutating func continueCommit(_ commit: Commit, _ context: TableContext) {
+        var commit = commit
+        if let step = commit.steps.popFirst() { return self.perform(step, as: .committing(commit), now: context.now) }
+        let content = commit.content
+        if content.key.generation == self.content?.key.generation {
+            self.hasChanged = true
+        } else {
+            if let sweep = self.nextSweep { self.start(sweep) }
+            self.nextSweep = self.hasChanged ? TableSweep(keeping: content) : nil
+            self.hasChanged = false
+            self.renewal = nil
+            self.merges = MergePlanner()
+        }
+        if self.renewal == nil, self.hasChanged || self.nextSweep != nil {
+            self.renewal = context.now + context.deleteDelay
+        }
+        self.phase = .open(content)
+        self.content = content
+        self.record = commit.record
+        self.recordEpoch = nil
+        self.oldestTime = content.files.values.compactMap { $0.lastTime }.min()
+        self.remark = content.ledger.partitioning.remark
+        for call in commit.calls { self.effects.append(.respond(call.id, .state(content.state(filesOf: call.partitions)))) }
+    }
+
+    // MARK: - Deleting files
+
+    private mutating func start(_ sweep: TableSweep) {
+        precondition(self.sweep == nil, "a table has one sweep at a time")
+        self.sweep = sweep
+        self.effects.append(.perform(.list, TableTask(topic: self.topic, isSweep: true)))
+    }
+
+    private mutating func continueSweep(_ outcome: TableStep.Outcome) {
+        guard var sweep = self.sweep.take() else { preconditionFailure("no sweep is running") }
+        switch sweep.completed(outcome) {
+        case .perform(let step):
+            if case .delete(let keys) = step, let content = self.content {
+                precondition(keys.allSatisfy { content.files[$0] == nil }, "a sweep must not delete a live file")
+            }
+            self.sweep = sweep
+            self.effects.append(.perform(step, TableTask(topic: self.topic, isSweep: true)))
+        case .done(let deleted):
+            guard let first = deleted.first else { return }
+            self.effects.append(.inform(self.topic, "deleted \(deleted.count) files that no snapshot names, from \(first)"))
+        case .unreadable(let key):
+            let text = "\(key) is missing or damaged; unused files of the table stay until its snapshot has expired"
+            self.effects.append(.warn(self.topic, text))
+        }
+    }
+
+    private mutating func advanceDrop(_ context: TableContext) {
+        self.refuseAll("the coordinator does not know the topic")
+        guard self.sweep == nil else { return }
+        switch self.phase {
+        case .closed, .open:
+            self.content = nil
+            self.nextSweep = nil
+            self.perform(.look, as: .doubting, now: context.now)
+        case .dropped(let due):
+            guard due <= context.now else { return }
+            self.phase = .purging
+            self.start(TableSweep(keeping: nil))
+        case .purging: self.erase(now: context.now)
+        case .loading, .committing, .doubting, .dropping, .erasing, .erased: break
+        }
+    }
+
+    /// A coordinator announces before it creates a table. So after a look, a topic that the metadata lacks was deleted.
+    private mutating func confirmDrop(_ context: TableContext) {
+        if context.image.topic(id: self.topic) != nil {
+            self.phase = .closed(retry: nil)
+        } else if case .dropped(let time)? = self.record {
+            self.keepFiles(since: time, context)
+        } else if context.image.mayLackTopics, !self.hasSeenTopic {
+            self.phase = .dropped(until: .distantFuture)
+            let text = "the store has a table whose topic the controllers may have lost; it stays until you delete its folder"
+            self.effects.append(.warn(self.topic, text))
+        } else {
+            let text = "dropping the table of a deleted topic; its files stay for apus.log.stray.delete.delay.ms"
+            self.effects.append(.inform(self.topic, text))
+            let record = TableRecord(topic: self.topic, value: .dropped(context.time))
+            self.perform(.append(record), as: .dropping(context.time), now: context.now)
+        }
+    }
+
+    /// The rest of the delay passes by the monotonic clock, which does not jump.
+    private mutating func keepFiles(since time: Timestamp, _ context: TableContext) {
+        let passed = max(context.time.rawValue.subtractingClamped(time.rawValue), 0)
+        let rest = context.strayDelay.map { Interval.milliseconds(max($0.milliseconds - passed, 0)) }
+        self.phase = .dropped(until: rest.map { context.now + $0 } ?? Instant.distantFuture)
+    }
+
+    private mutating func erase(now: Instant) {
+        self.perform(.append(TableRecord(topic: self.topic, value: nil)), as: .erasing, now: now)
+    }
+}

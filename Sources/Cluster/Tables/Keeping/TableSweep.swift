@@ -1,0 +1,75 @@
+import Iceberg
+import KafkaPrimitives
+
+/// Deletes the files of earlier generations that the first commit of a generation does not name.
+///
+/// No later commit can name them: it keeps files of its predecessor, and adds only files of its own generation. So one rule
+/// covers orphans and the files of expired snapshots, and its safety depends on no clock.
+///
+/// Transitions: listing -> reading (each list and manifest) -> looking -> deleting.
+struct TableSweep: Sendable {
+    private var generation = Int64.max
+    private var named: Set<TableKey> = []
+    private var unread: [TableKey] = []
+    private var garbage: [TableKey] = []
+    private var phase = Phase.listing
+
+    private enum Phase {
+        case listing
+        case reading(TableKey)
+        case looking, deleting
+    }
+
+    enum Progress {
+        case perform(TableStep)
+        case done(deleted: [TableKey])
+        /// Nothing is known to be garbage without this list or manifest.
+        case unreadable(TableKey)
+    }
+
+    /// The first step is `list`.
+    ///
+    /// - Parameter content: committed; nil deletes all files of a dropped table.
+    init(keeping content: TableContent?) {
+        guard let content else { return }
+        self.generation = content.key.generation
+        self.unread = content.metadata.snapshots.map { $0.manifestList }
+        self.named = Set(content.files.keys).union(self.unread).union(content.manifests.map { $0.file.key })
+    }
+
+    mutating func completed(_ outcome: TableStep.Outcome) -> Progress {
+        switch self.phase {
+        case .listing:
+            self.garbage = outcome.keys.filter { $0.generation < self.generation }
+        case .reading(let key):
+            guard let bytes = outcome.bytes else { return .unreadable(key) }
+            do {
+                try self.read(bytes, of: key)
+            } catch {
+                return .unreadable(key)
+            }
+        case .looking:
+            precondition(self.unread.isEmpty, "all named files are known")
+            self.garbage = self.garbage.filter { !self.named.contains($0) }
+            self.phase = .deleting
+            return .perform(.delete(self.garbage))
+        case .deleting: return .done(deleted: self.garbage)
+        }
+        guard let next = self.unread.popLast() else {
+            self.phase = .looking
+            return .perform(.look)
+        }
+        self.phase = .reading(next)
+        return .perform(.get(next))
+    }
+
+    private mutating func read(_ bytes: ByteSlice, of key: TableKey) throws(IcebergError) {
+        guard key.kind == .manifestList else {
+            for entry in try ManifestFile.entries(in: bytes) { self.named.insert(entry.file.key) }
+            return
+        }
+        for manifest in try ManifestFile.list(in: bytes) where self.named.insert(manifest.key).inserted {
+            self.unread.append(manifest.key)
+        }
+    }
+}

@@ -1,0 +1,76 @@
+package import ApusCore
+package import Iceberg
+
+/// Files that a broker has stored, for one commit. The coordinator takes all of it or nothing.
+package struct TableProposal: Equatable, Sendable {
+    package var generation: Int64
+    /// Empty for a merge.
+    package var ranges: [TableRange]
+    package var added: [TableFile]
+    package var removed: [TableKey]
+
+    package init(generation: Int64, ranges: [TableRange] = [], added: [TableFile] = [], removed: [TableKey] = []) {
+        self.generation = generation
+        self.ranges = ranges
+        self.added = added
+        self.removed = removed
+    }
+}
+
+/// How far a table has the records of a partition.
+package struct TablePosition: Hashable, Sendable {
+    /// The next offset.
+    package var offset: Offset
+    /// The leader epoch of the record before `offset`; it may be unknown.
+    package var epoch: LeaderEpoch
+
+    package init(offset: Offset, epoch: LeaderEpoch) {
+        self.offset = offset
+        self.epoch = epoch
+    }
+}
+
+/// The records of one partition that a proposal covers.
+package struct TableRange: Equatable, Sendable {
+    package var partition: PartitionIndex
+    /// The proposer's epoch as leader, from the metadata.
+    package var leaderEpoch: LeaderEpoch
+    /// The committed position; nil if the partition has none.
+    package var start: TablePosition?
+    /// It is before `start` only if the log has diverged.
+    package var end: TablePosition
+    /// The offsets that were deleted before the leader read them.
+    package var skippedCount: Int64
+    /// The offsets by which the leader went back, because the log has lost their records.
+    package var divergedCount: Int64
+
+    package init(
+        partition: PartitionIndex, leaderEpoch: LeaderEpoch, start: TablePosition?, end: TablePosition,
+        skippedCount: Int64 = 0, divergedCount: Int64 = 0
+    ) {
+        self.partition = partition
+        self.leaderEpoch = leaderEpoch
+        self.start = start
+        self.end = end
+        self.skippedCount = skippedCount
+        self.divergedCount = divergedCount
+    }
+}
+
+/// Why a request to the coordinator has no result.
+package enum TableRefusal: Error, Equatable, Sendable, CustomStringConvertible {
+    /// A position, the generation, a leader or a file has changed. The proposal was not taken.
+    case stale
+    /// The cause of a wait. A proposal may still be committed.
+    case unavailable(String)
+    /// The proposal breaks a rule of tables, and was not taken.
+    case invalid(String)
+
+    package var description: String {
+        switch self {
+        case .stale: "the table has changed since its files were written"
+        case .unavailable(let cause): cause
+        case .invalid(let reason): "the coordinator refuses the files, which is a bug to report: \(reason)"
+        }
+    }
+}

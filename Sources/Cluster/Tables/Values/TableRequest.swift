@@ -1,0 +1,70 @@
+package import ApusCore
+package import Iceberg
+package import TableRows
+
+/// What a partition leader asks of the coordinator.
+package struct TableRequest: Equatable, Sendable {
+    package var topic: TopicID
+    package var action: Action
+
+    package enum Action: Equatable, Sendable {
+        /// The state, after the columns for the shapes were committed.
+        case state(adding: [RowShape], filesOf: [PartitionIndex])
+        case propose(TableProposal)
+        /// Files for this broker to merge.
+        case merge(NodeID)
+    }
+
+    package init(topic: TopicID, action: Action) {
+        self.topic = topic
+        self.action = action
+    }
+}
+
+/// The response to a `TableRequest`.
+package enum TableResponse: Equatable, Sendable {
+    case state(TableState)
+    case merge(TableMerge?)
+    case refused(TableRefusal)
+}
+
+/// What a leader needs to write files. All of it is committed.
+package struct TableState: Equatable, Sendable {
+    /// For the keys of new files.
+    package var generation: Int64
+    package var location: TableLocation
+    package var columns: TableColumns
+    package var spec: PartitionSpec
+    /// A partition without a position begins at its log start.
+    package var positions: [PartitionIndex: TablePosition]
+    /// Of a keyed table: the data and delete files of the requested partitions, by key and without statistics.
+    package var files: [TableFile]
+
+    package init(
+        generation: Int64, location: TableLocation, columns: TableColumns, spec: PartitionSpec,
+        positions: [PartitionIndex: TablePosition], files: [TableFile] = []
+    ) {
+        self.generation = generation
+        self.location = location
+        self.columns = columns
+        self.spec = spec
+        self.positions = positions
+        self.files = files
+    }
+}
+
+/// Files whose remaining rows a broker writes again. Its proposal removes all of them.
+package struct TableMerge: Equatable, Sendable {
+    package var generation: Int64
+    package var location: TableLocation
+    package var columns: TableColumns
+    /// Data files of one table partition, oldest first, and then their delete files.
+    package var files: [TableFile]
+
+    package init(generation: Int64, location: TableLocation, columns: TableColumns, files: [TableFile]) {
+        self.generation = generation
+        self.location = location
+        self.columns = columns
+        self.files = files
+    }
+}

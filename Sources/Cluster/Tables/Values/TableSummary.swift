@@ -1,0 +1,65 @@
+package import ApusCore
+package import Iceberg
+
+/// What every broker knows about the last commit of a table.
+package struct TableSummary: Equatable, Sendable {
+    package var topic: TopicID
+    /// The current metadata file.
+    package var metadata: TableKey
+    package var positions: [PartitionIndex: TablePosition]
+    /// Without deleted rows.
+    package var rowCount: Int64
+    package var byteCount: Int64
+    package var fileCount: Int
+    package var snapshotCount: Int
+    /// The time of the current snapshot.
+    package var committedAt: Timestamp
+    /// The sums over all committed ranges.
+    package var skippedCount: Int64
+    package var divergedCount: Int64
+    /// When one of these sums last grew.
+    package var lostAt: Timestamp?
+}
+
+/// How far a table lags behind the partitions that one broker leads.
+package struct TableProgress: Equatable, Sendable {
+    package var lagRecords: Int64
+    package var lag: Interval
+    /// Why the broker waits.
+    package var cause: String?
+
+    package init(lagRecords: Int64, lag: Interval, cause: String?) {
+        self.lagRecords = lagRecords
+        self.lag = lag
+        self.cause = cause
+    }
+}
+
+/// What the coordinator has to tell operators about a table.
+package struct TableNote: Equatable, Sendable {
+    package var topic: TopicID
+    /// Why the table waits.
+    package var cause: String?
+    /// Why a term of `apus.table.partition.by` is left out.
+    package var remark: String?
+}
+
+/// The changes of all tables that a broker does not know yet.
+package struct TableUpdate: Equatable, Sendable {
+    /// For the next request.
+    package var cursor: Cursor
+    /// Whether `summaries` has all tables.
+    package var isWhole: Bool
+    package var summaries: [TableSummary]
+    /// Of all tables; nil while the coordinator waits for the store at its start.
+    package var notes: [TableNote]?
+
+    /// A place in `__apus_tables`, as one of its leaders has it.
+    package struct Cursor: Equatable, Sendable {
+        package var epoch: LeaderEpoch
+        var endOffset: Offset
+
+        /// Of a broker that knows nothing.
+        package static let start = Cursor(epoch: .unknown, endOffset: 0)
+    }
+}
