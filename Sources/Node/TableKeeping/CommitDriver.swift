@@ -70,7 +70,7 @@ final class CommitDriver: Sendable {
         self.run()
     }
 
-    func receive(_ request: TableRequest, reply: @escaping NodeCalls.Reply) {
+    func receive(_ request: ByteSlice, reply: @escaping NodeCalls.Reply) {
         let cause = self.state.withLock { state -> String? in
             guard state.notes != nil else { return TableCoordinator.storeCause }
             guard state.replies.count < Self.replyCountMax else { return "too many requests wait for the coordinator" }
@@ -107,12 +107,19 @@ final class CommitDriver: Sendable {
         guard let work else { return }
         let context = self.context
         self.pool.enqueue {
-            guard var machine = self.machine.withLock({ $0.take() }) else { preconditionFailure("two jobs run at once") }
+            guard var machine = self.machine.withLock({ $0.take() }) else {
+                preconditionFailure("two jobs run at once")
+            }
             var effects: [TableEffect] = []
             for event in work.events { effects += machine.handle(event, context) }
             if let topics = work.tick { effects += machine.handle(.tick(topics), context) }
             let notes = work.tick == nil ? nil : machine.notes(context)
             self.machine.withLock { $0 = machine }
+            // A response can be large, and the loop also serves producers.
+            for case .respond(let call, let response) in effects {
+                let reply = self.state.withLock { $0.replies.removeValue(forKey: call) }
+                reply?(.success(response.payload))
+            }
             self.tier.loop.execute { [effects] in self.finish(effects, notes: notes) }
         }
     }
@@ -122,9 +129,7 @@ final class CommitDriver: Sendable {
         for effect in effects {
             switch effect {
             case .perform(let step, let task): self.perform(step, for: task)
-            case .respond(let call, let response):
-                let reply = self.state.withLock { $0.replies.removeValue(forKey: call) }
-                reply?(.success(response.payload))
+            case .respond: break
             case .inform(let topic, let text): self.tier.services.log.info(text, self.fields(of: topic))
             case .warn(let topic, let text): self.tier.services.log.warn(text, self.fields(of: topic))
             }
@@ -156,7 +161,7 @@ final class CommitDriver: Sendable {
             }
         case .put(let key, let bytes):
             objects.put(key.description, [bytes], lane: .tables, for: self.scope) { self.complete(task) }
-        case .delete(let keys): objects.delete(keys.map { $0.description }, for: self.scope) { self.complete(task) }
+        case .delete(let keys): objects.delete(keys, for: self.scope) { self.complete(task) }
         case .append(let record):
             self.shards.run(0) { log, call, context in
                 log.run(call, appending: record, in: self.epoch, context)

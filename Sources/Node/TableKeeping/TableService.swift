@@ -19,7 +19,7 @@ package import Tables
 /// The tables on a broker: the calls of the coordinator, a copy of what it has committed, and the coordinator itself while
 /// this broker leads `__apus_tables`. Thread-safe.
 package final class TableService: NodeComponent {
-    /// Called once, on any thread, within 30 seconds.
+    /// Called once, on any thread. A call times out after 30 seconds.
     package typealias Completion<Value> = @Sendable (Result<Value, TableRefusal>) -> Void
 
     package let store: ObjectStore
@@ -49,6 +49,8 @@ package final class TableService: NodeComponent {
         var progress: [TopicID: TableProgress] = [:]
     }
 
+    /// A larger response is decoded on the pool, so that it does not delay producers.
+    private static let loopBytesMax = 4096
     private static let tickPause = Interval.milliseconds(500)
     /// An election takes less time, and is not reported as a wait.
     private static let patience = Interval.seconds(3)
@@ -126,7 +128,9 @@ package final class TableService: NodeComponent {
         }
     }
 
-    private func call(_ action: TableRequest.Action, _ topic: TopicID, _ done: @escaping @Sendable (TableResponse) -> Void) {
+    private func call(
+        _ action: TableRequest.Action, _ topic: TopicID, _ done: @escaping @Sendable (TableResponse) -> Void
+    ) {
         self.send(.tableRequest, TableRequest(topic: topic, action: action).payload, timeout: .seconds(30)) {
             (result: Result<TableResponse, TableRefusal>) in
             switch result {
@@ -141,16 +145,25 @@ package final class TableService: NodeComponent {
     ) {
         let name = InternalTopic.tables
         guard let leader = self.metadata.current.image.topic(named: name)?.partitions.first?.leader else {
-            return completion(.failure(.unavailable("\(name) is created when offsets.topic.replication.factor brokers run")))
+            return completion(
+                .failure(.unavailable("\(name) is created when offsets.topic.replication.factor brokers run")))
         }
         guard leader != NodeID.none else {
             return completion(.failure(.unavailable("\(name) has no leader; start the brokers of its replicas")))
         }
         self.calls.call(kind, payload, to: leader, timeout: timeout) { result in
-            do {
-                completion(.success(try Response(payload: result.get())))
-            } catch {
-                completion(.failure(.unavailable("broker \(leader) leads \(name), but does not serve tables: \(error)")))
+            let decode: @Sendable () -> Void = {
+                do {
+                    completion(.success(try Response(payload: result.get())))
+                } catch {
+                    completion(
+                        .failure(.unavailable("broker \(leader) leads \(name), but does not serve tables: \(error)")))
+                }
+            }
+            if case .success(let bytes) = result, bytes.count > Self.loopBytesMax {
+                self.pool.enqueue(decode)
+            } else {
+                decode()
             }
         }
     }
@@ -197,15 +210,10 @@ package final class TableService: NodeComponent {
 
     private var driver: CommitDriver? { self.shared.withLock { $0.driver } }
 
-    /// A proposal can be large, so it is not decoded on a data loop.
     private func serve(request payload: ByteSlice, _ reply: @escaping NodeCalls.Reply) {
         self.tier.loop.execute {
             guard let driver = self.driver else { return reply(.failure(.refused(.notCoordinator))) }
-            do {
-                driver.receive(try TableRequest(payload: payload), reply: reply)
-            } catch {
-                reply(.failure(.unsupported))
-            }
+            driver.receive(payload, reply: reply)
         }
     }
 
@@ -236,14 +244,16 @@ package final class TableService: NodeComponent {
     private func tick() {
         let image = self.metadata.current.image
         let replicaCount = self.tier.services.configuration.offsetsTopic.replicationFactor
-        if image.topic(named: InternalTopic.tables) == nil, image.brokerIDs.count(where: image.isActive) >= replicaCount {
+        if image.topic(named: InternalTopic.tables) == nil, image.brokerIDs.count(where: image.isActive) >= replicaCount
+        {
             self.creation.create(own: .init(flushed: InternalTopic.tables, replicationFactor: replicaCount))
         }
         self.readLog { log in
             if self.shards.activePartitions.isEmpty || self.scope.isCancelled {
                 self.replaceDriver(with: nil)
             } else if let log, log.cursor.epoch != self.driver?.epoch {
-                let driver = CommitDriver(epoch: log.cursor.epoch, tier: self.tier, shards: self.shards, pool: self.pool)
+                let driver = CommitDriver(
+                    epoch: log.cursor.epoch, tier: self.tier, shards: self.shards, pool: self.pool)
                 self.replaceDriver(with: driver)
                 driver.start(log, seed: self.shared.withLock { $0.random.next() })
             }

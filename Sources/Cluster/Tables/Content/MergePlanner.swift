@@ -23,7 +23,8 @@ struct MergePlanner: Sendable {
     }
 
     /// The files of a keyed table go to the leader of their partition only, which has their index.
-    mutating func next(in content: TableContent, of topic: TopicImage, for broker: NodeID, now: Instant) -> TableMerge? {
+    mutating func next(in content: TableContent, of topic: TopicImage, for broker: NodeID, now: Instant) -> TableMerge?
+    {
         self.leases = self.leases.filter { $0.value > now }
         let isKeyed = content.ledger.isKeyed
         var partitions: [TablePartition: [TableContent.File]] = [:]

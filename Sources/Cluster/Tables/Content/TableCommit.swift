@@ -86,7 +86,9 @@ struct TableCommit {
     /// that an entry is written, grows with the logarithm of the files.
     private func replacedManifests(of group: Group, _ draft: TableDraft, addedCount: Int) -> [TableContent.Manifest] {
         let touched = Set(draft.removed.compactMap { $0.manifest })
-        let all = self.content.manifests.filter { Group(specID: $0.file.specID, hasDeletes: $0.file.hasDeletes) == group }
+        let all = self.content.manifests.filter {
+            Group(specID: $0.file.specID, hasDeletes: $0.file.hasDeletes) == group
+        }
         var replaced = all.filter { touched.contains($0.file.key) }
         var count = replaced.reduce(Int64(addedCount)) { $0 + $1.file.liveFileCount }
         for manifest in all.sorted(by: { $0.file.liveFileCount < $1.file.liveFileCount })
@@ -100,7 +102,8 @@ struct TableCommit {
         return replaced
     }
 
-    private mutating func rewrite(_ group: Group, _ draft: TableDraft, for snapshot: TableSnapshot) throws(IcebergError) {
+    private mutating func rewrite(_ group: Group, _ draft: TableDraft, for snapshot: TableSnapshot) throws(IcebergError)
+    {
         var entries = draft.added.filter { Self.group(of: $0) == group }.map {
             ManifestEntry(
                 status: .added, snapshotID: snapshot.id, sequenceNumber: snapshot.sequenceNumber,

@@ -79,12 +79,15 @@ struct TableContent: Sendable {
             rowCount: Self.rowCount(of: files), byteCount: files.reduce(Int64(0)) { $0.addingClamped($1.byteCount) },
             fileCount: files.count, snapshotCount: self.metadata.snapshots.count,
             committedAt: Timestamp(self.metadata.currentSnapshot?.timestampMs ?? self.metadata.updatedMs),
-            skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount, lostAt: self.ledger.lostAt)
+            skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount, lostAt: self.ledger.lostAt
+        )
     }
 
     /// The rows of the data files, less those of the delete files.
     static func rowCount(of files: [TableFile]) -> Int64 {
-        files.reduce(Int64(0)) { $1.key.kind == .rows ? $0.addingClamped($1.rowCount) : $0.subtractingClamped($1.rowCount) }
+        files.reduce(Int64(0)) {
+            $1.key.kind == .rows ? $0.addingClamped($1.rowCount) : $0.subtractingClamped($1.rowCount)
+        }
     }
 }
 

@@ -27,7 +27,8 @@ struct TableDraft {
     /// Whether the proposal fits into the snapshot of the changes so far.
     func hasRoom(for proposal: TableProposal) -> Bool {
         !self.isChanged
-            || (self.isMerge == proposal.ranges.isEmpty && self.added.count + proposal.added.count <= Self.addedCountMax)
+            || (self.isMerge == proposal.ranges.isEmpty
+                && self.added.count + proposal.added.count <= Self.addedCountMax)
     }
 
     /// Takes the whole proposal. After a throw, nothing has changed.

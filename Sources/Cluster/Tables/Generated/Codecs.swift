@@ -62,10 +62,12 @@ extension TablePosition: ReportPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.offset = try Offset(from: &reader)
         self.epoch = try LeaderEpoch(from: &reader)
+        self.earlier = try reader.earlier() as [TablePosition]
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
         (self.epoch as LeaderEpoch).encode(into: &writer)
+        writer.put(earlier: self.earlier as [TablePosition])
     }
 }
 

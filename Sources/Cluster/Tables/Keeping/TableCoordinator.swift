@@ -1,6 +1,7 @@
 package import ApusCore
 import ClusterMetadata
 import Iceberg
+package import KafkaPrimitives
 package import StateMachine
 
 /// All tables of the cluster, for one leadership of `__apus_tables`.
@@ -11,12 +12,14 @@ package struct TableCoordinator: Sendable {
     private var random: SeededRandom
 
     /// The cause of a wait for the store.
-    package static let storeCause = "the coordinator of tables waits for the object store; check it with 'apus cloud check'"
+    package static let storeCause =
+        "the coordinator of tables waits for the object store; check it with 'apus cloud check'"
 
     package enum Event: Sendable {
         /// Time has passed. It has the topics whose table is on.
         case tick([TopicID])
-        case request(TableRequest, CallID)
+        /// The payload of a `TableRequest`.
+        case request(ByteSlice, CallID)
         case completed(TableTask, TableStep.Outcome)
     }
 
@@ -37,7 +40,16 @@ package struct TableCoordinator: Sendable {
             var effects: [TableEffect] = []
             for topic in self.keepers.keys.sorted() { effects += self.change(topic) { $0.advance(context) } }
             return effects
-        case .request(let request, let call):
+        case .request(let payload, let call):
+            let request: TableRequest
+            do {
+                request = try TableRequest(payload: payload)
+            } catch {
+                return [
+                    .respond(
+                        call, .refused(.unavailable("the coordinator cannot read the request; upgrade all brokers")))
+                ]
+            }
             self.addIfOn(request.topic, context.image)
             guard self.keepers[request.topic] != nil else {
                 return [.respond(call, .refused(.unavailable("the coordinator does not know the table yet")))]

@@ -29,7 +29,7 @@ package enum TableStep: Equatable, Sendable {
     case list
     case get(TableKey)
     case put(TableKey, ByteSlice)
-    case delete([TableKey])
+    case delete([String])
     /// Append the record, and wait for its commit.
     case append(TableRecord)
 

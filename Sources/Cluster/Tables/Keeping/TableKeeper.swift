@@ -83,7 +83,8 @@ struct TableKeeper: Sendable {
     func note(_ context: TableContext) -> TableNote? {
         guard let topic = context.image.topic(id: self.topic) else { return nil }
         let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now)
-        return cause == nil && self.remark == nil ? nil : TableNote(topic: self.topic, cause: cause, remark: self.remark)
+        return cause == nil && self.remark == nil
+            ? nil : TableNote(topic: self.topic, cause: cause, remark: self.remark)
     }
 
     // MARK: - Events
@@ -136,11 +137,13 @@ struct TableKeeper: Sendable {
     private func cause(_ config: TableConfig, now: Instant) -> String? {
         if case .closed(let retry?) = self.phase { return retry.cause }
         if let mode = self.content?.ledger.mode, config.isOn, config.mode.rawValue != mode {
-            return "the table was created with apus.table=\(mode) and keeps its mode; set apus.table=off, and then \(mode)"
+            return
+                "the table was created with apus.table=\(mode) and keeps its mode; set apus.table=off, and then \(mode)"
         }
         guard let pending = self.pending, now - pending.since >= Self.patience else { return nil }
         return pending.isAppend
-            ? "\(InternalTopic.tables) takes no commits; start the brokers of its replicas" : TableCoordinator.storeCause
+            ? "\(InternalTopic.tables) takes no commits; start the brokers of its replicas"
+            : TableCoordinator.storeCause
     }
 
     private mutating func refuseAll(_ cause: String) {
@@ -175,7 +178,8 @@ struct TableKeeper: Sendable {
     private mutating func load(_ context: TableContext) {
         var mayBeOutdated = false
         if let epoch = self.recordEpoch, let log = context.image.topic(named: InternalTopic.tables) {
-            mayBeOutdated = epoch < context.image.lossReports.lastElection(of: TopicIDPartition(topicID: log.id, partition: 0))
+            mayBeOutdated =
+                epoch < context.image.lossReports.lastElection(of: TopicIDPartition(topicID: log.id, partition: 0))
         }
         let loader = TableLoader(recorded: self.record?.summary?.metadata, mayBeOutdated: mayBeOutdated)
         self.perform(.announce, as: .loading(loader), now: context.now)
@@ -195,9 +199,11 @@ struct TableKeeper: Sendable {
             if self.record?.summary != nil {
                 self.effects.append(.warn(self.topic, "the store has lost the table; building it again from the topic"))
             }
-            let ledger = TableLedger(mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
+            let ledger = TableLedger(
+                mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
             let key = TableKey(
-                table: self.topic.uuid, kind: .metadata, generation: loader.generation, number: loader.number, id: .zero)
+                table: self.topic.uuid, kind: .metadata, generation: loader.generation, number: loader.number, id: .zero
+            )
             let metadata = TableMetadata(
                 id: key.table, location: context.location, fields: ledger.columns.fields,
                 timestampMs: context.time.rawValue)
@@ -248,7 +254,8 @@ struct TableKeeper: Sendable {
                     try draft.take(proposal, of: topic, at: context.time)
                     calls.append((request.call, []))
                 } catch {
-                    if error == .stale { self.merges.release(proposal.removed) }
+                    // A commit follows a stale proposal. Other refusals may repeat, and each leaves orphans.
+                    if error == .stale { self.merges.release(proposal.removed) } else { self.noteGarbage(context) }
                     self.effects.append(.respond(request.call, .refused(error)))
                 }
             case .state(let shapes, let partitions):
@@ -270,7 +277,8 @@ struct TableKeeper: Sendable {
             steps.append(.look)
             steps.append(.put(commit.content.key, commit.content.metadata.encoded))
             steps.append(.append(TableRecord(topic: self.topic, value: record)))
-            self.continueCommit(Commit(content: commit.content, record: record, steps: steps[...], calls: calls), context)
+            self.continueCommit(
+                Commit(content: commit.content, record: record, steps: steps[...], calls: calls), context)
         } catch {
             for call in calls { self.effects.append(.respond(call.id, .refused(.invalid("\(error)")))) }
             self.close("a manifest cannot be written, which is a bug to report: \(error)", now: context.now)
@@ -282,16 +290,13 @@ struct TableKeeper: Sendable {
         if let step = commit.steps.popFirst() { return self.perform(step, as: .committing(commit), now: context.now) }
         let content = commit.content
         if content.key.generation == self.content?.key.generation {
-            self.hasChanged = true
+            self.noteGarbage(context)
         } else {
             if let sweep = self.nextSweep { self.start(sweep) }
             self.nextSweep = self.hasChanged ? TableSweep(keeping: content) : nil
+            self.renewal = self.hasChanged ? context.now + context.deleteDelay : nil
             self.hasChanged = false
-            self.renewal = nil
             self.merges = MergePlanner()
-        }
-        if self.renewal == nil, self.hasChanged || self.nextSweep != nil {
-            self.renewal = context.now + context.deleteDelay
         }
         self.phase = .open(content)
         self.content = content
@@ -299,10 +304,17 @@ struct TableKeeper: Sendable {
         self.recordEpoch = nil
         self.oldestTime = content.files.values.compactMap { $0.lastTime }.min()
         self.remark = content.ledger.partitioning.remark
-        for call in commit.calls { self.effects.append(.respond(call.id, .state(content.state(filesOf: call.partitions)))) }
+        for call in commit.calls {
+            self.effects.append(.respond(call.id, .state(content.state(filesOf: call.partitions))))
+        }
     }
 
     // MARK: - Deleting files
+
+    private mutating func noteGarbage(_ context: TableContext) {
+        self.hasChanged = true
+        if self.renewal == nil { self.renewal = context.now + context.deleteDelay }
+    }
 
     private mutating func start(_ sweep: TableSweep) {
         precondition(self.sweep == nil, "a table has one sweep at a time")
@@ -314,14 +326,16 @@ struct TableKeeper: Sendable {
         guard var sweep = self.sweep.take() else { preconditionFailure("no sweep is running") }
         switch sweep.completed(outcome) {
         case .perform(let step):
-            if case .delete(let keys) = step, let content = self.content {
-                precondition(keys.allSatisfy { content.files[$0] == nil }, "a sweep must not delete a live file")
+            if case .delete = step, let content = self.content {
+                precondition(
+                    sweep.garbage.allSatisfy { content.files[$0] == nil }, "a sweep must not delete a live file")
             }
             self.sweep = sweep
             self.effects.append(.perform(step, TableTask(topic: self.topic, isSweep: true)))
         case .done(let deleted):
             guard let first = deleted.first else { return }
-            self.effects.append(.inform(self.topic, "deleted \(deleted.count) files that no snapshot names, from \(first)"))
+            self.effects.append(
+                .inform(self.topic, "deleted \(deleted.count) files that no snapshot names, from \(first)"))
         case .unreadable(let key):
             let text = "\(key) is missing or damaged; unused files of the table stay until its snapshot has expired"
             self.effects.append(.warn(self.topic, text))
@@ -353,7 +367,8 @@ struct TableKeeper: Sendable {
             self.keepFiles(since: time, context)
         } else if context.image.mayLackTopics, !self.hasSeenTopic {
             self.phase = .dropped(until: .distantFuture)
-            let text = "the store has a table whose topic the controllers may have lost; it stays until you delete its folder"
+            let text =
+                "the store has a table whose topic the controllers may have lost; it stays until you delete its folder"
             self.effects.append(.warn(self.topic, text))
         } else {
             let text = "dropping the table of a deleted topic; its files stay for apus.log.stray.delete.delay.ms"

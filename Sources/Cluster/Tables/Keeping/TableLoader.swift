@@ -110,7 +110,8 @@ struct TableLoader: Sendable {
                 self.phase = .list(TableContent(key: key, metadata: metadata, ledger: ledger), list)
                 return .perform(.get(list))
             } catch {
-                return .failed(cause: "\(key) is from a later release or damaged; upgrade all brokers, or delete that file")
+                return .failed(
+                    cause: "\(key) is from a later release or damaged; upgrade all brokers, or delete that file")
             }
         case .list(let content, _):
             let manifests = try ManifestFile.list(in: bytes)

@@ -11,7 +11,7 @@ struct TableSweep: Sendable {
     private var generation = Int64.max
     private var named: Set<TableKey> = []
     private var unread: [TableKey] = []
-    private var garbage: [TableKey] = []
+    private(set) var garbage: [TableKey] = []
     private var phase = Phase.listing
 
     private enum Phase {
@@ -52,7 +52,7 @@ struct TableSweep: Sendable {
             precondition(self.unread.isEmpty, "all named files are known")
             self.garbage = self.garbage.filter { !self.named.contains($0) }
             self.phase = .deleting
-            return .perform(.delete(self.garbage))
+            return .perform(.delete(self.garbage.map { $0.description }))
         case .deleting: return .done(deleted: self.garbage)
         }
         guard let next = self.unread.popLast() else {

@@ -51,6 +51,16 @@ extension PartReader {
         return positions
     }
 
+    /// Without nesting, so that no payload can exhaust the stack.
+    mutating func earlier() throws(DecodeError) -> [TablePosition] {
+        var positions: [TablePosition] = []
+        for _ in 0..<(try self.count()) {
+            let offset = try Offset(from: &self)
+            positions.append(TablePosition(offset: offset, epoch: try LeaderEpoch(from: &self)))
+        }
+        return positions
+    }
+
     private mutating func decoded<Value>(_ decode: ([UInt8]) throws -> Value) throws(DecodeError) -> [Value] {
         var values: [Value] = []
         for text in try [String](from: &self) {
@@ -92,6 +102,14 @@ extension PartWriter {
         for (partition, position) in positions.sorted(by: { $0.key < $1.key }) {
             partition.encode(into: &self)
             position.encode(into: &self)
+        }
+    }
+
+    mutating func put(earlier positions: [TablePosition]) {
+        self.put(count: positions.count)
+        for position in positions {
+            position.offset.encode(into: &self)
+            position.epoch.encode(into: &self)
         }
     }
 

@@ -40,7 +40,9 @@ package struct TableLog: CoordinatorMachine {
     /// What a response has beyond `known`.
     package func update(after known: TableUpdate.Cursor, notes: [TableNote]?) -> TableUpdate {
         let isWhole = known.epoch != self.cursor.epoch || known.endOffset <= self.removalOffset
-        let summaries = self.entries.values.compactMap { isWhole || $0.offset >= known.endOffset ? $0.value.summary : nil }
+        let summaries = self.entries.values.compactMap {
+            isWhole || $0.offset >= known.endOffset ? $0.value.summary : nil
+        }
         return TableUpdate(
             cursor: self.cursor, isWhole: isWhole, summaries: summaries.sorted { $0.topic < $1.topic }, notes: notes)
     }

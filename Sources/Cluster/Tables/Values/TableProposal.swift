@@ -23,6 +23,8 @@ package struct TablePosition: Hashable, Sendable {
     package var offset: Offset
     /// The leader epoch of the record before `offset`; it may be unknown.
     package var epoch: LeaderEpoch
+    /// How far the table has read a few earlier epochs, for a leader that never saw `epoch`. These have no `earlier`.
+    package var earlier: [TablePosition] = []
 
     package init(offset: Offset, epoch: LeaderEpoch) {
         self.offset = offset

@@ -19,6 +19,24 @@ package struct TableSummary: Equatable, Sendable {
     package var divergedCount: Int64
     /// When one of these sums last grew.
     package var lostAt: Timestamp?
+
+    package init(
+        topic: TopicID, metadata: TableKey, positions: [PartitionIndex: TablePosition], rowCount: Int64,
+        byteCount: Int64, fileCount: Int, snapshotCount: Int, committedAt: Timestamp, skippedCount: Int64,
+        divergedCount: Int64, lostAt: Timestamp?
+    ) {
+        self.topic = topic
+        self.metadata = metadata
+        self.positions = positions
+        self.rowCount = rowCount
+        self.byteCount = byteCount
+        self.fileCount = fileCount
+        self.snapshotCount = snapshotCount
+        self.committedAt = committedAt
+        self.skippedCount = skippedCount
+        self.divergedCount = divergedCount
+        self.lostAt = lostAt
+    }
 }
 
 /// How far a table lags behind the partitions that one broker leads.

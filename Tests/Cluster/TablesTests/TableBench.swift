@@ -1,0 +1,192 @@
+import ApusCore
+import ClusterMetadata
+import Iceberg
+import KafkaPrimitives
+import KafkaStoredMessages
+import Parquet
+import StateMachine
+import Tables
+import Testing
+
+/// A coordinator with a store and a log in memory, for a topic with one partition.
+final class TableBench {
+    static let topic = TopicID(KafkaUUID(high: 7, low: 7))
+
+    var objects: [String: ByteSlice] = [:]
+    var records: [TableRecord] = []
+    /// After this many steps, all others hang.
+    var stepsLeft = Int.max
+    var context = TableContext(
+        image: MetadataImage(), now: Instant(nanoseconds: 0), time: 1_000_000, location: .directory,
+        deleteDelay: .seconds(100), strayDelay: .seconds(1000))
+    private var machine = TableCoordinator(log: TableLog(), folders: [], seed: 0)
+    private var count: UInt64 = 0
+    private var offset: Offset = 0
+
+    init(mode: String = "append") throws {
+        var topic = TopicRecord()
+        topic.name = "orders"
+        topic.topicId = Self.topic
+        try self.apply(.topic(topic))
+        var partition = PartitionRecord()
+        partition.topicId = Self.topic
+        partition.partitionId = 0
+        partition.replicas = [1]
+        partition.isr = [1]
+        partition.leader = 1
+        partition.leaderEpoch = 3
+        partition.partitionEpoch = 3
+        try self.apply(.partition(partition))
+        try self.set("apus.table", mode)
+        self.wait(0)
+    }
+
+    func apply(_ record: MetadataRecord) throws {
+        try self.context.image.apply(record, at: self.offset, epoch: 0)
+        self.offset += 1
+    }
+
+    func set(_ key: String, _ value: String) throws {
+        try self.apply(.config(ConfigResource.topic("orders").record(key: key, value: value)))
+    }
+
+    func wait(_ seconds: Int64) {
+        self.context.now = self.context.now + Interval.seconds(seconds)
+        self.context.time += seconds * 1000
+        _ = self.run(.tick([Self.topic]))
+    }
+
+    /// Replaces the coordinator.
+    func elect() throws {
+        var log = TableLog()
+        for (index, record) in self.records.enumerated() {
+            let stored = try TableRecord.decode(record.encoded(), producer: nil)
+            log.apply(try #require(stored), at: Offset(Int64(index)), epoch: 0)
+        }
+        self.count += 1
+        self.stepsLeft = .max
+        self.machine = TableCoordinator(log: log, folders: Array(self.objects.keys), seed: self.count)
+        self.wait(0)
+    }
+
+    /// Nil if the request waits.
+    func ask(_ action: TableRequest.Action) throws -> TableResponse? {
+        self.count += 1
+        let request = TableRequest(topic: Self.topic, action: action)
+        guard let response = self.run(.request(request.payload, CallID(rawValue: self.count))) else { return nil }
+        let decoded = try TableResponse(payload: response.payload)
+        #expect(decoded == response)
+        return decoded
+    }
+
+    /// Nil if the proposal was committed.
+    func refusal(of proposal: TableProposal) throws -> TableRefusal? {
+        guard let response = try self.ask(.propose(proposal)) else { return .unavailable("no response") }
+        guard case .refused(let refusal) = response else { return nil }
+        return refusal
+    }
+
+    func state() throws -> TableState {
+        let response = try self.ask(.state(adding: [], filesOf: [0]))
+        if case .refused(let refusal)? = response { throw refusal }
+        guard case .state(let state)? = response else { throw TableRefusal.unavailable("no response") }
+        return state
+    }
+
+    func merge(for broker: NodeID = 1) throws -> [TableKey] {
+        guard case .merge(let merge)? = try self.ask(.merge(broker)) else {
+            throw TableRefusal.unavailable("no response")
+        }
+        return merge?.files.map { $0.key } ?? []
+    }
+
+    /// Stores a file whose rows have the current time.
+    func file(rows: Int64, deleting target: TableKey? = nil) throws -> TableFile {
+        let state = try self.state()
+        let key = TableKey(
+            table: Self.topic.uuid, kind: target == nil ? .rows : .deletes, generation: state.generation,
+            id: KafkaUUID(high: 1, low: self.count))
+        self.objects[key.description] = ByteSlice.empty
+        let time = ColumnValue.long(self.context.time.rawValue * 1000).serialized
+        let times = ColumnStatistics(
+            fieldID: 4, byteCount: 8, valueCount: rows, nullCount: 0, nanCount: nil, lowerBound: time, upperBound: time)
+        return TableFile(
+            key: key, partition: TablePartition(specID: state.spec.id, values: [.long(0)]), rowCount: rows,
+            byteCount: 100, statistics: [times], referencedFile: target)
+    }
+
+    /// For the next ten records.
+    func proposal(deleting target: TableKey? = nil, rows: Int64 = 10) throws -> TableProposal {
+        let state = try self.state()
+        var end = TablePosition(offset: state.positions[0]?.offset ?? 0, epoch: 3)
+        end.offset += 10
+        end.earlier = [TablePosition(offset: 1, epoch: 2)]
+        let range = TableRange(partition: 0, leaderEpoch: 3, start: state.positions[0], end: end)
+        return TableProposal(
+            generation: state.generation, ranges: [range], added: [try self.file(rows: rows, deleting: target)])
+    }
+
+    func merging(_ keys: [TableKey], rows: Int64) throws -> TableProposal {
+        let file = try self.file(rows: rows)
+        return TableProposal(generation: file.key.generation, added: [file], removed: keys)
+    }
+
+    /// Returns the added file.
+    @discardableResult
+    func commit(_ given: TableProposal? = nil) throws -> TableKey {
+        let proposal = try given ?? self.proposal()
+        if let refusal = try self.refusal(of: proposal) { throw refusal }
+        return proposal.added[0].key
+    }
+
+    func has(_ key: TableKey) -> Bool { self.objects[key.description] != nil }
+
+    /// Checks what a reader finds, and that each snapshot has all its files.
+    func expect(_ files: [TableKey], upTo offset: Int) throws {
+        guard case .committed(let summary)? = self.records.last?.value else { throw TableRefusal.invalid("no commit") }
+        let metadata = try TableMetadata(encoded: self.read(summary.metadata))
+        var found: [TableKey] = []
+        for snapshot in metadata.snapshots {
+            found = []
+            for manifest in try ManifestFile.list(in: self.read(snapshot.manifestList)) {
+                found += try ManifestFile.entries(in: self.read(manifest.key)).map { $0.file.key }
+            }
+            for key in found { _ = try self.read(key) }
+        }
+        #expect(found.sorted() == files.sorted())
+        #expect(metadata.currentSnapshot?.summary["apus.positions"] == "0:\(offset):3")
+    }
+
+    private func read(_ key: TableKey) throws -> ByteSlice {
+        guard let bytes = self.objects[key.description] else { throw TableRefusal.invalid("\(key) is missing") }
+        return bytes
+    }
+
+    private func run(_ event: TableCoordinator.Event) -> TableResponse? {
+        var effects = self.machine.handle(event, self.context)
+        var last: TableResponse?
+        while !effects.isEmpty {
+            switch effects.removeFirst() {
+            case .perform(let step, let task) where self.stepsLeft > 0:
+                self.stepsLeft -= 1
+                let outcome = self.perform(step)
+                effects += self.machine.handle(.completed(task, outcome), self.context)
+            case .respond(_, let response): last = response
+            case .perform, .inform, .warn: break
+            }
+        }
+        return last
+    }
+
+    private func perform(_ step: TableStep) -> TableStep.Outcome {
+        switch step {
+        case .announce, .look: break
+        case .list: return TableStep.Outcome(names: self.objects.keys.sorted())
+        case .get(let key): return TableStep.Outcome(bytes: self.objects[key.description])
+        case .put(let key, let bytes): self.objects[key.description] = bytes
+        case .delete(let keys): for key in keys { self.objects[key] = nil }
+        case .append(let record): self.records.append(record)
+        }
+        return TableStep.Outcome()
+    }
+}
