@@ -53,7 +53,7 @@ let hot: Set = [
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
 let cold: Set = [
     "Alerts", "Applying", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration",
-    "Connectors",
+    "Connectors", "TableKeeping", "Tables",
     "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
     "KafkaAdmin", "LocalCluster", "MirrorAPI", "NodeAssembly", "NodeConfigs", "QuorumRecovery", "RegistryClient",
     "Rollout", "Scaling", "SecurityConfigs", "ServiceAssembly", "SignOn", "StorageFormat", "StoreAdministration",
@@ -253,6 +253,10 @@ let targets: [Target] =
             target("Rollout", ["ApusCore"]),
             target("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             target("WriteAhead", ["ApusCore"]),
+            target(
+                "Tables",
+                ["ApusCore", "ClusterMetadata", "Iceberg", "KafkaPrimitives", "Parquet", "StateMachine", "TableRows"],
+                exclude: ["Schemas"]),
             target("PageCaching", ["ApusCore"]),
             target(
                 "SchemaRegistry",
@@ -411,6 +415,13 @@ let targets: [Target] =
                     "Groups", "KafkaPrimitives", "KafkaStoredMessages", "LogStorage", "ObjectStore", "Replicas",
                     "Serving", "StateMachine", "StoredObjects", "Telemetry", "ColdReads", "RemoteTier", "Shares",
                     "SchemaRegistry",
+                ]),
+            target(
+                "TableKeeping",
+                [
+                    "ApusCore", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop", "Iceberg",
+                    "KafkaPrimitives", "KafkaProtocol", "ObjectStore", "RemoteTier", "Replicas", "Replication",
+                    "Serving", "StateMachine", "TableRows", "Tables", "Telemetry",
                 ]),
             target(
                 "NodeAssembly",
@@ -787,6 +798,12 @@ let targets: [Target] =
                 ]),
             tests("Throughput", ["ApusCore", "Configuration", "KafkaPrimitives", "TimeZones"]),
             tests("WriteAhead", ["ApusCore"]),
+            tests(
+                "Tables",
+                [
+                    "ApusCore", "ClusterMetadata", "Iceberg", "KafkaPrimitives", "KafkaStoredMessages", "Parquet",
+                    "StateMachine",
+                ]),
             tests("PageCaching", ["ApusCore"]),
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
