@@ -16,6 +16,8 @@ import Replicas
 import Reporting
 import Serving
 import StoreKeeping
+package import TableKeeping
+import TableWriting
 import Telemetry
 
 /// Creates the components of the broker role.
@@ -40,6 +42,8 @@ package struct BrokerParts: Sendable {
     let recoveries: RecoveryCaller
     /// Nil without an object store.
     let storeMonitor: StoreMonitor?
+    /// Nil without an object store.
+    package let tables: TableService?
 
     init(
         _ node: SharedParts, store: LogStore, channel: ControllerChannel, controllers: PeerAccess, seed: UInt64,
@@ -89,6 +93,7 @@ package struct BrokerParts: Sendable {
         self.recoveries = RecoveryCaller(calls: self.calls)
         self.storeMonitor = StoreMonitor(records.tier, coldReads: records.coldReads, metrics: node.metrics)
         self.disks = Self.diskWatch(node, replication, store)
+        self.tables = Self.tableService(records, self.coordinators, self.calls, self.topicCreation, seed: seed)
         var components: [any NodeComponent] = [
             ControllerLink(forwarding.channel), forwarding, producerIDs, records.source, self.runtime, records.loops,
             self.throttle, self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter,
@@ -104,9 +109,31 @@ package struct BrokerParts: Sendable {
             transactions: self.coordinators.transactions.gate, topicCreation: self.topicCreation)
         components += Self.ofUpkeep(node, records, store, access)
         components += Self.ofStore(self.storeMonitor, records.tier, self.coordinators, self.reporter)
+        components += Self.ofTables(self.tables, records, self.coordinators.schemas, self.schemaGate, seed: seed)
         components += Self.statementSenders(replication, store, self.calls, on: platform.largeRequests)
         components += Self.ofFailover(node, records, store, self.disks, access, self.calls, channel)
         self.components = components + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
+    }
+
+    private static func tableService(
+        _ records: RecordParts, _ coordinators: BrokerCoordinators, _ calls: NodeCalls, _ creation: AutoTopicCreation,
+        seed: UInt64
+    ) -> TableService? {
+        guard let tier = records.tier else { return nil }
+        return TableService(
+            tier: tier, coordinators: coordinators, metadata: records.node.metadata, calls: calls, creation: creation,
+            pool: records.node.platform.tables, seed: seed ^ 0x7461_626c_6573)
+    }
+
+    private static func ofTables(
+        _ tables: TableService?, _ records: RecordParts, _ registry: RegistryService, _ gate: SchemaGate, seed: UInt64
+    ) -> [any NodeComponent] {
+        guard let tables, let tier = records.tier, let coldReads = records.coldReads else { return [] }
+        let node = records.node
+        let writer = TableWriter(
+            tables, tier: tier, coldReads: coldReads, registry: registry, catalog: gate.catalog, access: node.access,
+            platform: node.platform, metrics: node.metrics, seed: seed ^ 0x7772_6974_6572)
+        return [tables, writer]
     }
 
     private static func ofUpkeep(

@@ -8,6 +8,7 @@ package import Logins
 package import Replicas
 package import Reporting
 package import Serving
+package import TableKeeping
 package import Telemetry
 
 /// What a broker offers to the components of `Service`, which this target cannot import. Only their list sees it whole: a
@@ -37,6 +38,8 @@ package struct ServiceHost: Sendable {
     package let topicCreation: AutoTopicCreation
     package let coordinators: BrokerCoordinators
     package let store: LogStore
+    /// Nil without an object store.
+    package let tables: TableService?
     /// The id of this process in the registration of the broker.
     package let incarnationID: KafkaUUID
     /// Reads the brokers and their common configs from the metadata log on the disk, committed or not.
@@ -63,6 +66,7 @@ package struct ServiceHost: Sendable {
         self.topicCreation = broker.topicCreation
         self.coordinators = broker.coordinators
         self.store = broker.store
+        self.tables = broker.tables
         self.incarnationID = broker.incarnationID
         self.readOutline = { [weak quorum] in quorum?.readOutline(completion: $0) }
     }

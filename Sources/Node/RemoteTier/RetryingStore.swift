@@ -51,7 +51,7 @@ package struct RetryingStore: Sendable {
     }
 
     /// Puts the objects in parallel.
-    func put(
+    package func put(
         _ objects: [(key: String, parts: [ByteSlice])], lane: ObjectLane, for scope: CancellationScope,
         completion: @escaping @Sendable () -> Void
     ) {

@@ -23,6 +23,7 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let diskPools: [DiskPools]
     private let computing: BlockingPool
+    private let tables: BlockingPool?
     private let quorumFlushes: BlockingPool
     private let metadataThread: BlockingPool
     /// Never stopped, because a thread may wait for a disk that hangs.
@@ -61,6 +62,7 @@ package final class NodeServer: Sendable {
             self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
             self.diskPools = try Self.makeDiskPools(configuration, counts: counts)
             self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
+            self.tables = try Self.makeTablePool(configuration)
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
             self.metadataThread = try BlockingPool(threadCount: 1, name: "metadata")
             self.diskProbes = try BlockingPool(threadCount: 16, name: "probe", startsOnDemand: true)
@@ -71,14 +73,13 @@ package final class NodeServer: Sendable {
         let descriptors = DescriptorPlan.raisingLimit()
         let pool = self.pool
         let accepted = AcceptedConnections(capacity: descriptors.connectionsMax)
-        func network(_ loops: EventLoopGroup) -> Network {
-            Network(loops: loops, blocking: pool, accepted: accepted)
-        }
+        func network(_ loops: EventLoopGroup) -> Network { Network(loops: loops, blocking: pool, accepted: accepted) }
         var platform = NodePlatform(
             control: network(self.controlLoops), storage: self.storage, largeRequests: self.largeRequests,
             data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
             halt: { Self.halt(logs) })
         platform.computing = self.computing
+        platform.tables = self.tables ?? pool
         platform.quorumFlushes = self.quorumFlushes
         let metadataThread = self.metadataThread
         platform.onMetadataThread = { work in _ = metadataThread.submit(work) }
@@ -164,6 +165,12 @@ package final class NodeServer: Sendable {
         if !ApusVersion.isOptimized { self.log.info(ApusVersion.slowness) }
     }
 
+    /// A thread for each job of the `TableWriter`, and one for commits; nil without an object store.
+    private static func makeTablePool(_ configuration: BrokerConfiguration) throws(SystemError) -> BlockingPool? {
+        guard configuration.cloud != nil else { return nil }
+        return try BlockingPool(threadCount: 5, name: "tables", isBackground: true, startsOnDemand: true)
+    }
+
     private static func makeDiskPools(_ configuration: BrokerConfiguration, counts: ThreadCounts) throws(SystemError)
         -> [DiskPools]
     {
@@ -228,6 +235,7 @@ package final class NodeServer: Sendable {
         self.pool.stop()
         for disk in self.diskPools { disk.stop() }
         self.computing.stop()
+        self.tables?.stop()
         self.quorumFlushes.stop()
         self.metadataThread.stop()
         self.logThread?.stop()

@@ -22,6 +22,8 @@ package struct NodePlatform: Sendable {
     package let pool: BlockingPool
     /// Threads for work of requests that takes long and never waits for the disk.
     package var computing: BlockingPool
+    /// Threads of low priority that write the files of tables.
+    package var tables: BlockingPool
     /// Flushes the metadata log, which must not wait behind the disk work for clients.
     package var quorumFlushes: BlockingPool
     /// Reads and writes the files of the metadata log, also while a flush hangs.
@@ -62,6 +64,7 @@ package struct NodePlatform: Sendable {
         self.dataNetwork = data
         self.pool = pool
         self.computing = pool
+        self.tables = pool
         self.quorumFlushes = pool
         self.onMetadataThread = { work in _ = pool.submit(work) }
         self.diskProbes = pool

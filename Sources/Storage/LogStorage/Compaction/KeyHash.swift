@@ -5,19 +5,22 @@
 /// secret, which is different in each pass. With MD5, collisions can be created in seconds.
 ///
 /// Source: Aumasson and Bernstein, "SipHash: a fast short-input PRF", with the 128-bit output of its reference code.
-struct KeyHash: Sendable {
-    struct Value: Hashable, Sendable {
-        var low: UInt64
-        var high: UInt64
+package struct KeyHash: Sendable {
+    package struct Value: Hashable, Sendable {
+        package var low: UInt64
+        package var high: UInt64
+
+        /// Stands for a missing key.
+        package static var zero: Value { Value(low: 0, high: 0) }
     }
 
     private let secret: (UInt64, UInt64)
 
-    init(secret: (UInt64, UInt64)) {
+    package init(secret: (UInt64, UInt64)) {
         self.secret = secret
     }
 
-    func value(of bytes: UnsafeRawBufferPointer) -> Value {
+    package func value(of bytes: UnsafeRawBufferPointer) -> Value {
         var state = State(self.secret)
         var position = 0
         while position + 8 <= bytes.count {

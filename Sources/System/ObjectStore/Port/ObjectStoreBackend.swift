@@ -28,18 +28,23 @@ package enum ObjectLane: Int, CaseIterable, Sendable {
     case bulk
     /// What consumers wait for.
     case read
+    /// Writing and merging the files of tables.
+    case tables
+    /// What readers of tables wait for.
+    case tableReads
 
     /// The most requests in flight. A takeover sends one for each partition and each write-ahead object at once.
     package var width: Int {
         switch self {
         case .writeAhead: 64
-        case .bulk: 16
+        case .bulk, .tableReads: 16
         case .read: 32
+        case .tables: 8
         }
     }
 
     /// Whether its threads give way to those that serve clients. Reading ahead copies as fast as the store delivers.
-    package var isBackground: Bool { self == .read }
+    package var isBackground: Bool { self != .writeAhead && self != .bulk }
 }
 
 package enum ObjectRequest: Sendable {

@@ -1,0 +1,120 @@
+package import ApusCore
+package import Tables
+
+/// How far one round has read the log of a partition.
+package struct PartitionCursor: Sendable {
+    /// The leader's log at the start of the round.
+    package struct Log: Sendable {
+        let leaderEpoch: LeaderEpoch
+        let offsets: Range<Offset>
+        let epochEnds: [LeaderEpoch: TablePosition]
+
+        /// - Parameters:
+        ///   - offsets: from the log start offset to the log end offset.
+        ///   - epochEnds: for each epoch of the position, the log's largest epoch up to it with its end (KIP-279).
+        package init(leaderEpoch: LeaderEpoch, offsets: Range<Offset>, epochEnds: [LeaderEpoch: TablePosition]) {
+            self.leaderEpoch = leaderEpoch
+            self.offsets = offsets
+            self.epochEnds = epochEnds
+        }
+    }
+
+    package let partition: PartitionIndex
+    package let leaderEpoch: LeaderEpoch
+    /// The round reads no batch that begins here or later.
+    package let endOffset: Offset
+    private let start: TablePosition?
+    /// How far former rounds have read each epoch, the newest first.
+    private var history: [TablePosition]
+    /// Where this round began, and then how far it has read each epoch.
+    private var reached: [TablePosition]
+    private var skipped: [Range<Offset>] = []
+    private var divergedCount: Int64 = 0
+
+    /// Every commit stores them for each partition. A replica that has missed more epochs is compared as by a consumer.
+    private static let earlierCountMax = 4
+
+    /// - Parameter start: the committed position; nil for a new table.
+    package init(_ partition: PartitionIndex, from start: TablePosition?, to endOffset: Offset, in log: Log) {
+        let logStart = TablePosition(offset: log.offsets.lowerBound, epoch: .unknown)
+        self.partition = partition
+        self.leaderEpoch = log.leaderEpoch
+        self.endOffset = endOffset
+        self.start = start
+        self.history = []
+        self.reached = [logStart]
+        guard let start else { return }
+        let history = Self.furthest(of: [start] + start.earlier)
+        let shared = Self.sharedEnd(of: start, history: history, with: log)
+        if shared.offset < start.offset || shared.epoch < start.epoch {
+            self.divergedCount = max(start.offset - shared.offset, 1)
+        }
+        if shared.offset < logStart.offset {
+            self.skipped = [shared.offset..<logStart.offset]
+        } else {
+            self.history = history
+            self.reached = [shared]
+        }
+    }
+
+    /// The next offset to read.
+    package var offset: Offset { self.reached[self.reached.count - 1].offset }
+
+    package var isAtEnd: Bool { self.offset >= self.endOffset }
+
+    /// What to propose; nil if the position stays.
+    package var range: TableRange? {
+        var end = self.reached[self.reached.count - 1]
+        if let start = self.start, start.offset == end.offset, start.epoch == end.epoch { return nil }
+        let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
+        end.earlier = Array(others.prefix(Self.earlierCountMax))
+        var skippedCount: Int64 = 0
+        for range in self.skipped { skippedCount += range.upperBound - range.lowerBound }
+        return TableRange(
+            partition: self.partition, leaderEpoch: self.leaderEpoch, start: self.start, end: end,
+            skippedCount: skippedCount, divergedCount: self.divergedCount)
+    }
+
+    /// All committed records below `offset` have rows. The last batch was of `epoch`.
+    package mutating func advance(to offset: Offset, epoch: LeaderEpoch) {
+        precondition(offset > self.offset, "a record is read once")
+        if self.reached.count > 1, self.reached[self.reached.count - 1].epoch == epoch { self.reached.removeLast() }
+        self.reached.append(TablePosition(offset: offset, epoch: epoch))
+    }
+
+    /// Like `advance`, but the records at `offsets` get no rows.
+    package mutating func skip(_ offsets: Range<Offset>, epoch: LeaderEpoch) {
+        self.skipped.append(offsets)
+        self.advance(to: offsets.upperBound, epoch: epoch)
+    }
+
+    /// Whether this round has read the offset.
+    package func hasPassed(_ offset: Offset) -> Bool { offset >= self.reached[0].offset && offset < self.offset }
+
+    /// Leaves what follows a record of this round to the next round.
+    package mutating func shorten(after offset: Offset, epoch: LeaderEpoch) {
+        precondition(self.hasPassed(offset), "this round has read the record")
+        self.reached.removeAll { $0.offset > offset }
+        self.skipped.removeAll { $0.lowerBound > offset }
+        self.advance(to: offset + 1, epoch: epoch)
+    }
+
+    /// The end of the records that the table and the log have in common.
+    private static func sharedEnd(of start: TablePosition, history: [TablePosition], with log: Log) -> TablePosition {
+        var shared = TablePosition(offset: min(start.offset, log.offsets.upperBound), epoch: start.epoch)
+        guard start.epoch >= 0 else { return shared }
+        for read in history {
+            let end = log.epochEnds[read.epoch] ?? TablePosition(offset: log.offsets.upperBound, epoch: read.epoch)
+            shared = TablePosition(offset: min(read.offset, end.offset), epoch: end.epoch)
+            if end.epoch == read.epoch { break }
+        }
+        return shared
+    }
+
+    /// The highest offset of each epoch, the newest epoch first.
+    private static func furthest(of positions: [TablePosition]) -> [TablePosition] {
+        var ends: [LeaderEpoch: Offset] = [:]
+        for position in positions { ends[position.epoch] = max(ends[position.epoch] ?? 0, position.offset) }
+        return ends.map { TablePosition(offset: $0.value, epoch: $0.key) }.sorted { $0.epoch > $1.epoch }
+    }
+}

@@ -1,0 +1,30 @@
+package import ApusCore
+import ClusterMetadata
+package import LogStorage
+import Replication
+
+extension Partition {
+    /// What the writer of the topic's table compares its position with.
+    package struct TableSource: Sendable {
+        package let leaderEpoch: LeaderEpoch
+        /// From the log start offset to the log end offset.
+        package let offsets: Range<Offset>
+        /// The records below are committed, and their transactions have ended.
+        package let stableOffset: Offset
+        package let epochs: LeaderEpochCache
+        package let isMirror: Bool
+    }
+
+    /// Nil unless this replica leads. Reads no files.
+    package var tableSource: TableSource? {
+        self.withState { (state) -> TableSource? in
+            guard state.replica.isLeader else { return nil }
+            let start = state.log.logStartOffset
+            return TableSource(
+                leaderEpoch: state.replica.leaderEpoch, offsets: start..<max(start, state.log.logEndOffset),
+                stableOffset: state.replica.visibleEnd(.lastStable, lastStableOffset: state.lastStableOffset),
+                epochs: state.log.epochs,
+                isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted)
+        }
+    }
+}

@@ -1,0 +1,158 @@
+import ApusCore
+import ClusterMetadata
+import ColdReads
+import Coordinators
+import EventLoop
+import Iceberg
+import KafkaPrimitives
+import ObjectStore
+import RemoteTier
+import SchemaCatalog
+import Serving
+import Synchronization
+import TableKeeping
+import Tables
+import Telemetry
+import Translation
+
+/// Runs the steps of a round or a merge, one after the other, on threads of low priority.
+///
+/// The last action of each step is to ask for the next one, or to end the job. A step that throws ends it too.
+final class TableJob: Sendable {
+    struct Services: Sendable {
+        let tables: TableService
+        let tier: RemoteTier
+        let coldReads: ColdReads
+        let registry: RegistryService
+        let catalog: SchemaCatalog
+        let access: AccessControl
+        let loop: EventLoop
+        let pool: BlockingPool
+        let keys: KeyIndex
+        let records: Counter
+        let readBytes: Counter
+        let writtenBytes: Counter
+    }
+
+    struct Table: Equatable, Sendable {
+        let id: TopicID
+        let name: String
+        let config: TableConfig
+        /// Those that this broker leads; not empty.
+        let partitions: [PartitionIndex]
+        /// Whether the cluster has a schema registry.
+        let hasRegistry: Bool
+
+        var ids: [TopicIDPartition] { self.partitions.map { TopicIDPartition(topicID: self.id, partition: $0) } }
+    }
+
+    typealias Step = @Sendable () throws -> Void
+    typealias Completion = @Sendable (TranslationSchedule.Outcome, _ cause: String?) -> Void
+
+    let table: Table
+    let services: Services
+    let seed: UInt64
+    /// Once the loop has cancelled it, no step begins, and the completion is not called.
+    let scope = CancellationScope()
+    private let completion: Completion
+    /// When the job sent the request to the store for which it waits.
+    private let askedAt = Mutex<Instant?>(nil)
+
+    private static let stallTime = Interval.seconds(3)
+
+    /// - Parameter completion: runs on the loop.
+    init(_ table: Table, _ services: Services, seed: UInt64, completion: @escaping Completion) {
+        self.table = table
+        self.services = services
+        self.seed = seed
+        self.completion = completion
+    }
+
+    var now: Instant { self.services.loop.clock.monotonic }
+
+    var isCancelled: Bool { self.scope.isCancelled }
+
+    /// Why the job has made no progress for a while.
+    func stall(at now: Instant) -> String? {
+        guard let askedAt = self.askedAt.withLock({ $0 }), now >= askedAt + Self.stallTime else { return nil }
+        return "the object store is slow or fails; the broker's log has its errors"
+    }
+
+    func run(_ step: @escaping Step) {
+        self.askedAt.withLock { $0 = nil }
+        self.services.pool.enqueue {
+            guard !self.scope.isCancelled else { return }
+            do {
+                try step()
+            } catch {
+                self.fail(error)
+            }
+        }
+    }
+
+    func end(_ outcome: TranslationSchedule.Outcome, cause: String? = nil) {
+        self.services.loop.execute {
+            guard !self.scope.isCancelled else { return }
+            self.scope.cancel()
+            self.completion(outcome, cause)
+        }
+    }
+
+    func fail(_ error: any Error) {
+        // Another commit came first, which needs no operator.
+        let isStale = (error as? TableRefusal) == TableRefusal.stale
+        self.end(.failed, cause: isStale ? nil : "\(error)")
+    }
+
+    /// Downloads a file of the table. `take` must not ask for a step, because `next` follows it.
+    func get(_ key: TableKey, take: @escaping @Sendable (ByteSlice) throws -> Void, then next: @escaping Step) {
+        self.noteRequest()
+        self.services.tier.objects.get(key.description, lane: .tables, for: self.scope) { bytes in
+            self.run {
+                guard let bytes else { throw TableWait("the object store lacks \(key); restore it from a copy") }
+                do {
+                    try take(bytes)
+                } catch {
+                    throw TableWait("\(key) cannot be read: \(error)")
+                }
+                try next()
+            }
+        }
+    }
+
+    /// The files survive the loss of all brokers when `next` runs. Until a commit names them, they are orphans.
+    func put(_ files: [OutputFiles.Finished], then next: @escaping Step) {
+        guard !files.isEmpty else { return self.run(next) }
+        self.noteRequest()
+        let tier = self.services.tier
+        // A broker with another store than the coordinator's would commit files that no reader finds.
+        tier.loop.execute { tier.verifyIdentity { self.put(rest: files[...], then: next) } }
+    }
+
+    /// Few at a time, so that the coordinator's requests in the same lane do not wait long.
+    private func put(rest: ArraySlice<OutputFiles.Finished>, then next: @escaping Step) {
+        guard !rest.isEmpty else { return self.run(next) }
+        self.noteRequest()
+        let group = rest.prefix(ObjectLane.tables.width)
+        let objects: [(key: String, parts: [ByteSlice])] = group.map { ($0.file.key.description, [$0.bytes]) }
+        self.services.tier.objects.put(objects, lane: .tables, for: self.scope) {
+            for file in group { self.services.writtenBytes.increment(by: file.bytes.count) }
+            self.put(rest: rest.dropFirst(group.count), then: next)
+        }
+    }
+
+    /// Runs `next` if the proposal is committed.
+    func propose(_ proposal: TableProposal, then next: @escaping Step) {
+        self.services.tables.propose(proposal, to: self.table.id) { result in
+            self.run {
+                _ = try result.get()
+                try next()
+            }
+        }
+    }
+
+    private func noteRequest() {
+        let now = self.now
+        self.askedAt.withLock { $0 = now }
+    }
+}

@@ -1,0 +1,163 @@
+import ApusCore
+package import ClusterMetadata
+package import ColdReads
+import Configuration
+package import Coordinators
+import EventLoop
+import LogStorage
+package import RemoteTier
+import Replicas
+import Replication
+package import SchemaCatalog
+package import Serving
+import Synchronization
+package import TableKeeping
+import Tables
+package import Telemetry
+import Translation
+
+/// Writes the partitions that this broker leads to their tables. Without a table it has no timer and no memory.
+package final class TableWriter: NodeComponent, @unchecked Sendable {
+    // Unchecked: only the loop accesses the mutable state, and `abandon` after the loop has stopped.
+
+    private let services: TableJob.Services
+    private var schedule: TranslationSchedule
+    private var random: SeededRandom
+    private var led: [TopicID: TableJob.Table] = [:]
+    private var jobs: [TopicID: TableJob] = [:]
+    private var schemaWaits: [TopicID: TranslationRound.SchemaWait] = [:]
+    /// The topics with a table; nil before the first metadata.
+    private let names = Mutex<[String]?>(nil)
+    private var timer: TimerID?
+    private var reportAt = Instant(nanoseconds: 0)
+    private var isStopped = false
+
+    private static let reportInterval = Interval.milliseconds(500)
+    /// A job takes up to about 150 MiB. One runs for each of these shares of the node's memory.
+    private static let memoryBytesPerJob = 512 << 20
+    private static let jobsMax = 4
+
+    package init(
+        _ tables: TableService, tier: RemoteTier, coldReads: ColdReads, registry: RegistryService,
+        catalog: SchemaCatalog, access: AccessControl, platform: NodePlatform, metrics: MetricRegistry, seed: UInt64
+    ) {
+        var random = SeededRandom(seed: seed)
+        let hash = KeyHash(secret: (random.next(), random.next()))
+        self.services = TableJob.Services(
+            tables: tables, tier: tier, coldReads: coldReads, registry: registry, catalog: catalog, access: access,
+            loop: platform.largeRequests, pool: platform.tables,
+            keys: KeyIndex(hash: hash, bytesMax: platform.memoryBytes / 16),
+            records: metrics.counter(
+                "apus_table_translated_records_total", "Records that this broker has committed to tables."),
+            readBytes: metrics.counter(
+                "apus_table_translated_bytes_total", "Bytes of logs that this broker has read for tables."),
+            writtenBytes: metrics.counter(
+                "apus_table_written_bytes_total", "Bytes of Parquet files that this broker has written, with merges."))
+        self.schedule = TranslationSchedule(
+            runningMax: min(max(platform.memoryBytes / Self.memoryBytesPerJob, 1), Self.jobsMax))
+        self.random = random
+    }
+
+    package func replicasUpdated(_ publication: MetadataPublication) {
+        let (image, delta) = (publication.image, publication.delta)
+        let former: [String]? = self.names.withLock { $0 }
+        let isChanged = former == nil || !delta.changedConfigurations.isEmpty || !delta.createdTopics.isEmpty
+        let names: [String] = isChanged ? image.tableTopics.map(\.name) : (former ?? [])
+        self.names.withLock { $0 = names }
+        guard !names.isEmpty || former?.isEmpty == false else { return }
+        self.services.loop.execute { self.follow(names, in: image) }
+    }
+
+    package func stop(completion: @escaping @Sendable () -> Void) {
+        self.services.loop.execute {
+            self.abandon()
+            completion()
+        }
+    }
+
+    package func abandon() {
+        self.isStopped = true
+        for job in self.jobs.values { job.scope.cancel() }
+        self.jobs = [:]
+    }
+
+    private func follow(_ names: [String], in image: MetadataImage) {
+        let localID = self.services.tier.services.configuration.nodeID
+        let hasRegistry = self.services.registry.isEnabled || image.topic(named: InternalTopic.schemas) != nil
+        var led: [TopicID: TableJob.Table] = [:]
+        for name in names {
+            guard let topic = image.topic(named: name) else { continue }
+            let partitions: [PartitionIndex] = topic.partitionIndexes.filter { topic[$0]?.leader == localID }
+            guard !partitions.isEmpty else { continue }
+            led[topic.id] = TableJob.Table(
+                id: topic.id, name: name, config: image.tableConfig(ofTopic: name), partitions: partitions,
+                hasRegistry: hasRegistry)
+        }
+        guard led != self.led else { return }
+        for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {
+            self.jobs.removeValue(forKey: topic)?.scope.cancel()
+            self.schemaWaits[topic] = nil
+            if let table = led[topic] {
+                self.schedule.lead(topic, lag: table.config.lag, now: self.services.loop.now)
+            } else {
+                self.schedule.remove(topic)
+                self.services.tables.note(nil, of: topic)
+            }
+        }
+        self.services.keys.keep(partitions: Set(led.values.flatMap(\.ids)))
+        self.led = led
+        self.proceed()
+    }
+
+    private func proceed() {
+        let loop = self.services.loop
+        if let timer = self.timer.take() { loop.cancel(timer) }
+        guard !self.isStopped, !self.led.isEmpty else { return }
+        while let next = self.schedule.begin(now: loop.now) { self.start(next.job, of: next.topic) }
+        if loop.now >= self.reportAt { self.report(now: loop.now) }
+        self.timer = loop.schedule(at: min(self.schedule.deadline ?? self.reportAt, self.reportAt)) { [weak self] in
+            self?.proceed()
+        }
+    }
+
+    private func start(_ kind: TranslationSchedule.Job, of topic: TopicID) {
+        guard let table = self.led[topic] else { preconditionFailure("the schedule has only the tables that are led") }
+        let job = TableJob(table, self.services, seed: self.random.next()) { [weak self] outcome, cause in
+            guard let self else { return }
+            self.jobs[topic] = nil
+            self.schedule.ended(topic, outcome, cause: cause, now: self.services.loop.now)
+            self.proceed()
+        }
+        self.jobs[topic] = job
+        switch kind {
+        case .merge: FileMerge.start(job)
+        case .round:
+            let wait = self.schemaWaits[topic] ?? TranslationRound.SchemaWait()
+            self.schemaWaits[topic] = wait
+            TranslationRound.start(job, schemaWait: wait)
+        }
+    }
+
+    private func report(now: Instant) {
+        self.reportAt = now + Self.reportInterval
+        let summaries = self.services.tables.summaries
+        // What stops the running jobs also stops the tables that wait for their turn.
+        let stall = self.jobs.values.compactMap { $0.stall(at: now) }.min()
+        for (topic, table) in self.led {
+            var lagRecords = Offset(0)
+            for id in table.ids {
+                guard let log = self.services.tier.services.replicas[id]?.leaderBounds(.lastStable)?.log else {
+                    continue
+                }
+                let position = max(summaries[topic]?.positions[id.partition]?.offset ?? 0, log.startOffset)
+                let count: Int64 = log.endOffset - position
+                lagRecords = lagRecords.addingClamped(Offset(max(count, 0)))
+            }
+            guard var progress = self.schedule.progress(of: topic, lagRecords: lagRecords.rawValue, now: now) else {
+                continue
+            }
+            if let stall, progress.lag > table.config.lag { progress.cause = stall }
+            self.services.tables.note(progress, of: topic)
+        }
+    }
+}

@@ -1,0 +1,85 @@
+import ApusCore
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
+import SchemaRegistry
+import TableRows
+
+/// Finds the schemas of a topic's values for one round.
+///
+/// A row cannot be decoded again. So a schema counts as missing only in a registry that is newer than the record.
+final class TopicSchemas {
+    /// What is known about `registry`, since the round has fixed its end offsets.
+    enum Freshness {
+        case unknown
+        /// It has all changes of the registry's leader.
+        case current
+        /// That leader has also shown that it still leads.
+        case confirmed
+    }
+
+    var registry: Registry
+    var freshness = Freshness.unknown
+    /// Whether a mirror may still copy a schema that is missing.
+    var awaitsCopies = false
+    private let subject: Subject
+    private let usesLatest: Bool
+    private let catalog: SchemaCatalog
+    private let isWriter: (Account) -> Bool
+
+    /// - Parameter isWriter: whether an account may write to the topic.
+    init(
+        topic: String, usesLatest: Bool, registry: Registry, catalog: SchemaCatalog,
+        isWriter: @escaping (Account) -> Bool
+    ) {
+        self.subject = Subject(topic: topic, isKey: false)
+        self.usesLatest = usesLatest
+        self.registry = registry
+        self.catalog = catalog
+        self.isWriter = isWriter
+    }
+
+    /// - Parameter name: nil for a value that names no schema.
+    func find(_ name: SchemaFrame.Name?) -> SchemaLookup {
+        if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) { return self.parse(SchemaKey(id)) }
+        guard self.freshness != .unknown else { return .pending }
+        let subject = self.registry.resolve(self.subject, isReadable: self.isTrusted)
+        let latest = self.registry.versions(of: subject).last { !$0.isDeleted }
+        guard let name else {
+            guard self.usesLatest else { return latest == nil ? .bytes : .refused("the value names no schema") }
+            if let latest { return self.parse(SchemaKey(latest.id, in: subject.context)) }
+            return self.awaitsCopies ? .pending : .refused("the subject \(self.subject) has no schema")
+        }
+        if let key = self.key(of: name) { return self.parse(key) }
+        guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
+        guard latest != nil else { return .bytes }
+        return .refused("the schema with \(name) is not registered under the subject \(self.subject)")
+    }
+
+    private func key(of name: SchemaFrame.Name) -> SchemaKey? {
+        let candidates: [SchemaKey] =
+            switch name {
+            case .id(let id):
+                self.registry.key(ofID: id, near: self.subject, preferring: self.isTrusted).map { [$0] } ?? []
+            case .guid(let guid): self.registry.keys(withGUID: guid)
+            }
+        return candidates.first { key in
+            self.registry.isOfTopic(key, near: self.subject)
+                && self.registry.decidingVersion(of: key, near: self.subject, among: self.isTrusted) != nil
+        }
+    }
+
+    /// Otherwise a tenant could give columns to the table of another tenant, or learn that tenant's schemas from its own.
+    private func isTrusted(_ subject: Subject) -> Bool {
+        guard subject != self.subject, let creator = self.registry.creator(of: subject) else { return true }
+        return self.isWriter(creator)
+    }
+
+    private func parse(_ key: SchemaKey) -> SchemaLookup {
+        do throws(SchemaError) {
+            return .schema(try self.catalog.schema(key, in: self.registry))
+        } catch {
+            return .refused("the schema with id \(key.id) cannot be used: \(error)")
+        }
+    }
+}

@@ -1,0 +1,51 @@
+import ApusCore
+import SchemaCatalog
+import SchemaFormats
+import SchemaLanguage
+import SchemaRegistry
+import TableRows
+import Testing
+
+@testable import TableWriting
+
+@Suite struct TopicSchemasTests {
+    /// What the ids 1 and 2, and a value without an id, mean for `orders`. The subject has the id 1.
+    private func verdicts(
+        _ subject: String, owner: String = "", _ freshness: TopicSchemas.Freshness, awaitsCopies: Bool = false
+    ) throws -> String {
+        var registry = Registry()
+        let stored = StoredSchema(format: .avro, text: #""string""#)
+        var registration = Registration(stored, under: Subject(subject), checkedAgainst: registry)
+        registration.owner = owner
+        let change = try registry.register(registration)
+        for record in change.records { registry.apply(record, at: registry.endOffset) }
+        let schemas = TopicSchemas(topic: "orders", usesLatest: false, registry: registry, catalog: SchemaCatalog()) {
+            $0 == Account(of: "writer")
+        }
+        schemas.freshness = freshness
+        schemas.awaitsCopies = awaitsCopies
+        let names: [SchemaFrame.Name?] = [.id(1), .id(2), nil]
+        return names.map { name -> String in
+            switch schemas.find(name) {
+            case .schema: "schema"
+            case .bytes: "bytes"
+            case .refused: "refused"
+            case .pending: "pending"
+            }
+        }.joined(separator: " ")
+    }
+
+    @Test("a schema is missing only when the registry has confirmed it, and no mirror may copy it") func waits() throws
+    {
+        #expect(try self.verdicts("orders-value", .unknown) == "schema pending pending")
+        #expect(try self.verdicts("orders-value", .current) == "schema pending refused")
+        #expect(try self.verdicts("orders-value", .confirmed) == "schema refused refused")
+        #expect(try self.verdicts("orders-value", .confirmed, awaitsCopies: true) == "schema pending refused")
+    }
+
+    @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {
+        #expect(try self.verdicts("salaries-value", .confirmed) == "bytes bytes bytes")
+        #expect(try self.verdicts(":.a:orders-value", owner: "writer", .confirmed) == "schema refused refused")
+        #expect(try self.verdicts(":.a:orders-value", owner: "stranger", .confirmed) == "bytes bytes bytes")
+    }
+}
