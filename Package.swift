@@ -257,6 +257,7 @@ let targets: [Target] =
                 "Tables",
                 ["ApusCore", "ClusterMetadata", "Iceberg", "KafkaPrimitives", "Parquet", "StateMachine", "TableRows"],
                 exclude: ["Schemas"]),
+            target("Translation", ["ApusCore", "Tables"]),
             target("PageCaching", ["ApusCore"]),
             target(
                 "SchemaRegistry",
@@ -422,6 +423,12 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop", "Iceberg",
                     "KafkaPrimitives", "KafkaProtocol", "ObjectStore", "RemoteTier", "Replicas", "Replication",
                     "Serving", "StateMachine", "TableRows", "Tables", "Telemetry",
+                "TableWriting",
+                [
+                    "ApusCore", "ClusterMetadata", "ColdReads", "Configuration", "Coordinators", "EventLoop", "Iceberg",
+                    "KafkaPrimitives", "KafkaRecords", "LogStorage", "ObjectStore", "Parquet", "RemoteTier", "Replicas",
+                    "Replication", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "Serving",
+                    "TableKeeping", "TableRows", "Tables", "Telemetry", "Translation",
                 ]),
             target(
                 "NodeAssembly",
@@ -431,6 +438,7 @@ let targets: [Target] =
                     "LogStorage", "Logins", "Networking", "Quotas", "Replicas", "Replication", "RequestChannels",
                     "Serving", "Telemetry", "ObjectStore", "S3Store", "Reporting", "StoredObjects", "StoreKeeping",
                     "RemoteTier", "Failover", "LossReports", "ClientTelemetry", "ColdReads", "NodeConfigs",
+                    "TableKeeping", "TableWriting",
                 ]),
             target("Monitoring", ["ApusCore", "Configuration", "EventLoop", "Telemetry", "Networking"]),
         ])
@@ -804,6 +812,7 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "Iceberg", "KafkaPrimitives", "KafkaStoredMessages", "Parquet",
                     "StateMachine",
                 ]),
+            tests("Translation", ["ApusCore", "Tables"]),
             tests("PageCaching", ["ApusCore"]),
             tests("BrokerReports", ["ApusCore", "ClusterMetadata", "KafkaPrimitives", "KafkaStoredMessages", "Lag"]),
             tests("Lag", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
@@ -824,6 +833,12 @@ let targets: [Target] =
             tests("CoordinatorRuntime", ["ApusCore", "EventLoop", "StateMachine"]),
             tests("SASL", ["ApusCore"]),
             tests("SignOn", ["ApusCore", "SASL"]),
+            tests(
+                "TableWriting",
+                [
+                    "ApusCore", "Iceberg", "KafkaPrimitives", "KafkaRecords", "LogStorage", "Parquet", "SchemaCatalog",
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "TableRows", "Translation",
+                ]),
             tests(
                 "SchemaCatalog",
                 ["ApusCore", "ProtobufFormat", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "KafkaPrimitives"]),
