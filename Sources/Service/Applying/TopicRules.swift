@@ -9,7 +9,7 @@ enum TopicRules {
 
     /// The configs whose effective values `losses` needs.
     static let guarded: Set<String> = Set(Self.minimums.map { $0.name } + Self.switches.map { $0.name })
-        .union(["cleanup.policy", "flush.messages", "flush.ms"])
+        .union(["cleanup.policy", "flush.messages", "flush.ms", TableConfig.key, TableConfig.retentionKey, TableConfig.holdKey])
 
     /// A lower value can lose records. A negative one is unlimited.
     private static let minimums: [(name: String, effect: String)] = [
@@ -71,6 +71,25 @@ enum TopicRules {
             check("cleanup.policy", effect) { old, new in
                 !ConfigValue.entries(old).contains(policy) && ConfigValue.entries(new ?? policy).contains(policy)
             }
+        }
+        return losses + Self.tableLosses(by: changes, from: effective)
+    }
+
+    /// The configs of tables have the same defaults on all brokers.
+    private static func tableLosses(by changes: [String: String?], from effective: [String: String]) -> [String] {
+        var result = effective
+        for (name, value) in changes { result[name] = value }
+        let (old, new) = (TableConfig(effective), TableConfig(result))
+        var losses: [String] = []
+        // As an unsigned number, -1 is the longest time.
+        if UInt64(bitPattern: new.retentionMilliseconds) < UInt64(bitPattern: old.retentionMilliseconds) {
+            losses.append("with this \(TableConfig.retentionKey), older rows of the table are deleted")
+        }
+        let forever = Interval(nanoseconds: Int64.max)
+        if old.isOn, !new.isOn {
+            losses.append("the table is frozen, and misses the records that expire meanwhile")
+        } else if old.isOn, (new.hold ?? forever) < (old.hold ?? forever) {
+            losses.append("with a shorter \(TableConfig.holdKey), records can expire before the table has them")
         }
         return losses
     }

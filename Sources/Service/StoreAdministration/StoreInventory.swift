@@ -1,4 +1,5 @@
 package import ApusCore
+import Iceberg
 import KafkaPrimitives
 package import ObjectStore
 package import StoredObjects
@@ -43,7 +44,7 @@ package struct StoreInventory: Sendable {
     /// - Throws: if the store cannot be read, or has no identity.
     package init(_ session: StoreSession) throws(StoreFailure) {
         let listings = try session.list([
-            ObjectKeys.identities, ObjectKeys.writeAheadLogs, Backup.prefix, ObjectKeys.notices,
+            ObjectKeys.identities, ObjectKeys.writeAheadLogs, Backup.prefix, ObjectKeys.notices, TableKey.root,
         ])
         let identityKeys = listings[0].map(\.key).filter { ObjectKeys.parse($0) != nil }
         guard !identityKeys.isEmpty else {

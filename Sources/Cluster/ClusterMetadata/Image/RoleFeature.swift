@@ -10,17 +10,7 @@ package enum RoleFeature {
     package static let range = FeatureRange(min: 0, max: 1)
 
     /// Why the cluster cannot use these features; nil if it can.
-    package static func refusal(in image: MetadataImage) -> String? {
-        let remedy = "needs a later release than Apus 0.3.0 for this; upgrade it, or unregister it if it is gone"
-        if let broker = image.brokers.values.filter({ $0.features[Self.name] == nil }).map(\.id).min() {
-            return "broker \(broker) \(remedy)"
-        }
-        if let version = image.metadataVersion, version < .controllerRegistration {
-            return "metadata.version is too old to show the releases of the controllers; run 'apus features upgrade'"
-        }
-        let controller = image.controllers.values.filter { $0.features[Self.name] == nil }.map(\.id).min()
-        return controller.map { "controller \($0) \(remedy)" }
-    }
+    package static func refusal(in image: MetadataImage) -> String? { image.refusal(ofFeature: Self.name) }
 
     /// Whether a role has members, or a broker is configured for sign-on or for groups.
     package static func isUsed(in image: MetadataImage) -> Bool {
@@ -48,6 +38,19 @@ extension RoleMember {
 }
 
 extension MetadataImage {
+    /// Names a node that lacks a feature of the releases after 0.3.0; nil if all have it.
+    func refusal(ofFeature name: String) -> String? {
+        let remedy = "needs a later release than Apus 0.3.0 for this; upgrade it, or unregister it if it is gone"
+        if let broker = self.brokers.values.filter({ $0.features[name] == nil }).map(\.id).min() {
+            return "broker \(broker) \(remedy)"
+        }
+        if let version = self.metadataVersion, version < .controllerRegistration {
+            return "metadata.version is too old to show the releases of the controllers; run 'apus features upgrade'"
+        }
+        let controller = self.controllers.values.filter { $0.features[name] == nil }.map(\.id).min()
+        return controller.map { "controller \($0) \(remedy)" }
+    }
+
     mutating func decodeRoleMember(_ text: String?, key: String) {
         guard let member = RoleMember(String(partlyPercentEncoded: key.utf8)) else { return }
         // With a later version, only the origin is unknown. The role's denials must still apply.

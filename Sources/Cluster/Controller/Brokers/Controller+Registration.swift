@@ -148,6 +148,11 @@ extension Controller {
         if features[RoleFeature.name] == nil, RoleFeature.isRequired(of: request.brokerId, in: self.image) {
             throw ControllerError(.unsupportedVersion, "Roles and sign-on need a later release than Apus 0.3.0.")
         }
+        // Its retention would not wait for the tables.
+        if features[TableFeature.name] == nil, let topic = self.image.tableTopics.first {
+            throw ControllerError(
+                .unsupportedVersion, "The table of '\(topic.name)' needs a later release than Apus 0.3.0.")
+        }
         return features
     }
 

@@ -70,6 +70,7 @@ extension Controller {
         if resource.kind == .topic, let topic = draft.image.topic(named: resource.name) {
             try Self.checkProtection(among: whole.assigned, in: draft.image)
             try Self.checkStorage(of: topic, changingFrom: current, to: configuration, in: draft.image)
+            try Self.checkTable(of: topic.name, changingFrom: current, to: configuration, in: draft.image)
         }
         guard draft.records.count + records.count <= RecordDraft.userRecordsMax else {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")

@@ -102,6 +102,7 @@ extension Controller {
             zones: MetadataImage.zoneList(zones), drainedZones: draft.image.drainedZones)
         let configs: [String: String] = Dictionary(uniqueKeysWithValues: overrides)
         try Self.checkProtection(among: configs, in: draft.image)
+        try Self.checkTable(of: topic.name, changingFrom: [:], to: configs, in: draft.image)
         let storage = TopicKind(configs)
         // The owners of cloud partitions are counted by topic id.
         let cloudID = storage == .cloud ? self.newTopicID(in: draft.image) : nil

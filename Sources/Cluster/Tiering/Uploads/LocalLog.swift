@@ -110,7 +110,7 @@ extension Manifest {
             rest -= Int64(segment.batchBytes)
             let isSurplus = retention.bytes >= 0 && rest >= retention.bytes
             let isOld = retention.milliseconds >= 0 && time - segment.newestTime > retention.milliseconds
-            return segment.endOffset <= start || isSurplus || isOld
+            return segment.endOffset <= start || (segment.endOffset <= retention.heldOffset && (isSurplus || isOld))
         }
     }
 }
@@ -121,6 +121,8 @@ package struct TierPolicy: Equatable, Sendable {
     package struct Retention: Equatable, Sendable {
         package var bytes: Int64
         package var milliseconds: Int64
+        /// The records from here on wait for the topic's table.
+        package var heldOffset = Offset(Int64.max)
 
         package init(bytes: Int64 = -1, milliseconds: Int64 = -1) {
             self.bytes = bytes

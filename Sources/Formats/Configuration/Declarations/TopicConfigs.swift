@@ -14,6 +14,24 @@ enum TopicConfigs {
             "Where records are when they are acknowledged: local (on the replicas) or cloud (in the object store). "
                 + "Fixed when the topic is created."),
         ConfigKey(
+            "apus.table", .string, "off", valid: .oneOf(["off", "append", "upsert", "debezium"]), .medium,
+            "Keeps an Iceberg table with a row for each record (append) or key (upsert, debezium); off freezes it."),
+        ConfigKey(
+            "apus.table.hold.ms", .long, "604800000", valid: .atLeast(-1), .medium,
+            "How long retention and compaction wait for a record to reach the table; -1 means forever."),
+        ConfigKey(
+            "apus.table.lag.ms", .long, "60000", valid: .between(100, 86_400_000), .medium,
+            "How often new records are committed to the table."),
+        ConfigKey(
+            "apus.table.partition.by", .string, "day(_kafka_timestamp)", .medium,
+            "The partitioning of an append table: columns and Iceberg's transforms, separated by commas, or none."),
+        ConfigKey(
+            "apus.table.retention.ms", .long, "-1", valid: .atLeast(-1), .medium,
+            "How long an append table keeps rows; -1 means forever. Only whole files are dropped."),
+        ConfigKey(
+            "apus.table.values", .string, "registry", valid: .oneOf(["registry", "latest", "bytes"]), .medium,
+            "How the table decodes values: by their schema id (registry), by the subject's latest schema, or not (bytes)."),
+        ConfigKey(
             "cleanup.policy", .list, "delete", valid: .list(allowed: ["compact", "delete"]), .medium,
             "The cleanup policy of old segments: delete, compact, both or none."),
         ConfigKey(

@@ -19,7 +19,10 @@ package enum TopicConfigValidator {
         let nulls = names.filter { overrides[$0] == .some(nil) }
         if !nulls.isEmpty { return "Null value not supported for topic configs: \(nulls.joined(separator: ","))" }
         if let unknown = names.first(where: { ConfigTable.topic[$0] == nil }) {
-            return "Unknown topic config name: \(unknown)"
+            // These promise other columns than our tables have, so they are no aliases.
+            let isTable = unknown.hasPrefix("redpanda.iceberg.") || unknown.hasPrefix("automq.table.topic.")
+            let remedy = isTable ? ". For an Iceberg table, set apus.table=append." : ""
+            return "Unknown topic config name: \(unknown)\(remedy)"
         }
         let values = overrides.compactMapValues(\.self)
         for name in names {

@@ -307,6 +307,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         }
         var features = SupportedFeatures.ranges
         features[RoleFeature.name] = RoleFeature.range
+        features[TableFeature.name] = TableFeature.range
         if self.configuration.authorizer?.usesSignOn == true { features[RoleFeature.signOnName] = RoleFeature.range }
         if self.configuration.cloud != nil { features[CloudFeature.name] = CloudFeature.range }
         if self.configuration.mirrorDirectory != nil { features[MirrorFeature.name] = MirrorFeature.range }

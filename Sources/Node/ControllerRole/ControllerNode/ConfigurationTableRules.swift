@@ -3,6 +3,7 @@ import Authorization
 package import ClusterMetadata
 package import Configuration
 package import Controller
+import Iceberg
 import NodeConfigs
 import Serving
 
@@ -28,6 +29,13 @@ package struct ConfigurationTableRules: ConfigurationRules {
         case .topic:
             if InternalTopic.isInternal(resource.name), TopicStorage(overrides: configuration) != .local {
                 return ControllerError(.invalidConfig, "Internal topics cannot be tiered or cloud topics.")
+            }
+            if let terms = change.assigned[TableConfig.partitionKey] {
+                do throws(IcebergError) {
+                    _ = try PartitionTerm.parse(terms)
+                } catch {
+                    return ControllerError(.invalidConfig, "Invalid \(TableConfig.partitionKey): \(error.message)")
+                }
             }
             return TopicConfigValidator.refusal(
                 of: configuration.mapValues { Optional($0) }, previous: previous, kept: change.kept,

@@ -91,6 +91,7 @@ extension ControllerRegistration {
         }
         var features = SupportedFeatures.ranges
         features[RoleFeature.name] = RoleFeature.range
+        features[TableFeature.name] = TableFeature.range
         features[MirrorFeature.name] = MirrorFeature.range
         features[DeletionProtection.key] = DeletionProtection.range
         self.init(

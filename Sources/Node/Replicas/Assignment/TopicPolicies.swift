@@ -49,6 +49,8 @@ final class TopicPolicies: Sendable {
             rules.messageBytesMax = min(rules.messageBytesMax, ObjectLimits.partBytesMax)
         }
         let broker = self.configuration.nodeID
+        let table = TableConfig(overrides)
+        let hold: Interval = table.hold ?? Interval(nanoseconds: Int64.max)
         return TopicPolicy(
             log: log,
             replica: ReplicaPolicy(
@@ -58,7 +60,8 @@ final class TopicPolicies: Sendable {
             verifiesTransactions: self.verifiesTransactions(image),
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
-            producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true)
+            producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
+            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil)
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

@@ -245,6 +245,14 @@ package final class Housekeeping: Sendable {
     private func retainNow(_ partition: Partition, in index: Int) {
         guard self.isInService(partition, in: index) else { return }
         guard self.services.storeAge.allows(.retention(isLocal: partition.storage == .local)) else { return }
+        if let offsets = partition.expireTableHold(now: self.loop.clock.monotonic) {
+            self.services.log.warning(
+                "apus.table.hold.ms has passed, so retention and compaction may remove records that the table lacks; see 'apus tables'",
+                [
+                    "partition": LogValue(partition.topicPartition), "from": LogValue(offsets.lowerBound.rawValue),
+                    "to": LogValue(offsets.upperBound.rawValue),
+                ])
+        }
         do throws(LogError) {
             let result = try partition.retain(now: self.loop.clock.monotonic, time: self.loop.clock.wall)
             try result.removable?.perform()

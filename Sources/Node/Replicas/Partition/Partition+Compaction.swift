@@ -67,7 +67,7 @@ extension Partition {
         }
         return self.withState { state -> CompactionNeed? in
             guard state.log.isCompactable, !state.policy.isTurning else { return nil }
-            return state.log.compactionNeed(lastStableOffset: state.lastStableOffset, now: time)
+            return state.log.compactionNeed(lastStableOffset: state.compactableEnd, now: time)
         }
     }
 
@@ -75,7 +75,7 @@ extension Partition {
     func hasExpiredSegmentsToCompact(time: Timestamp) -> Bool {
         self.withState { state in
             state.log.isCompactable
-                && state.log.expiredSegmentCount(now: time, highWatermark: state.replica.highWatermark) > 0
+                && state.log.expiredSegmentCount(now: time, highWatermark: state.expirableEnd) > 0
         }
     }
 
@@ -93,7 +93,7 @@ extension Partition {
         let ticket = self.withState { state -> CompactionTicket? in
             guard !state.policy.isTurning else { return nil }
             return state.log.prepareCompaction(
-                lastStableOffset: state.lastStableOffset, durableEnd: durableEnd, now: time)
+                lastStableOffset: state.compactableEnd, durableEnd: durableEnd, now: time)
         }
         guard let ticket else { return false }
         // The pass writes files by path, and queued changes may still use the same paths.

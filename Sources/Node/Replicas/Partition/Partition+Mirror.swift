@@ -53,14 +53,15 @@ extension Partition {
 }
 
 extension Partition.State {
-    /// Advances the log start offset to `sourceStart`, as far as the records are committed.
+    /// Advances the log start offset to `sourceStart`, as far as the records are committed and wait for no table.
     mutating func approachSourceStart(effects: inout ReplicaEffects) {
         guard let start = self.sourceStart else { return }
         self.sourceStart = nil
         guard self.leadsMirror(in: start.epoch) else { return }
+        let end = self.expirableEnd
         do throws(LogError) {
-            try self.advanceLogStart(to: min(start.offset, self.replica.highWatermark), effects: &effects)
-            if start.offset > self.replica.highWatermark { self.sourceStart = start }
+            try self.advanceLogStart(to: min(start.offset, end), effects: &effects)
+            if start.offset > end { self.sourceStart = start }
         } catch {
             _ = self.fail(error, effects: &effects)
         }

@@ -211,6 +211,7 @@ extension Partition.State {
         policy.deleteDelay = log.fileDeleteDelay
         if log.cleanupPolicy.contains(.delete) {
             policy.retention = .init(bytes: log.retentionBytes, milliseconds: log.retentionMilliseconds)
+            policy.retention.heldOffset = self.heldOffset
         }
         if log.cleanupPolicy == .delete, self.log.storeMark?.wasCompacted != true {
             policy.localRetention = .init(bytes: log.localRetentionBytes, milliseconds: log.localRetentionMilliseconds)
@@ -260,13 +261,13 @@ extension Partition.State {
         if let manifest, self.agreement.marksManifest(isItsWriter: self.leads(in: manifest.id.epoch)) {
             try log.noteStored(manifest, in: self.agreement.storeID)
         }
-        try log.expireWithoutUpload(now: time, highWatermark: highWatermark)
+        try log.expireWithoutUpload(now: time, highWatermark: self.expirableEnd)
         let leader = self.replica.leaderRole
         let outOfSync = leader?.replicas.map(\.id).filter { leader?.isr.contains($0) == false } ?? []
         guard !self.agreement.skipping.needSegments(outOfSync: outOfSync, at: time) else { return }
         let count =
             log.configuration.storage == .local
-            ? log.expiredSegmentCount(now: time, highWatermark: highWatermark)
+            ? log.expiredSegmentCount(now: time, highWatermark: self.expirableEnd)
             : log.droppableSegmentCount(manifest: manifest, now: time, highWatermark: highWatermark)
         result.deletedSegments = try log.dropSegments(count, now: time)
         if result.deletedSegments < count { result.needsFlush = true }

@@ -55,7 +55,7 @@ extension Partition {
     {
         self.withState { state in
             guard state.leads(in: epoch) else { return nil }
-            return state.log.prepareCompaction(of: manifest, lastStableOffset: state.lastStableOffset, now: time)
+            return state.log.prepareCompaction(of: manifest, lastStableOffset: state.compactableEnd, now: time)
         }
     }
 }

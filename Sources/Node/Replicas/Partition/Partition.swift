@@ -77,6 +77,7 @@ package final class Partition: Sendable {
         var writeOut = WriteOut()
         var cache: CachedLog
         var agreement: StoreAgreement
+        var tableHold = TableHold()
         /// Nil unless this broker has led the replica as a cloud partition.
         var writeAhead: WriteAheadTerm?
         /// The log start offset of a mirror's source, until the leader of that epoch has advanced its own to it.

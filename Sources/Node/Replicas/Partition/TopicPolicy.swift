@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import ClusterMetadata
 package import KafkaRecords
 package import LogStorage
@@ -16,6 +16,8 @@ package final class TopicPolicy: Sendable {
     package let writers: TopicWriters
     /// Whether a failback may cut the log, so that its last records must not replace earlier ones in a compaction.
     let isTurning: Bool
+    /// How long a record waits for the topic's table; nil if it does not.
+    let tableHoldMax: Interval?
     let producerLimits: ProducerLimits
     /// `leader.replication.throttled.replicas`
     package let throttledAsLeader: ThrottledPartitions
@@ -26,10 +28,12 @@ package final class TopicPolicy: Sendable {
         log: LogStorage.LogConfiguration, replica: ReplicaPolicy, validation: BatchValidator,
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
-        producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false
+        producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false,
+        tableHoldMax: Interval? = nil
     ) {
         self.writers = writers
         self.isTurning = isTurning
+        self.tableHoldMax = tableHoldMax
         self.log = log
         self.replica = replica
         self.validation = validation

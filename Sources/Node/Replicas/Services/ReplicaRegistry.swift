@@ -1,5 +1,6 @@
 package import ApusCore
 import ClusterMetadata
+package import Replication
 import Synchronization
 
 /// The replicas on this broker by topic name and by topic id.
@@ -23,6 +24,8 @@ package final class ReplicaRegistry: Sendable {
     private let index = Mutex(Index())
     /// The `flush.ms` of the replicas whose topic sets it.
     private let flushIntervals = Mutex<[TopicIDPartition: Interval]>([:])
+    /// What the tables have committed. Locked before the index and before any partition.
+    private let tablePositions = Mutex<[TopicID: [PartitionIndex: EpochEndOffset]]>([:])
 
     package init() {}
 
@@ -72,6 +75,22 @@ package final class ReplicaRegistry: Sendable {
             index.byName[partition.topicPartition] = partition
             index.byTopic[partition.id.topicID, default: []].insert(partition.id.partition)
             index.changed(partition.id)
+        }
+        self.tablePositions.withLock { (known) -> Void in
+            if let positions = known[partition.id.topicID] {
+                partition.noteTablePosition(positions[partition.id.partition])
+            }
+        }
+    }
+
+    /// Replaces the committed positions of a topic's table, also for replicas that are added later. Retention and compaction
+    /// stop at them, and a replica without a position keeps all its records.
+    package func noteTablePositions(_ positions: [PartitionIndex: EpochEndOffset], of topic: TopicID) {
+        self.tablePositions.withLock { (known) -> Void in
+            known[topic] = positions.isEmpty ? nil : positions
+            for partition in self.partitions(of: [topic]) {
+                partition.noteTablePosition(positions[partition.id.partition])
+            }
         }
     }
 

@@ -11,6 +11,7 @@ enum RetentionPrompt {
         var milliseconds: Int64
         var bytes: Int64
         var compacts: Bool
+        var tableMilliseconds = Int64.max
 
         /// - Parameter value: nil if nothing sets the config.
         init(_ value: (String) -> String?) {
@@ -21,19 +22,23 @@ enum RetentionPrompt {
             self.milliseconds = limit(value("retention.ms") ?? "-1")
             self.bytes = limit(value("retention.bytes") ?? "-1")
             self.compacts = kinds.contains("compact")
+            if let text = value(RetentionPrompt.tableName), let kept = Int64(text.trimmed), kept >= 0 {
+                self.tableMilliseconds = kept
+            }
         }
     }
 
     static let option = OptionDeclaration.flag(
         "--yes", "On a terminal, do not ask before a change that deletes records.")
 
+    private static let tableName = "apus.table.retention.ms"
     private static let names = ["retention.ms", "retention.bytes", "cleanup.policy"].flatMap { [$0, "log.\($0)"] }
 
     /// - Throws: unless the person agrees. Without a terminal, or with `--json`, it asks nothing.
     static func confirm(
         _ changes: [SettingChange], of owners: [SettingOwner], _ parsed: ParsedCommand, _ terminal: Terminal
     ) throws {
-        guard changes.contains(where: { self.names.contains($0.name) }), !parsed.has("--yes"), !parsed.has("--json"),
+        guard changes.contains(where: { self.names.contains($0.name) || $0.name == self.tableName }), !parsed.has("--yes"), !parsed.has("--json"),
             [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO].allSatisfy({ isatty($0) == 1 })
         else { return }
         let losses = try ClientSession.administer(parsed) { admin in
@@ -77,6 +82,10 @@ enum RetentionPrompt {
                 settings[name].flatMap { self.value(of: $0, after: changes, at: source) } ?? defaults[name]
             }
             losses += try await self.losses(of: outcome.subject.resourceName, before, after, admin)
+            if after.tableMilliseconds < before.tableMilliseconds {
+                let topic = outcome.subject.resourceName
+                losses.append("The table of \(topic) will delete rows that are older than \(after.tableMilliseconds) ms.")
+            }
         }
         return losses
     }

@@ -1,0 +1,48 @@
+package import ApusCore
+import LogStorage
+import Replication
+
+/// Drives the `TableHold` of a replica.
+extension Partition {
+    func noteTablePosition(_ position: EpochEndOffset?) {
+        self.withState { $0.tableHold.position = position }
+    }
+
+    /// Ends the wait of the records that have reached `apus.table.hold.ms`.
+    ///
+    /// - Returns: their offsets; nil if the table has them all.
+    package func expireTableHold(now: Instant) -> Range<Offset>? {
+        self.change { (state, _) -> Range<Offset>? in
+            let before = state.heldOffset
+            let end = state.replica.highWatermark
+            let committed = EpochEndOffset(leaderEpoch: state.log.epochs.epoch(of: end - 1) ?? .unknown, endOffset: end)
+            let limit = state.policy.tableHoldMax
+            state.tableHold.tick(committed: committed, limit: limit, now: now)
+            let after = state.heldOffset
+            return before < after ? before..<after : nil
+        }
+    }
+}
+
+extension Partition.State {
+    /// Retention and compaction leave the records from here on to the topic's table.
+    var heldOffset: Offset {
+        guard self.policy.tableHoldMax != nil else { return Offset(Int64.max) }
+        return max(
+            self.log.logStartOffset, self.sharedEnd(with: self.tableHold.position),
+            self.sharedEnd(with: self.tableHold.overdue))
+    }
+
+    /// The end of the records that retention may delete.
+    var expirableEnd: Offset { min(self.replica.highWatermark, self.heldOffset) }
+
+    /// The end of the records that compaction may change.
+    var compactableEnd: Offset { min(self.lastStableOffset, self.heldOffset) }
+
+    /// After an unclean election, a cut or a restore, the offsets below a position may have other records.
+    private func sharedEnd(with position: EpochEndOffset?) -> Offset {
+        guard let position else { return 0 }
+        let epochEnd = self.log.epochs.end(of: position.leaderEpoch, logEndOffset: self.log.logEndOffset).endOffset
+        return epochEnd < 0 ? position.endOffset : min(position.endOffset, epochEnd)
+    }
+}
