@@ -145,6 +145,15 @@ struct ManifestWriterTests {
         }
     }
 
+    @Test("Retention keeps the segments with records that a table lacks")
+    func retentionWithTable() {
+        var leader = Leader()
+        for offsets: Range<Offset> in [0..<10, 10..<20] { leader.upload(offsets) }
+        leader.policy.retention.bytes = 0
+        leader.policy.retention.heldOffset = 19
+        #expect(leader.confirm(Leader.log([10, 25]))?.logStartOffset == 10)
+    }
+
     @Test("Retention does not count on an estimate of a segment that is partly uploaded")
     func retentionOfPartialSegment() {
         var leader = Leader()

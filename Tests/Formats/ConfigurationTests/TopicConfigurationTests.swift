@@ -54,6 +54,10 @@ struct TopicConfigurationTests {
                     + "Topic cannot be configured with remote log storage."
             ),
             (["retention.ms": "1", "cleanup.policy": ""], nil),
+            (
+                ["redpanda.iceberg.mode": "key_value"],
+                "Unknown topic config name: redpanda.iceberg.mode. For an Iceberg table, set apus.table=append."
+            ),
             (["apus.leader.zones": "zone-a, zone-b"], nil),
             (["apus.leader.zones": "a,,b"], "Configuration 'apus.leader.zones' values must not be empty."),
             (["apus.leader.zones": "a,a"], "Configuration 'apus.leader.zones' values must not be duplicated."),

@@ -25,6 +25,10 @@ extension Controller {
                 .invalidConfig,
                 "A table with upserts keeps each row until its key is deleted. Remove \(TableConfig.retentionKey).")
         }
+        if after.mode == .debezium, after.values == .bytes {
+            throw ControllerError(
+                .invalidConfig, "apus.table=debezium must decode its envelopes. Remove \(TableConfig.valuesKey)=bytes.")
+        }
         guard !before.isOn, let refusal = Self.refusal(ofNewTable: topic, in: image) else { return }
         throw ControllerError(.invalidConfig, "\(topic) cannot have a table: \(refusal).")
     }

@@ -246,7 +246,7 @@ package final class Housekeeping: Sendable {
         guard self.isInService(partition, in: index) else { return }
         guard self.services.storeAge.allows(.retention(isLocal: partition.storage == .local)) else { return }
         if let offsets = partition.expireTableHold(now: self.loop.clock.monotonic) {
-            self.services.log.warning(
+            self.services.log.warn(
                 "apus.table.hold.ms has passed, so retention and compaction may remove records that the table lacks; see 'apus tables'",
                 [
                     "partition": LogValue(partition.topicPartition), "from": LogValue(offsets.lowerBound.rawValue),

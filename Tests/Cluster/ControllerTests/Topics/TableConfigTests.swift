@@ -1,0 +1,86 @@
+import ApusCore
+import ClusterMetadata
+import Controller
+import KafkaProtocol
+import KafkaStoredMessages
+import StateMachine
+import Testing
+
+extension TestController {
+    fileprivate mutating func join(_ broker: NodeID, knowing features: [String]) throws -> ErrorCode {
+        var request = Self.registration(broker)
+        for name in features {
+            var feature = BrokerRegistrationRequest.Feature()
+            feature.name = name
+            feature.maxSupportedVersion = 1
+            request.features.append(feature)
+        }
+        return try self.run { $0.registerBroker(request, context: $1) }.response.errorCode
+    }
+
+    fileprivate mutating func accepts(_ topic: String, _ configs: [String: String]) throws -> Bool {
+        var resource = AlterConfigsRequest.AlterConfigsResource()
+        resource.resourceType = 2
+        resource.resourceName = topic
+        for (key, value) in configs {
+            var config = AlterConfigsRequest.AlterableConfig()
+            config.name = key
+            config.value = value
+            resource.configs.append(config)
+        }
+        var request = AlterConfigsRequest()
+        request.resources = [resource]
+        let responses = try self.run { $0.alterConfigs(request, context: $1) }.response.responses
+        return responses.first?.errorCode == ErrorCode.noError
+    }
+}
+
+struct TableConfigTests {
+    private static let features: [String] = [TableFeature.name, CloudFeature.name]
+
+    private static func cluster() throws -> TestController {
+        var test = try TestController()
+        try test.start([1])
+        for name in ["a.b", "A_B", "__own"] {
+            _ = try test.create(TestController.creatable(name, partitions: 1, factor: 1))
+        }
+        return test
+    }
+
+    @Test("A table needs the feature and a store on all brokers, and then keeps earlier releases out")
+    func brokers() throws {
+        var test = try Self.cluster()
+        var creation = CreateTopicsRequest()
+        creation.topics = [TestController.creatable("new", partitions: 1, factor: 1, configs: [("apus.table", "append")])]
+        let codes = try test.run { $0.createTopics(creation, context: $1) }.response.topics.map(\.errorCode)
+        #expect(codes == [.invalidConfig])
+        var answers: [Bool] = []
+        for features in [[CloudFeature.name], [TableFeature.name], Self.features] {
+            _ = try test.join(1, knowing: features)
+            answers.append(try test.accepts("a.b", ["apus.table": "append"]))
+        }
+        #expect(answers == [false, false, true])
+        let code = try test.join(2, knowing: [CloudFeature.name])
+        #expect(code == .unsupportedVersion)
+    }
+
+    @Test("Internal topics, case twins, another mode and configs that the mode would ignore are refused")
+    func refusals() throws {
+        var test = try Self.cluster()
+        _ = try test.join(1, knowing: Self.features)
+        let steps: [(String, [String: String], Bool)] = [
+            ("__own", ["apus.table": "append"], false),
+            ("a.b", ["apus.table": "upsert", "apus.table.partition.by": "region"], false),
+            ("a.b", ["apus.table": "upsert", "apus.table.retention.ms": "5"], false),
+            ("a.b", ["apus.table": "debezium", "apus.table.values": "bytes"], false),
+            ("a.b", ["apus.table": "upsert"], true),
+            ("a.b", ["apus.table": "append"], false),
+            ("A_B", ["apus.table": "append"], false),
+            ("a.b", ["apus.table": "off"], true),
+        ]
+        for (topic, configs, expected) in steps {
+            let isAccepted = try test.accepts(topic, configs)
+            #expect(isAccepted == expected, "\(topic): \(configs)")
+        }
+    }
+}
