@@ -8,6 +8,7 @@ package import Replicas
 import Replication
 package import Serving
 import Synchronization
+package import TableKeeping
 
 /// The internal state of a node, for tests that check invariants. Only copies are returned. Call it between two turns
 /// of the node's loops, or from any thread if documented.
@@ -20,6 +21,9 @@ extension Node {
 
     /// The replica of a partition; nil if this node has none. Thread-safe.
     package func replica(_ id: TopicIDPartition) -> Partition? { self.parts.broker?.records.replication.replicas[id] }
+
+    /// Nil unless this node is a broker with an object store. Thread-safe.
+    package var tables: TableService? { self.parts.broker?.tables }
 
     /// Whether a log directory has failed. Thread-safe.
     package var hasFailedDirectory: Bool { self.parts.broker?.store.failedDirectoryIDs.isEmpty == false }

@@ -14,7 +14,8 @@ extension MetadataImage {
         }
         guard let first = names.min() else {
             guard let topic = self.tableTopics.first else { return nil }
-            return "this broker has no apus.cloud.store, which the table of \(topic.name) needs; set it as on the other brokers and restart"
+            return
+                "this broker has no apus.cloud.store, which the table of \(topic.name) needs; set it as on the other brokers and restart"
         }
         let others = names.count > 1 ? " and \(names.count - 1) more" : ""
         return

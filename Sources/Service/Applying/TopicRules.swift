@@ -9,7 +9,10 @@ enum TopicRules {
 
     /// The configs whose effective values `losses` needs.
     static let guarded: Set<String> = Set(Self.minimums.map { $0.name } + Self.switches.map { $0.name })
-        .union(["cleanup.policy", "flush.messages", "flush.ms", TableConfig.key, TableConfig.retentionKey, TableConfig.holdKey])
+        .union([
+            "cleanup.policy", "flush.messages", "flush.ms", TableConfig.key, TableConfig.retentionKey,
+            TableConfig.holdKey,
+        ])
 
     /// A lower value can lose records. A negative one is unlimited.
     private static let minimums: [(name: String, effect: String)] = [

@@ -9,6 +9,8 @@ import Lag
 package import Metering
 package import Replicas
 import Serving
+package import TableKeeping
+import Tables
 package import Telemetry
 import Throughput
 
@@ -23,6 +25,7 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
     private let meter: UsageMeter
     private let leases: LeaseDriver
     private let inspector: InspectorService
+    private let tables: TableService?
     private let loop: EventLoop
     private let control: EventLoop
     private let failures: Counter
@@ -38,12 +41,13 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
     /// - Parameter process: a random number.
     package init(
         replication: ReplicaServices, meter: UsageMeter, leases: LeaseDriver, inspector: InspectorService,
-        loop: EventLoop, control: EventLoop, process: UInt64, metrics: MetricRegistry
+        loop: EventLoop, control: EventLoop, process: UInt64, metrics: MetricRegistry, tables: TableService?
     ) {
         self.replication = replication
         self.meter = meter
         self.leases = leases
         self.inspector = inspector
+        self.tables = tables
         self.loop = loop
         self.control = control
         self.ledger = Ledger(broker: replication.configuration.nodeID, process: process, start: loop.clock.wall)
@@ -96,9 +100,13 @@ package final class LedgerDriver: NodeComponent, @unchecked Sendable {
     private func read() {
         var reading = Ledger.Reading()
         reading.counts = self.meter.takeCounts()
+        let tables: [TopicID: TableSummary] = self.tables?.summaries ?? [:]
         reading.stored = self.replication.replicas.all.compactMap { replica in
             let topic = replica.topicPartition.topic
-            return InternalTopic.isOwn(topic) ? nil : replica.leaderLog.map { (replica.id.topicID, topic, $0.logBytes) }
+            // The leader of the first partition counts the topic's table.
+            let tableBytes: Int64 = replica.id.partition == 0 ? tables[replica.id.topicID]?.byteCount ?? 0 : 0
+            guard !InternalTopic.isOwn(topic), let log = replica.leaderLog else { return nil }
+            return (replica.id.topicID, topic, log.logBytes.addingClamped(tableBytes))
         }
         // The reading belongs to the minute that ends, and schedules begin and end with minutes.
         let limits = self.leases.status.plan.limits(at: self.ledger.nextMinute - 1)

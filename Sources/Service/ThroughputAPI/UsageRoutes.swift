@@ -123,7 +123,7 @@ package struct UsageRoutes: Sendable {
         o.field("bytes_in", .int64, "Record batches that producers were acknowledged.") { $0.bytesIn }
         o.field("bytes_out", .int64, "Record batches that consumers were sent.") { $0.bytesOut }
         o.field("bytes_across_zones", .int64, "Sent to consumers and followers in other zones.") { $0.bytesAcrossZones }
-        o.field("stored_byte_hours", .int64, "Of one replica.") { $0.storedByteHours }
+        o.field("stored_byte_hours", .int64, "Of one replica, and of the topic's table.") { $0.storedByteHours }
     }
 
     private static let row = Output<UsageSheet.Row>.object("UsageRow") { o in

@@ -76,7 +76,9 @@ struct ApplyPlanTests {
         func counts(_ old: String, _ new: String) -> [Int] {
             self.plan("{kind: Topic, name: t, config: {\(new)}}", self.cluster(old)).steps.map { $0.losses.count }
         }
-        for lossy in ["", "apus.table: append, apus.table.retention.ms: 9", "apus.table: append, apus.table.hold.ms: 9"] {
+        for lossy in [
+            "", "apus.table: append, apus.table.retention.ms: 9", "apus.table: append, apus.table.hold.ms: 9",
+        ] {
             #expect(counts("apus.table: append", lossy) == [1], "\(lossy)")
             #expect(counts(lossy, "apus.table: append") == [0], "\(lossy)")
         }

@@ -30,7 +30,8 @@ enum TopicConfigs {
             "How long an append table keeps rows; -1 means forever. Only whole files are dropped."),
         ConfigKey(
             "apus.table.values", .string, "registry", valid: .oneOf(["registry", "latest", "bytes"]), .medium,
-            "How the table decodes values: by their schema id (registry), by the subject's latest schema, or not (bytes)."),
+            "How the table decodes values: by their schema id (registry), by the subject's latest schema, or not (bytes)."
+        ),
         ConfigKey(
             "cleanup.policy", .list, "delete", valid: .list(allowed: ["compact", "delete"]), .medium,
             "The cleanup policy of old segments: delete, compact, both or none."),

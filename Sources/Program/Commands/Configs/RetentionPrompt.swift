@@ -38,7 +38,8 @@ enum RetentionPrompt {
     static func confirm(
         _ changes: [SettingChange], of owners: [SettingOwner], _ parsed: ParsedCommand, _ terminal: Terminal
     ) throws {
-        guard changes.contains(where: { self.names.contains($0.name) || $0.name == self.tableName }), !parsed.has("--yes"), !parsed.has("--json"),
+        guard changes.contains(where: { self.names.contains($0.name) || $0.name == self.tableName }),
+            !parsed.has("--yes"), !parsed.has("--json"),
             [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO].allSatisfy({ isatty($0) == 1 })
         else { return }
         let losses = try ClientSession.administer(parsed) { admin in
@@ -84,7 +85,8 @@ enum RetentionPrompt {
             losses += try await self.losses(of: outcome.subject.resourceName, before, after, admin)
             if after.tableMilliseconds < before.tableMilliseconds {
                 let topic = outcome.subject.resourceName
-                losses.append("The table of \(topic) will delete rows that are older than \(after.tableMilliseconds) ms.")
+                losses.append(
+                    "The table of \(topic) will delete rows that are older than \(after.tableMilliseconds) ms.")
             }
         }
         return losses

@@ -21,6 +21,8 @@ package final class ClusterMemory {
     var uncommitted: [TopicIDPartition: [Offset: BatchDigest]] = [:]
     /// All committed records of the partitions that may be compacted.
     var keyed: [TopicIDPartition: KeyedLog] = [:]
+    /// The same for the partitions with a table.
+    var ledgers: [TopicIDPartition: RecordLedger] = [:]
     /// The name of each topic, also after its deletion.
     var topicNames: [TopicID: String] = [:]
     /// The unclean elections and the cuts of each partition, in ascending order.
@@ -93,6 +95,11 @@ package final class ClusterMemory {
     func mayCompact(_ partition: TopicIDPartition) -> Bool {
         guard let name = self.metadata.topic(id: partition.topicID)?.name else { return false }
         return self.metadata.configurations[.topic(name)]?["cleanup.policy"] == "compact"
+    }
+
+    /// Whether the topic of a partition has a table, which may be frozen.
+    func hasTable(_ partition: TopicIDPartition) -> Bool {
+        self.topicNames[partition.topicID].flatMap { self.metadata.configurations[.topic($0)]?[TableConfig.key] } != nil
     }
 
     /// Whether the partition exists and belongs to a cloud topic.

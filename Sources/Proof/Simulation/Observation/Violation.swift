@@ -108,6 +108,12 @@ package enum Invariant: String, Hashable, Sendable, CaseIterable {
     case turnedRecords = "turned-records"
     /// No turn leaves a group beyond the end of a log, or beyond a record that it has not consumed.
     case turnedGroups = "turned-groups"
+    /// An append table has one row for each committed record below its positions, and no other.
+    case sameRows = "same-rows"
+    /// A table with upserts has the newest record of each key below its positions, unless that is a tombstone.
+    case newestRows = "newest-rows"
+    /// All files of a table's current snapshot exist and can be read.
+    case wholeTable = "whole-table"
     /// No topic is deleted while it is protected against deletion.
     case protectedTopics = "protected-topics"
     /// `apply` deletes a topic or a role only with `--prune`, and a topic only if the same set has created it.

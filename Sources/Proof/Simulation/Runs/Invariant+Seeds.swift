@@ -28,6 +28,7 @@ extension Invariant {
         case .wholePromotion: has("mirror")
         case .oneWritableSite, .wholeReversal, .turnedRecords, .turnedGroups: has("failback")
         case .protectedTopics, .ownPruning: has("apply")
+        case .sameRows, .newestRows, .wholeTable: has("tables")
         case .enforcedACLs: has("access")
         case .safeMoves: has("balancing")
         case .namedObstacles: has("moves")

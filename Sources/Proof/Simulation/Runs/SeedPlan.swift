@@ -55,6 +55,8 @@ package struct SeedPlan: Sendable {
     /// Whether the share group has its own jobs and dead letters, instead of reading the topics of others.
     package var hasDeadLetters = false
     package var hasSchemas = false
+    /// The topics with Iceberg tables.
+    package var tableTopics: [WorkloadTopic] = []
     /// Whether operators make the cluster match files.
     package var appliesFiles = false
     /// Whether a second cluster mirrors this one.
@@ -153,6 +155,7 @@ package struct SeedPlan: Sendable {
         self.drawFailback(RandomTree(seed: seed).branch("failback"))
         self.drawTogether(RandomTree(seed: seed).branch("together"))
         self.drawApply(RandomTree(seed: seed).branch("apply"))
+        self.drawTables(RandomTree(seed: seed).branch("tables"))
     }
 
     /// Whether the faulty phase goes on.

@@ -122,6 +122,11 @@ package final class SimulationRun {
         if let store = self.watch.store {
             self.storageKinds = self.scenario.storageKinds
             self.workloads.append(StorageWorkload(store, memory: self.watch.memory))
+            if !self.scenario.tableTopics.isEmpty {
+                self.workloads.append(
+                    TableWorkload(
+                        self.context, topics: self.scenario.tableTopics, others: [self.scenario.transactionTopic]))
+            }
         }
         if let pause = self.scenario.switchPause {
             self.workloads.append(TieringWorkload(self.context, topics: self.scenario.switchableTopics, pause: pause))

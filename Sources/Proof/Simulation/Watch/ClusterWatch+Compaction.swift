@@ -15,8 +15,13 @@ extension ClusterWatch {
     }
 
     func keepRecords(of id: TopicIDPartition, read: () throws -> [ByteSlice]) {
+        let (isCompacted, hasTable) = (self.memory.isCompacted(id), self.memory.hasTable(id))
+        guard isCompacted || hasTable else { return }
         do {
-            for batches in try read() { try self.memory.keyed[id, default: KeyedLog()].append(batches) }
+            for batches in try read() {
+                if isCompacted { try self.memory.keyed[id, default: KeyedLog()].append(batches) }
+                if hasTable { try self.memory.ledgers[id, default: RecordLedger()].append(batches) }
+            }
         } catch {
             // The disk fails, so these records become a gap.
             return

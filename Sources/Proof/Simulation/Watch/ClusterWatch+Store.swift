@@ -37,7 +37,7 @@ extension ClusterWatch {
                 for batch in segment.batches where batch.baseOffset >= from && batch.endOffset <= end {
                     self.memory.committed[id]?.append(batch)
                 }
-                if self.memory.isCompacted(id) { self.keepRecords(of: id) { [segment.bytes] } }
+                self.keepRecords(of: id) { [segment.bytes] }
             }
         } catch {
             self.report(Violation(.wholeManifest, "\(error)"))

@@ -288,7 +288,7 @@ package final class ClusterWatch {
         }
         let reached = self.memory.committedEnd(now.id)
         guard reached > from else { return }
-        if isCompacted { self.keepRecords(of: partition, from: localFrom, to: reached) }
+        self.keepRecords(of: partition, from: localFrom, to: reached)
         self.show(.committed(now.id, from: from, to: reached))
     }
 }

@@ -51,7 +51,9 @@ struct TableConfigTests {
     func brokers() throws {
         var test = try Self.cluster()
         var creation = CreateTopicsRequest()
-        creation.topics = [TestController.creatable("new", partitions: 1, factor: 1, configs: [("apus.table", "append")])]
+        creation.topics = [
+            TestController.creatable("new", partitions: 1, factor: 1, configs: [("apus.table", "append")])
+        ]
         let codes = try test.run { $0.createTopics(creation, context: $1) }.response.topics.map(\.errorCode)
         #expect(codes == [.invalidConfig])
         var answers: [Bool] = []

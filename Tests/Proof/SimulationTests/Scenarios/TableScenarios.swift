@@ -1,0 +1,46 @@
+import ApusCore
+import ClusterMetadata
+import KafkaClient
+import Simulation
+import TestSupport
+import Testing
+
+struct TableScenarios {
+    private static let shape = ClusterShape.brokers(3).withObjectStore.withTables
+
+    private static func topic(_ name: String, isKeyed: Bool, _ parts: [String: String]...) -> WorkloadTopic {
+        var settings = TableWorkload.settings(isKeyed: isKeyed)
+        for part in parts { settings.merge(part) { $1 } }
+        return WorkloadTopic(
+            name: name, partitionCount: 1, replicationFactor: 3, settings: settings, discipline: .idempotent)
+    }
+
+    @Test("Tables get each record although the store fails, logs are cleaned, and a leader is killed")
+    func outage() throws {
+        let topics = [
+            Self.topic("a", isKeyed: false, WorkloadTopic.compacted),
+            Self.topic("b", isKeyed: true, WorkloadTopic.expiring),
+        ]
+        try Scenario.run(Self.shape) { s in
+            s.start { TableWorkload($0, topics: topics) }
+            try s.pass(.seconds(1))
+            try s.inflict(.storeDown)
+            try s.pass(.seconds(1))
+            try s.strike(.kill(s.leader(of: topics[0].partitions[0])))
+            try s.heal()
+        }
+    }
+
+    @Test("Retention and compaction in the store wait for a table that commits rarely", .enabled(if: isThorough))
+    func store() throws {
+        let rare = [TableConfig.lagKey: "3000"]
+        let topics = [
+            Self.topic("a", isKeyed: false, WorkloadTopic.tiered, WorkloadTopic.compacted, rare),
+            Self.topic("b", isKeyed: false, WorkloadTopic.cloud, WorkloadTopic.expiring, rare),
+        ]
+        try Scenario.run(Self.shape) { s in
+            s.start { TableWorkload($0, topics: topics) }
+            try s.pass(.seconds(7))
+        }
+    }
+}
