@@ -13,7 +13,7 @@ package struct SeedPlan: Sendable {
     package let isTogether: Bool
     package var shape: ClusterShape
     package var conditions: WorldConditions
-    package var topics: [WorkloadTopic]
+    package var topics: [WorkloadTopic] = []
     package var writers: Int
     /// The mean interval between the writes of a producer.
     package var writerPause: Interval
@@ -97,7 +97,6 @@ package struct SeedPlan: Sendable {
         self.storageOperator = storageOperator
         self.shape = Self.shape(&random, hasOneBroker: storageOperator == .olderStore, isTogether: isTogether)
         self.conditions = WorldConditions(RandomTree(seed: seed).branch("habits"))
-        self.topics = []
         self.dead = []
         self.plan = FaultSchedule.draw(
             RandomTree(seed: seed).branch("plan"), shape: self.shape, duration: self.durationMax)
