@@ -13,7 +13,7 @@ package struct SeedPlan: Sendable {
     package let isTogether: Bool
     package var shape: ClusterShape
     package var conditions: WorldConditions
-    package var topics: [WorkloadTopic]
+    package var topics: [WorkloadTopic] = []
     package var writers: Int
     /// The mean interval between the writes of a producer.
     package var writerPause: Interval
@@ -55,6 +55,8 @@ package struct SeedPlan: Sendable {
     /// Whether the share group has its own jobs and dead letters, instead of reading the topics of others.
     package var hasDeadLetters = false
     package var hasSchemas = false
+    /// The topics with Iceberg tables.
+    package var tableTopics: [WorkloadTopic] = []
     /// Whether operators make the cluster match files.
     package var appliesFiles = false
     /// Whether a second cluster mirrors this one.
@@ -95,7 +97,6 @@ package struct SeedPlan: Sendable {
         self.storageOperator = storageOperator
         self.shape = Self.shape(&random, hasOneBroker: storageOperator == .olderStore, isTogether: isTogether)
         self.conditions = WorldConditions(RandomTree(seed: seed).branch("habits"))
-        self.topics = []
         self.dead = []
         self.plan = FaultSchedule.draw(
             RandomTree(seed: seed).branch("plan"), shape: self.shape, duration: self.durationMax)
@@ -153,6 +154,7 @@ package struct SeedPlan: Sendable {
         self.drawFailback(RandomTree(seed: seed).branch("failback"))
         self.drawTogether(RandomTree(seed: seed).branch("together"))
         self.drawApply(RandomTree(seed: seed).branch("apply"))
+        self.drawTables(RandomTree(seed: seed).branch("tables"))
     }
 
     /// Whether the faulty phase goes on.
