@@ -352,6 +352,7 @@ let targets: [Target] =
             target(
                 "ControllerRole",
                 [
+                    "Iceberg",
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "Controller", "CoordinatorRuntime",
                     "EventLoop", "FileSystem", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "LogStorage",
                     "Logins", "Networking", "Quorum", "Quotas", "Raft", "Replicas", "RequestChannels", "SASL",
@@ -496,6 +497,7 @@ let targets: [Target] =
             target(
                 "Elasticity",
                 [
+                    "TableKeeping", "Tables",
                     "ApusCore", "Broker", "ByteSlices", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
                     "KafkaPrimitives", "Serving", "Telemetry", "Throughput", "TimeZones", "Inspection", "Inspector",
                     "Lag", "Metering", "Replicas",
@@ -595,6 +597,7 @@ let targets: [Target] =
             target(
                 "StoreAdministration",
                 [
+                    "Iceberg",
                     "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "FileSystem",
                     "Groups",
                     "KafkaPrimitives", "KafkaRecords", "KafkaStoredMessages", "LogStorage", "ObjectStore",
@@ -626,6 +629,7 @@ let targets: [Target] =
             target(
                 "Simulation",
                 [
+                    "Iceberg", "Parquet", "TableKeeping", "Tables",
                     "ApusCore", "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Configuration", "EventLoop",
                     "BrokerReports", "FaultTruth", "Lag", "FileSystem", "SimulatedStorage", "Telemetry", "History",
                     "KafkaRecords", "Raft", "ClusterMetadata", "LogStorage", "Networking", "StorageFormat", "Replicas",

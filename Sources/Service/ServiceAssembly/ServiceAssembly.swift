@@ -149,7 +149,8 @@ package struct ServiceAssembly {
             LedgerDriver(
                 replication: host.replication, meter: host.meters.usage, leases: leases, inspector: inspector,
                 loop: try self.clients().loop,
-                control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics))
+                control: host.platform.control, process: host.platform.seed >> 32, metrics: host.metrics,
+                tables: host.tables))
     }
 
     private mutating func addMirrors(_ inspector: InspectorService?, _ schemas: RegistryAccess) throws(StartError)
