@@ -12,7 +12,7 @@ PACKAGED = $(or $(PROGRAM),.build/release/apus)
 PACKAGED_BUILD = $(if $(PROGRAM),,release)
 
 .PHONY: bench bench-setup help setup build release test test-sanitized compatibility simulate fuzz fuzz-inputs demo demo-secure chaos-cloud demo-cloud demo-mirror demo-zones chaos chaos-secured format lint check mutants clean unit quick interfaces
-.PHONY: program soak setup-build setup-verify setup-stores install uninstall deb image test-packaging verify
+.PHONY: program soak setup-build setup-verify setup-readers setup-stores install uninstall deb image test-packaging verify
 
 help:
 	@sed -n 's/^## \(.*\)/\1/p' $(MAKEFILE_LIST)
@@ -26,6 +26,11 @@ setup-build:
 
 setup-verify: setup-build
 	scripts/setup.sh --packaging
+
+# The readers of `make verify PARTS=tables`. They are large, so `make setup` leaves them out.
+setup-readers:
+	test -x .local/readers/bin/pip || python3 -m venv .local/readers
+	.local/readers/bin/pip install --quiet --disable-pip-version-check --no-compile -r scripts/clients.txt -r scripts/readers.txt
 
 # The S3 servers of `make verify PARTS=stores`.
 setup-stores: .local/stores/bin/minio
@@ -185,7 +190,7 @@ mutants:
 ## make bench-setup  create the Python environment of the benchmarks in .local
 bench-setup:
 	test -x $(BENCH_PYTHON) || python3 -m venv .local/bench
-	.local/bench/bin/pip install --quiet confluent-kafka
+	.local/bench/bin/pip install --quiet --constraint scripts/readers.txt confluent-kafka pyarrow pyiceberg pyruhvro
 
 ## make bench    compare a cluster with Apache Kafka; takes hours
 bench: bench-setup release

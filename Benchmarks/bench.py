@@ -28,7 +28,7 @@ import confluent_kafka
 sys.path.insert(0, str(Path(__file__).parent))
 from harness import changes, cold, compaction, connectors, groups, jvm, memberships, partitions  # noqa: E402
 from harness import elasticity, http_records, inspection, listings, page, scaling, security, traffic, transactions  # noqa: E402
-from harness import building, caches, mirror, schemas, shared, shares, silence, slow_store, storage  # noqa: E402
+from harness import building, caches, mirror, schemas, shared, shares, silence, slow_store, storage, tables  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.plan import Plan  # noqa: E402
 from harness.sections import SECTIONS  # noqa: E402
@@ -51,7 +51,7 @@ GROUPS = {"silence": list(silence.MEASUREMENTS), "inspection": list(inspection.M
           "scale": SCALE, "security": ["security", "login-groups"], "compaction": list(compaction.MEASUREMENTS),
           "transactions": [*names_of(transactions.SERIES), *transactions.MEASUREMENTS],
           "groups": [*names_of(groups.SERIES), *groups.MEASUREMENTS], "shares": [*names_of(shares.SERIES), *shares.MEASUREMENTS],
-          "schemas": list(schemas.MEASUREMENTS), "mirror": list(mirror.MEASUREMENTS),
+          "schemas": list(schemas.MEASUREMENTS), "mirror": list(mirror.MEASUREMENTS), "tables": list(tables.MEASUREMENTS),
           "disk": ["neighbour", "cold-read", "growth"],
           "headline": ["start", "idle-cpu", "idle-memory", "produce-cpu", "fetch-cpu", "loaded-memory", "latency",
                        "small-producers", "neighbour", "failover"]}
@@ -61,14 +61,14 @@ SLOW = ["partitions", "more-partitions"]
 ALONE = [*SLOW, "login-groups",
          "cold-read", *changes.MEASUREMENTS, "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS,
          "overload", "watch-idle", *shares.MEASUREMENTS, *inspection.MEASUREMENTS, *storage.ALONE, *schemas.MEASUREMENTS,
-         *mirror.MEASUREMENTS, "connectors", "builds"]
+         *mirror.MEASUREMENTS, *tables.MEASUREMENTS, "connectors", "builds"]
 #: The measurements in their order. Those in one set share a cluster. The slow ones are last, because the system is busy for a
 #: while after so many files were deleted.
 STEPS = [{"start"}, {"idle-cpu", "idle-memory"}, *SERIES, {"security"}, {"login-groups"},
          *({name} for name in [*transactions.MEASUREMENTS, *groups.MEASUREMENTS, "compaction", "cold-read", *changes.MEASUREMENTS,
                                  "growth", "planning", "ceiling", "listings", *http_records.MEASUREMENTS, *inspection.MEASUREMENTS,
                                  *storage.MEASUREMENTS, *silence.MEASUREMENTS, *shares.MEASUREMENTS, *schemas.MEASUREMENTS,
-                                 *mirror.MEASUREMENTS, "connectors", "builds", *SLOW])]
+                                 *mirror.MEASUREMENTS, *tables.MEASUREMENTS, "connectors", "builds", *SLOW])]
 #: A step that takes longer has hung.
 STEP_SECONDS_MAX = {"quick": 600, "short": 1800, "full": 3600}
 #: The same for the steps that build and test two commits, and that start twelve clusters.
@@ -180,7 +180,7 @@ def measure(kind, make, plan, wanted, found):
                       | elasticity.MEASUREMENTS | inspection.MEASUREMENTS | storage.MEASUREMENTS | transactions.MEASUREMENTS
                       | scaling.MEASUREMENTS | listings.MEASUREMENTS | http_records.MEASUREMENTS | silence.MEASUREMENTS
                       | shares.MEASUREMENTS | schemas.MEASUREMENTS | mirror.MEASUREMENTS | building.MEASUREMENTS
-                      | connectors.MEASUREMENTS).items():
+                      | connectors.MEASUREMENTS | tables.MEASUREMENTS).items():
         if name in wanted:
             found |= run(make, kind, plan, say)
     for name in wanted & set(SLOW):

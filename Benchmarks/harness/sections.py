@@ -324,6 +324,16 @@ SECTIONS = [
         Figure("ledger-difference", "difference between metered and acknowledged bytes", "bytes", 0, 0),
         Figure("ledger-excess", "metered bytes above the acknowledged bytes after two kills", "bytes", 0, 0),
     ]),
+    Section("Iceberg tables", {"table-translation", "table-producers", "table-freshness", "table-maintenance"},
+            "The store is a directory. Orders in Avro have 13 fields and 200 bytes.", [
+        Figure("table-cpu", "from the log to Parquet: CPU compared with pyruhvro and PyArrow", "x", 2, 1.0),
+        Figure("table-size", "size of a table's files compared with PyArrow's", "x", 2, 1.1),
+        Figure("table-latency", "produce with a table: p99 compared with none", "x", 2, 1.1),
+        Figure("table-outage", "produce with a table while the store is down: p99 compared with none", "x", 2, 1.1),
+        Figure("table-visible", "time until a record is in the table: p99 compared with `apus.table.lag.ms`", "x", 2, 2),
+        Figure("table-scan", "a scan after 1,440 commits: CPU compared with a table that was written at once", "x", 2, 3),
+        Figure("table-written", "Parquet bytes written in 1,440 commits, with merges, compared with the table", "x", 2, 4),
+    ]),
     Section("Connectors", {"connectors"},
             "The load of a slow sink grows tenfold until its backlog is drained. The brokers scale it 15 times as fast as by default.", [
         Figure("sink-tasks", "a sink under a load for three tasks: its most tasks", "", 0, None, least=3),

@@ -214,6 +214,9 @@ static const unsigned char pages_schemas_subject_js[] = {
 static const unsigned char pages_schemas_text_js[] = {
 #embed "../Console/Site/pages/schemas/text.js"
 };
+static const unsigned char pages_tables_js[] = {
+#embed "../Console/Site/pages/tables.js"
+};
 static const unsigned char pages_throughput_js[] = {
 #embed "../Console/Site/pages/throughput.js"
 };
@@ -373,6 +376,7 @@ static const apus_console_file files[] = {
     {"pages/schemas/outline.js", pages_schemas_outline_js, sizeof pages_schemas_outline_js},
     {"pages/schemas/subject.js", pages_schemas_subject_js, sizeof pages_schemas_subject_js},
     {"pages/schemas/text.js", pages_schemas_text_js, sizeof pages_schemas_text_js},
+    {"pages/tables.js", pages_tables_js, sizeof pages_tables_js},
     {"pages/throughput.js", pages_throughput_js, sizeof pages_throughput_js},
     {"pages/topics/actions.js", pages_topics_actions_js, sizeof pages_topics_actions_js},
     {"pages/topics/list.js", pages_topics_list_js, sizeof pages_topics_list_js},

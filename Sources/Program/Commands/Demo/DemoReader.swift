@@ -9,12 +9,14 @@ final class DemoReader: ConsumerHandler, @unchecked Sendable {
     // Unchecked: the state is accessed on the loop, and read after `ended` was set.
     private let ended = OneShot<Result<RecordLedger, ClientError>>()
     private let scratch = CompressionScratch()
+    private let orders: DemoOrders?
     private var ledger: RecordLedger
     private var consumer: Consumer?
     private var left: Set<PartitionIndex> = []
 
-    init(_ ledger: RecordLedger) {
+    init(_ ledger: RecordLedger, orders: DemoOrders? = nil) {
         self.ledger = ledger
+        self.orders = orders
     }
 
     /// Reads all records and returns the closed ledger.
@@ -40,7 +42,7 @@ final class DemoReader: ConsumerHandler, @unchecked Sendable {
             var records = try RecordIterator(batch.batch, scratch: self.scratch)
             while let record = try records.next() {
                 guard record.offset >= batch.firstOffset else { continue }
-                let number = record.value?.withUnsafeBytes { NumberedRecord.number($0) }
+                let number = record.value?.withUnsafeBytes { self.number(in: $0) }
                 self.ledger.read(number.flatMap(\.self) ?? -1, of: partition)
             }
         } catch {
@@ -62,6 +64,11 @@ final class DemoReader: ConsumerHandler, @unchecked Sendable {
             // Missing records count as lost.
             break
         }
+    }
+
+    private func number(in value: UnsafeRawBufferPointer) -> Int? {
+        guard let orders = self.orders else { return NumberedRecord.number(value) }
+        return orders.number(in: value)
     }
 
     private func end(_ result: Result<RecordLedger, ClientError>) {

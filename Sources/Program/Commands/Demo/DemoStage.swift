@@ -99,7 +99,7 @@ struct DemoStage {
     }
 
     /// Creates a topic with min.insync.replicas=2.
-    func createTopic(_ session: ClientSession, isCloud: Bool = false) throws -> String {
+    func createTopic(_ session: ClientSession, isCloud: Bool = false, configs: [String: String] = [:]) throws -> String {
         let client = session.makeCluster()
         defer { client.close() }
         let topic = "demo-\(WallClock.now().rawValue / 1000)"
@@ -109,6 +109,7 @@ struct DemoStage {
                 topic, partitionCount: Int32(Self.partitionCount), replicationFactor: Int16(Self.replicationFactor))
             draft.settings = [.init(name: "min.insync.replicas", value: "2")]
             if isCloud { draft.settings.append(.init(name: "apus.storage", value: "cloud")) }
+            for (name, value) in configs { draft.settings.append(.init(name: name, value: value)) }
             try await admin.createTopic(draft)
             try await admin.waitForLeaders(of: topic, partitionCount: Self.partitionCount)
         }
@@ -116,22 +117,23 @@ struct DemoStage {
         return topic
     }
 
-    func makeWriter(_ topic: String, _ client: ClusterClient) throws -> DemoWriter {
+    func makeWriter(_ topic: String, _ client: ClusterClient, orders: DemoOrders? = nil) throws -> DemoWriter {
         try DemoWriter(
             topic: topic, partitionCount: Self.partitionCount,
             recordCount: try self.parsed.integer("--records", least: 1, most: Self.recordCountMax) ?? 200_000,
             recordsPerSecond: try self.parsed.integer("--rate", least: 1, most: PerfCommand.rateMax) ?? 25_000,
-            cluster: client)
+            cluster: client, orders: orders)
     }
 
     /// Reads all records and prints the result.
     func readBack(
-        _ topic: String, _ written: DemoWriter.Progress, _ session: ClientSession
+        _ topic: String, _ written: DemoWriter.Progress, _ session: ClientSession, orders: DemoOrders? = nil
     ) throws -> RecordLedger.Verdict {
         self.terminal.progress("reading all records")
         let client = session.makeCluster()
         defer { client.close() }
-        let ledger = try DemoReader(written.ledger).read(topic, partitionCount: Self.partitionCount, cluster: client)
+        let reader = DemoReader(written.ledger, orders: orders)
+        let ledger = try reader.read(topic, partitionCount: Self.partitionCount, cluster: client)
         self.terminal.progress("")
         let verdict = ledger.verdict
         self.terminal.line("records acknowledged   \(verdict.acknowledged)")

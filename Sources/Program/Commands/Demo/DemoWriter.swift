@@ -21,6 +21,8 @@ final class DemoWriter: ProducerHandler, @unchecked Sendable {
     let recordCount: Int
     private let recordsPerSecond: Int
     private let partitionCount: Int
+    /// Nil for values of plain text.
+    private let orders: DemoOrders?
     private let loop: EventLoop
     private var producer: Producer?
     private var partitions: [ProducerPartition] = []
@@ -31,12 +33,14 @@ final class DemoWriter: ProducerHandler, @unchecked Sendable {
     private let shared: Mutex<Progress>
 
     init(
-        topic: String, partitionCount: Int, recordCount: Int, recordsPerSecond: Int, cluster: ClusterClient
+        topic: String, partitionCount: Int, recordCount: Int, recordsPerSecond: Int, cluster: ClusterClient,
+        orders: DemoOrders? = nil
     ) throws {
         self.topic = topic
         self.recordCount = recordCount
         self.recordsPerSecond = recordsPerSecond
         self.partitionCount = partitionCount
+        self.orders = orders
         self.loop = cluster.loop
         self.numbers = Array(repeating: 0, count: partitionCount)
         self.shared = Mutex(Progress(ledger: RecordLedger(partitionCount: partitionCount)))
@@ -122,8 +126,9 @@ final class DemoWriter: ProducerHandler, @unchecked Sendable {
     private func append(to producer: Producer, now: Timestamp) -> Bool {
         let turn = self.appended % self.partitions.count
         let number = self.numbers[turn]
+        if let orders = self.orders { self.value = orders.value(of: number) }
         let isTaken = self.value.withUnsafeMutableBytes { buffer in
-            NumberedRecord.fill(buffer, number: number)
+            if self.orders == nil { NumberedRecord.fill(buffer, number: number) }
             return producer.append(
                 to: self.partitions[turn], timestamp: now, key: nil, value: UnsafeRawBufferPointer(buffer))
         }

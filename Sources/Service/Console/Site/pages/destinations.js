@@ -21,6 +21,7 @@ import { reportsPage } from "./reports/list.js";
 import { reportPage } from "./reports/report.js";
 import { subjectsPage } from "./schemas/list.js";
 import { subjectPage } from "./schemas/subject.js";
+import { tablePage, tablesPage } from "./tables.js";
 import { throughputPage } from "./throughput.js";
 import { topicsPage } from "./topics/list.js";
 import { topicPage } from "./topics/topic.js";
@@ -38,6 +39,7 @@ export const destinations = [
     { path: "topics", key: "t", render: topicsPage, detail: { path: "topic", render: topicPage } },
     { path: "groups", key: "g", render: groupsPage, detail: { path: "group", render: groupPage } },
     { path: "schemas", key: "s", render: subjectsPage, detail: { path: "subject", render: subjectPage } },
+    { path: "tables", key: "e", render: tablesPage, detail: { path: "table", render: tablePage } },
     {
       path: "transactions",
       key: "x",

@@ -1,0 +1,81 @@
+// The Iceberg tables of topics, and how readers connect to one.
+
+import { get, PREFIX } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { bytes, count, duration, plural, words } from "../core/format.js";
+import { session } from "../core/session.js";
+import { copyable } from "../ui/dialog.js";
+import { live } from "../ui/live.js";
+import { empty } from "../ui/states.js";
+import { column, listTab, minor, numberColumn, pageQuery, textColumn, wideColumn } from "../ui/table.js";
+import { card, heading, link, mono, noticeSlot, relative, stats, status, topicLink } from "../ui/widgets.js";
+
+/** @param {API.Table} table */
+const state = ({ state }) =>
+  status(state, state === "current" ? "good" : /behind|waiting/.test(state) ? "warn" : "plain");
+
+/** @type {Column<API.Table>[]} */
+const columns = [
+  wideColumn("Topic", ({ topic }) => link(topic, "table", { name: topic })),
+  column("State", state),
+  numberColumn("Lag", (one) => duration(one.lag_seconds)),
+  minor(numberColumn("Rows", (one) => count(one.rows))),
+  minor(numberColumn("Size", (one) => bytes(one.bytes))),
+  textColumn("Problem", (one) => one.cause),
+];
+
+/** @param {View} view */
+export function tablesPage(view) {
+  const none = () =>
+    empty("No tables yet", ["Set ", mono("apus.table=append"), " on a topic. The brokers need an object store."]);
+  return [
+    heading("Tables", { text: "Topics as Iceberg tables, with the brokers as their catalog." }),
+    listTab(view, "tables", () => get("tables", pageQuery(view, "search")), columns, none, null),
+  ];
+}
+
+/** The lines contain no secret. @param {string} table */
+function readers(table) {
+  const uri = `${location.origin}${PREFIX}/iceberg`;
+  const method = session()?.method;
+  const [option, setting] = method === "password"
+    ? [', credential="USER:PASSWORD"', ", catalog_credential = 'USER:PASSWORD'"]
+    : method === "bearer" || method === "oidc"
+    ? [', token="TOKEN"', ", auth_header = 'Authorization: Bearer TOKEN'"]
+    : [method === "certificate" ? ', ssl={"client": {"cert": "client.pem"}}' : "", ""];
+  const load = `from pyiceberg.catalog.rest import RestCatalog
+table = RestCatalog("apus", uri="${uri}"${option}).load_table("${table}")`;
+  return Object.entries({
+    PyIceberg: `${load}\nprint(table.scan(limit=10).to_arrow())`,
+    Polars: `import polars\n${load}\nprint(polars.scan_iceberg(table).head(10).collect())`,
+    ClickHouse: `SET allow_database_iceberg = 1;
+CREATE DATABASE IF NOT EXISTS apus ENGINE = DataLakeCatalog('${uri}/v1')
+SETTINGS catalog_type = 'rest', warehouse = 'apus'${setting};
+SELECT * FROM apus.\`${table}\` LIMIT 10;`,
+  }).map(([reader, text]) => card(reader, null, h("div.body", copyable(text, `lines for ${reader}`))));
+}
+
+/** @param {View} view */
+export function tablePage(view) {
+  const topic = view.get("name");
+  const load = () => get("tables/{topic}", { topic });
+  return [
+    heading(topic, { parent: ["tables", "Tables"], text: ["The table of the topic ", topicLink(topic)] }),
+    live(view, load, (one) => [
+      noticeSlot("warn", one.cause),
+      noticeSlot(
+        "bad",
+        one.skipped_records !== "0" && `The topic lost ${plural(one.skipped_records, "record")} that the table lacks.`,
+      ),
+      stats([
+        { label: "State", value: state(one), note: words(one.mode) },
+        { label: "Lag", value: duration(one.lag_seconds), note: plural(one.lag_records, "record") },
+        { label: "Rows", value: count(one.rows) },
+        { label: "Size", value: bytes(one.bytes), note: plural(one.files, "file") },
+        { label: "Last commit", value: relative(one.committed_at), note: plural(one.snapshots, "snapshot") },
+      ]),
+    ]),
+    // The name comes from the API, because the URL could put any text into these lines.
+    live(view, load, ({ name }) => readers(name), { seconds: 0, isOptional: true }),
+  ];
+}

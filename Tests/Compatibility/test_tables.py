@@ -1,0 +1,48 @@
+"""A table on one node, read without Iceberg's readers. Tests/Tables has the tests with them."""
+
+import signal
+
+import fastavro
+from cluster import wait_until
+from command_line import Shell
+from managed import MANAGEMENT
+from mirrors import apus_node
+from records import produce
+from registries import ENABLED, Registry, avro, framed
+
+
+def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
+    def lines(port):
+        return [*ENABLED, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}"]
+
+    def read(url):
+        with open(node.store / url.split("/", 3)[3], "rb") as file:
+            return list(fastavro.reader(file))
+
+    def load(end):
+        status, table = api.request("GET", "/iceberg/v1/namespaces/topics/tables/shop_orders")
+        return status == 200 and table["metadata"]["snapshots"][-1]["summary"]["apus.positions"].startswith(f"0:{end}:") and table
+
+    with apus_node(apus, tmp_path, lines).start() as node:
+        api, shell = Registry(node).await_leader(), Shell(apus, "-b", node.address)
+        schema_id = api.register("shop.orders-value", avro("Order", id="long"))
+        shell.run("topics create --topic shop.orders --partitions 1 --replication-factor 1")
+        produce({"bootstrap.servers": node.address}, "shop.orders", [framed(schema_id, b"\x02"), b"not Avro"])
+        shell.run("configs set --topic shop.orders apus.table=append apus.table.lag.ms=100")
+        wait_until(lambda: load(2), 20, f"the table has the first records; see {tmp_path}")
+        produce({"bootstrap.servers": node.address}, "shop.orders", [framed(schema_id, b"\x0e")])
+        node.stop(signal.SIGKILL)
+        node.start()
+        table = wait_until(lambda: load(3), 20, f"the table has all records; see {tmp_path}")["metadata"]
+
+        ids = {field["name"]: field["id"] for field in table["schemas"][-1]["fields"]}
+        files = [entry["data_file"] for manifest in read(table["snapshots"][-1]["manifest-list"])
+                 for entry in read(manifest["manifest_path"]) if entry["status"] != 2]
+
+        def statistic(name, column):
+            return [pair["value"] for file in files for pair in file[name] if pair["key"] == ids[column]]
+
+        assert sum(file["record_count"] for file in files) == 3
+        assert sorted(int.from_bytes(bound, "little") for bound in statistic("upper_bounds", "id")) == [1, 7]
+        assert sum(statistic("null_value_counts", "_kafka_error")) == 2
+        assert shell.json("tables describe --topic shop.orders")["rows"] == "3"

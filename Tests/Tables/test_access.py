@@ -1,0 +1,108 @@
+"""Who may read a table, and the lines with which the manual and the console connect readers."""
+
+import re
+
+import boto3
+import pytest
+from botocore.config import Config
+from botocore.exceptions import ClientError
+from browser import Console, chromium
+from cluster import PROGRAM, ROOT, free_port
+from command_line import Shell
+from pyiceberg.exceptions import ForbiddenError, RESTError, UnauthorizedError
+from readers import Readers, clickhouse
+from registries import Registry, avro
+from secured import SECRETS
+from stores import KEY
+
+
+def grant(lake, topic, operation, permission="ALLOW"):
+    lake.api("POST", "acls", {"acls": [{"principal": "User:alice", "operation": operation, "permission": permission,
+                                        "resource_type": "TOPIC", "resource_name": topic}]})
+
+
+def status_of_get(table, url, **changes):
+    """Requests a file with the keys that came with a table."""
+    config = table.config | changes
+    client = boto3.client("s3", endpoint_url=config["s3.endpoint"], region_name=config["s3.region"],
+                          aws_access_key_id=config["s3.access-key-id"], aws_secret_access_key=config["s3.secret-access-key"],
+                          aws_session_token=config["s3.session-token"], config=Config(proxies={}, defaults_mode="legacy"))
+    bucket, key = url.removeprefix("s3://").split("/", 1)
+    try:
+        response = client.get_object(Bucket=bucket, Key=key)
+    except ClientError as error:
+        response = error.response
+    return response["ResponseMetadata"]["HTTPStatusCode"]
+
+
+def test_a_reader_gets_only_the_tables_that_the_acls_allow(lake):
+    mine, other = lake.topic(), lake.topic()
+    for topic in mine, other:
+        lake.write(topic, [b"x"])
+        lake.check_bytes(topic)
+    with pytest.raises(UnauthorizedError):
+        Readers(lake.api.url, ("alice", "wrong"))
+    alice = Readers(lake.api.url, ("alice", SECRETS["alice"]))
+    assert alice.catalog.list_tables("topics") == []
+    grant(lake, mine, "DESCRIBE")
+    lake.wait(mine, lambda: alice.catalog.list_tables("topics") == [("topics", mine)], "alice sees the table")
+    with pytest.raises(ForbiddenError):
+        alice.table(mine)
+    grant(lake, mine, "READ")
+    path = f"/iceberg/v1/namespaces/topics/tables/{mine}"
+    lake.wait(mine, lambda: Registry(lake.cluster, "alice").request("GET", path)[0] == 200, "alice may load the table")
+    assert len(alice.rows(mine)) == 1
+    with pytest.raises((RESTError, NotImplementedError)):
+        lake.readers.catalog.drop_table(f"topics.{mine}")
+
+    table = alice.table(mine)
+    [own], [foreign] = ([task.file.file_path for task in each.scan().plan_files()] for each in (table, lake.readers.table(other)))
+    assert not set(KEY.values()) & set(table.config.values())
+    backup = lake.wait(mine, lambda: [key for key in lake.store.listing() if key.startswith("backups/")], "a backup exists")[0]
+    for url in foreign, f"{own.rsplit('/tables/', 1)[0]}/{backup}", f"{table.location()}/../../{backup}":
+        assert status_of_get(table, url) in (400, 403), url
+    assert status_of_get(table, own, **{"s3.secret-access-key": "wrong"}) == 403
+    second = {"s3.endpoint": f"{Registry(lake.cluster, node=1).url}/iceberg/s3/"}
+    lake.wait(mine, lambda: status_of_get(table, own, **second) == 200, "another broker accepts the keys")
+    grant(lake, mine, "READ", "DENY")
+    lake.wait(mine, lambda: status_of_get(table, own) == 403, "the keys lose their right")
+
+
+def run(lake, lines, capsys):
+    """The output of Python or SQL. The endpoint is added, so that a wrong catalog cannot send a reader to AWS."""
+    lines = lines.replace("http://localhost:8080", lake.api.url).replace("USER:PASSWORD", ":".join(lake.login))
+    if "import" in lines:
+        options = {"s3.endpoint": lake.readers.endpoint, "s3.region": "us-east-1"}
+        exec(lines.replace("uri=", f"**{options}, uri="), {})  # noqa: S102
+        return capsys.readouterr().out
+    lines = "DROP DATABASE IF EXISTS apus;" + lines.replace("SETTINGS", f"SETTINGS storage_endpoint = '{lake.readers.endpoint}',")
+    return [str(clickhouse().query(statement)) for statement in lines.split(";")[:-1]][-1]
+
+
+def test_the_lines_of_the_manual_and_of_the_console_read_the_table(lake, capsys):
+    topic = lake.topic(mode="off", name="orders")
+    lake.write(topic, [lake.avro(topic, avro("Order", article="string", cents="long"))({"article": "cocoa", "cents": 1200})])
+    page = (ROOT / "docs" / "tables.md").read_text()
+    shell = Shell(PROGRAM, "-b", lake.cluster.plain, "--command-config", lake.cluster.client_file())
+    switch_on, *views = re.findall(r"^apus (.*)", page, re.MULTILINE)
+    shell.run(switch_on)
+    lake.rows(topic)
+    assert all("orders" in shell.run(line).stdout for line in views)
+    blocks = re.findall(r"```(?:python|sql)\n(.*?)```", page, re.DOTALL)
+    with chromium() as browser:
+        console = Console(browser, lake.api.url)
+        console.log_in(*lake.login)
+        console.open("tables")
+        console.main.get_by_role("link", name=topic, exact=True).click()
+        console.sees("Current", "ClickHouse")
+        console.check_accessibility()
+        blocks += console.main.locator("pre").all_inner_texts()
+        console.forgive("503.*/findings")
+        console.check_log()
+    assert ["cocoa" in run(lake, block, capsys) for block in blocks] == [True] * 5
+
+
+def test_the_demo_finds_every_order_in_the_table(tmp_path):
+    output = Shell(PROGRAM).run("demo-tables --stop --records 6000 --rate 1000 --port", free_port(), "--dir", tmp_path / "demo",
+                                seconds=120).stdout
+    assert re.findall(r"^rows \D+(\d+)", output, re.MULTILINE) == ["6000", "0", "0", "0"]

@@ -1,0 +1,138 @@
+"""No kill, pause, outage of the store or restore loses or repeats a row."""
+
+import concurrent.futures
+import contextlib
+import threading
+from random import Random
+
+import pytest
+from cluster import paused
+from confluent_kafka import Producer
+from lake import column
+from mirrors import numbered
+from records import deliver
+from topics import set_config
+
+
+@contextlib.contextmanager
+def load(lake, topics):
+    """Writes values and tombstones to three partitions of each topic. All must be acknowledged."""
+    stop, random = threading.Event(), Random(0)
+
+    def write():
+        producer = Producer(lake.settings | {"enable.idempotence": True, "reconnect.backoff.max.ms": 500})
+        while not stop.wait(0.05):
+            for topic in topics:
+                records = [{"partition": index % 3, "key": str(random.randrange(200)),
+                            "value": random.randbytes(20) if index else None} for index in range(9)]
+                assert set(deliver(producer, topic, records)) == {None}
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        writing = pool.submit(write)
+        try:
+            yield
+        finally:
+            stop.set()
+        writing.result()
+
+
+def await_commits(lake, topics):
+    for topic in topics:
+        before = lake.wait(topic, lambda topic=topic: lake.positions(topic), "the catalog responds")
+        lake.await_offsets(topic, {partition: before.get(partition, 0) + 10 for partition in range(3)})
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause"])
+def test_each_node_fails_in_turn_and_then_all_at_once(own_lake, fault):
+    lake, cluster = own_lake, own_lake.cluster
+    keyed = lake.topic(3, mode="upsert")
+    topics = [keyed, lake.topic(3), lake.topic(3, {"apus.storage": "cloud"})]
+    with load(lake, topics):
+        for node in [0, 1, 2] * 2:
+            lake.use_node((node + 1) % 3)
+            await_commits(lake, topics)
+            if fault == "kill":
+                cluster.kill(node)
+                await_commits(lake, topics)
+                cluster.start(node)
+            else:
+                # The node wakes up with the positions that it had as a leader or as the coordinator.
+                with paused(cluster.processes[node]):
+                    await_commits(lake, topics)
+            lake.wait(keyed, lambda: is_in_sync(lake), "all replicas are in sync")
+        for node in range(3):
+            cluster.kill(node)
+        cluster.start()
+        await_commits(lake, topics)
+    for topic in topics:
+        lake.check_bytes(topic, is_keyed=topic == keyed)
+
+
+def is_in_sync(lake):
+    topics = lake.admin.list_topics(timeout=60).topics.values()
+    return all(len(one.isrs) == len(one.replicas) for topic in topics for one in topic.partitions.values())
+
+
+def test_retention_and_compaction_wait_while_the_store_is_down(own_lake):
+    lake = own_lake
+    short = {"retention.ms": "100", "segment.ms": "100"}
+    compact = {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"}
+    topics = [lake.topic(1, short), lake.topic(1, compact)]
+    controls = [lake.topic(1, short, mode="off"), lake.topic(1, compact, mode="off")]
+    written = []
+
+    def write():
+        written.append(b"%d" % len(written))
+        for topic in topics + controls:
+            lake.write(topic, [{"key": b"same", "value": written[-1]}])
+
+    def are_cleaned(names):
+        write()
+        return len(written) > 3 and all(record.offset() > 2 for name in names for record in lake.records(name))
+
+    write()
+    for topic in topics:
+        lake.await_offsets(topic, {0: 1})
+    with lake.store.down():
+        lake.wait(topics[0], lambda: are_cleaned(controls), "topics without a table are cleaned")
+        lake.wait(topics[0], lambda: "store" in (lake.status(topics[0]).get("cause") or ""), "the cause is the store")
+        lake.cluster.kill(1)
+        lake.cluster.start(1)
+    lake.wait(topics[0], lambda: are_cleaned(topics), "the topics are cleaned after the outage")
+    for topic in topics:
+        lake.await_offsets(topic, {0: len(written)})
+        assert column(lake.readers.rows(topic), "_kafka_raw") == written
+
+
+def test_a_frozen_table_continues_and_reports_what_was_deleted_meanwhile(small_lake):
+    lake, topic = small_lake, small_lake.topic()
+    lake.write(topic, numbered("before", 3))
+    rows = lake.check_bytes(topic)
+    set_config(lake.admin, topic, apus_table="off")
+    lake.wait(topic, lambda: lake.status(topic).get("state") == "off", "the table is off")
+    lake.write(topic, numbered("meanwhile", 7))
+    lake.broker.delete_records(topic, 0, 8)
+    assert lake.readers.rows(topic) == rows
+    set_config(lake.admin, topic, apus_table="append")
+    assert column(lake.rows(topic), "_kafka_offset") == [0, 1, 2, 8, 9]
+    assert lake.status(topic)["skipped_records"] == "5"
+    lake.wait(topic, lambda: "table_loss" in str(lake.api.request("GET", "findings")), "a finding reports the loss")
+
+
+def test_a_restored_cluster_continues_its_tables(small_lake):
+    lake, node = small_lake, small_lake.cluster
+    cloud, local = lake.topic(1, {"apus.storage": "cloud"}), lake.topic()
+    for topic in cloud, local:
+        lake.write(topic, [b"a", b"b"])
+        lake.check_bytes(topic)
+    for _ in range(2):
+        known = set(node.store.glob("backups/metadata/*"))
+        lake.topic(mode="off")
+        lake.wait(local, lambda known=known: set(node.store.glob("backups/metadata/*")) - known, "a backup has the topics")
+    node.lose_disk()
+    node.cloud("restore", "--brokers", "0")
+    node.start()
+    # The local topic has lost its records, and uses their offsets again.
+    for topic in cloud, local:
+        lake.write(topic, [b"c", b"d", b"e"])
+        assert sorted(column(lake.rows(topic), "_kafka_raw")) == [b"a", b"b", b"c", b"d", b"e"]
