@@ -35,8 +35,9 @@ def test_logical_types_become_the_types_of_iceberg(lake):
         assert values(lake.readers.rows(topic, condition)) == [record], condition
 
 
-def test_old_and_new_producers_share_a_table(lake):
-    topic = lake.topic()
+@pytest.mark.parametrize("layout", ["none", "id", "bucket(4, id)", "truncate(10, id)"])
+def test_old_and_new_producers_share_a_table(lake, layout):
+    topic = lake.topic(1, {"apus.table.partition.by": layout})
     old = lake.avro(topic, avro("Order", id="int", price="float", code="int", gone="string"))(
         {"id": 1, "price": 0.5, "code": 7, "gone": "g"})
     lake.write(topic, [old])

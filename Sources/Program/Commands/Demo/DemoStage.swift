@@ -99,7 +99,8 @@ struct DemoStage {
     }
 
     /// Creates a topic with min.insync.replicas=2.
-    func createTopic(_ session: ClientSession, isCloud: Bool = false, configs: [String: String] = [:]) throws -> String {
+    func createTopic(_ session: ClientSession, isCloud: Bool = false, configs: [String: String] = [:]) throws -> String
+    {
         let client = session.makeCluster()
         defer { client.close() }
         let topic = "demo-\(WallClock.now().rawValue / 1000)"

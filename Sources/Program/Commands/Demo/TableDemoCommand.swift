@@ -67,7 +67,8 @@ struct TableDemoCommand {
         if !self.parsed.has("--stop") {
             try cluster.start(Self.victim)
             self.terminal.line("")
-            self.terminal.line("To query the table, copy the lines for your reader from \(address)/#/table?name=\(topic)")
+            self.terminal.line(
+                "To query the table, copy the lines for your reader from \(address)/#/table?name=\(topic)")
         }
         try stage.tellHowToGoOn(topic, cluster)
         return isEqual && verdict.isGood && written.failed == 0 ? 0 : 1
