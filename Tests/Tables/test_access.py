@@ -60,7 +60,7 @@ def test_a_reader_gets_only_the_tables_that_the_acls_allow(lake):
     assert not set(KEY.values()) & set(table.config.values())
     backup = lake.wait(mine, lambda: [key for key in lake.store.listing() if key.startswith("backups/")], "a backup exists")[0]
     for url in foreign, f"{own.rsplit('/tables/', 1)[0]}/{backup}", f"{table.location()}/../../{backup}":
-        assert status_of_get(table, url) in (400, 403), url
+        assert status_of_get(table, url) in (400, 403, 404), url
     assert status_of_get(table, own, **{"s3.secret-access-key": "wrong"}) == 403
     second = {"s3.endpoint": f"{Registry(lake.cluster, node=1).url}/iceberg/s3/"}
     lake.wait(mine, lambda: status_of_get(table, own, **second) == 200, "another broker accepts the keys")

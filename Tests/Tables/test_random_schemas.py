@@ -140,7 +140,7 @@ def test_protobuf(lake, random, tmp_path):
     payloads = [protobuf_cases.fill(random, kind()).SerializeToString() for _ in range(RECORDS)]
     prefix = framed(lake.register(topic, protobuf(text)), bytes(2 * each for each in [len(path), *file.indexes(path)]))
     rows = translated(lake, topic, [prefix + payload for payload in payloads])
-    assert rows == [protobuf_row(kind.FromString(payload)) or {"value": "{}"} for payload in payloads]
+    assert rows == [protobuf_row(kind.FromString(payload)) for payload in payloads]
 
 
 def json_cell(kind, value):
