@@ -424,6 +424,8 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "Configuration", "Coordinators", "EventLoop", "Iceberg",
                     "KafkaPrimitives", "KafkaProtocol", "ObjectStore", "RemoteTier", "Replicas", "Replication",
                     "Serving", "StateMachine", "TableRows", "Tables", "Telemetry",
+                ]),
+            target(
                 "TableWriting",
                 [
                     "ApusCore", "ClusterMetadata", "ColdReads", "Configuration", "Coordinators", "EventLoop", "Iceberg",
@@ -682,7 +684,7 @@ let targets: [Target] =
                     "Groups", "Inspection", "JavaPatterns", "KafkaAdmin", "KafkaClient", "KafkaPrimitives",
                     "KafkaRecords", "KafkaStoredMessages", "Lag", "LocalCluster", "ManagementAPI", "Metering",
                     "Monitoring", "Networking", "NodeAssembly", "ObjectStore", "RecordTools", "SASL", "Scaling",
-                    "RecordsAPI", "ByteSlices", "Digests", "Rollout", "AdministrationAPI",
+                    "RecordsAPI", "ByteSlices", "Digests", "Rollout", "AdministrationAPI", "Iceberg", "Parquet",
                     "ServiceAssembly", "StateMachine", "StorageFormat", "StoreAdministration", "StoredObjects",
                     "Telemetry", "Throughput", "ThroughputAPI", "QuorumRecovery", "Raft", "LossReports",
                     "KafkaProtocol", "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "WebClient",

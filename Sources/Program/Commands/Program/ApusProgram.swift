@@ -25,7 +25,7 @@ package enum ApusProgram {
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
             FeaturesCommand.command, KubernetesCommand.command, ConnectCommand.command,
             PerfCommand.command, DumpLogCommand.command, DemoCommand.command, ZoneDemoCommand.command,
-            CloudDemoCommand.command, MirrorDemoCommand.command,
+            CloudDemoCommand.command, MirrorDemoCommand.command, TableDemoCommand.command,
             SecureDemoCommand.command, ChaosCommand.command, SimulateCommand.command, CompletionCommand.command,
             ManualCommand.command,
         ]
