@@ -16,13 +16,14 @@ final class ManagementListener: Sendable {
     private let requests: ActiveRequests
     /// Nil without single sign-on.
     private let signOn: SignOnRequests?
+    private let catalog: CatalogLogins
     private let access: AccessControl
     private let content: ManagementServer.Content
     /// Whether the broker has the current users, ACLs and address lists.
     let isServing = Atomic(false)
 
     private static let apiRoots: Set<Substring> = [
-        "apus", "v3", "kafka", "connect",
+        "apus", "v3", "kafka", "connect", "iceberg",
         // The schema registry. Serializers ask for associations, and go on only after a 404 of the API.
         "subjects", "schemas", "config", "mode", "compatibility", "contexts", "v1", "associations",
         "associations:batchGet", "associations:batchMutate", "exporters", "dek-registry",
@@ -33,7 +34,8 @@ final class ManagementListener: Sendable {
     private static let startPatience = Interval.seconds(10)
 
     init(
-        nodeID: NodeID, site: SitePolicy, logins: RequestLogins, loop: EventLoop, access: AccessControl,
+        nodeID: NodeID, site: SitePolicy, logins: RequestLogins, catalog: CatalogLogins, loop: EventLoop,
+        access: AccessControl,
         content: ManagementServer.Content, log: Logger
     ) {
         self.nodeID = nodeID
@@ -41,6 +43,7 @@ final class ManagementListener: Sendable {
         self.logins = logins
         self.requests = ActiveRequests(logins: logins, loop: loop)
         self.signOn = logins.security.signOn.map { SignOnRequests($0, logins: logins, loop: loop, log: log) }
+        self.catalog = catalog
         self.access = access
         self.content = content
     }
@@ -75,6 +78,7 @@ final class ManagementListener: Sendable {
             return
         }
         if let path = SignOnCall.Path(rawValue: exchange.head.path) { return self.serveSignOn(exchange, at: path) }
+        if exchange.isForCatalog { return self.serveCatalog(exchange) }
         self.logins.authenticate(exchange) { result in
             switch result {
             case .failure(let refusal): self.refuse(exchange, refusal)
@@ -83,7 +87,8 @@ final class ManagementListener: Sendable {
         }
     }
 
-    private func serve(_ exchange: HTTPExchange, of user: RequestLogin) {
+    /// - Parameter scope: nil outside of `/iceberg`.
+    private func serve(_ exchange: HTTPExchange, of user: RequestLogin, scope: CatalogScope? = nil) {
         guard !exchange.isGone else { return }
         // From now on, a change of the user's address lists closes the connection.
         exchange.connection.authenticated(as: user.login.principal)
@@ -95,7 +100,32 @@ final class ManagementListener: Sendable {
             return self.refuse(exchange, Refusal(429, text), headers: ["Retry-After": "1"])
         }
         let identity = CallerIdentity(exchange.connection, access: self.access)
-        self.content.api(exchange, Caller(identity: identity, clientID: nil))
+        let caller = Caller(identity: identity, clientID: nil)
+        if let scope { self.content.catalog(exchange, caller, scope) } else { self.content.api(exchange, caller) }
+    }
+
+    private func serveCatalog(_ exchange: HTTPExchange) {
+        let head = exchange.head
+        if head.path == CatalogLogins.tokenPath {
+            guard head.method == "POST" else { return self.refuseMethod(exchange, allowing: "POST") }
+            return self.catalog.issueToken(exchange) { result in
+                switch result {
+                case .failure(let refusal): self.refuse(exchange, refusal)
+                case .success(let body): exchange.respond(200, body)
+                }
+            }
+        }
+        guard head.method == "GET" || head.method == "HEAD" else {
+            let status = head.path.hasPrefix(CatalogLogins.filesPath) ? 403 : 406
+            return self.refuse(
+                exchange, Refusal(status, "Tables are read-only. Produce to the topic, or change its configs."))
+        }
+        self.catalog.authenticate(exchange) { result in
+            switch result {
+            case .failure(let refusal): self.refuse(exchange, refusal)
+            case .success(let reader): self.serve(exchange, of: reader.0, scope: reader.1)
+            }
+        }
     }
 
     private func serveSignOn(_ exchange: HTTPExchange, at path: SignOnCall.Path) {
@@ -171,12 +201,17 @@ final class ManagementListener: Sendable {
             }
             headers.add("WWW-Authenticate", #"Bearer realm="Apus""#)
         }
+        if exchange.isForCatalog {
+            return CatalogError(refusal.status, refusal.message).send(on: exchange, headers: headers)
+        }
         headers["Content-Type"] = "application/json"
         exchange.respond(refusal.status, headers: headers, body: refusal.body)
     }
 }
 
 extension HTTPExchange {
+    fileprivate var isForCatalog: Bool { self.head.path.hasPrefix("/iceberg/") }
+
     fileprivate func respond(_ status: Int, _ body: JSONValue) {
         self.respond(status, headers: ["Content-Type": "application/json"], body: Array(body.text.utf8))
     }

@@ -9,25 +9,30 @@ package import Telemetry
 
 /// Serves the console and the management API on `apus.management.listeners`.
 package final class ManagementServer: NodeComponent {
-    /// What the listeners serve. Both are called on the loop, and must not block.
+    /// What the listeners serve. All are called on the loop, and must not block.
     package struct Content: Sendable {
         /// A file of the console; nil if there is none.
         let file: @Sendable (_ path: String) -> (contentType: String, bytes: [UInt8])?
         /// Answers an authenticated request of the API.
         let api: @Sendable (HTTPExchange, Caller) -> Void
+        /// Answers an authenticated GET or HEAD below `/iceberg`.
+        let catalog: @Sendable (HTTPExchange, Caller, CatalogScope) -> Void
 
         package init(
             file: @escaping @Sendable (_ path: String) -> (contentType: String, bytes: [UInt8])?,
-            api: @escaping @Sendable (HTTPExchange, Caller) -> Void
+            api: @escaping @Sendable (HTTPExchange, Caller) -> Void,
+            catalog: @escaping @Sendable (HTTPExchange, Caller, CatalogScope) -> Void
         ) {
             self.file = file
             self.api = api
+            self.catalog = catalog
         }
     }
 
     private let listeners: [(socket: Networking.Listener, requests: ManagementListener, url: String)]
     private let network: Network
     private let hashing: BlockingPool
+    private let catalogKeys: CatalogKeys
     private let log: Logger
 
     /// Binds the listeners.
@@ -37,7 +42,8 @@ package final class ManagementServer: NodeComponent {
     ///   - kafka: the network of the broker's listeners.
     package init(
         configuration: BrokerConfiguration, network: Network, kafka: Network, security: ListenerSecurity,
-        credentials: ScramCredentials, access: AccessControl, content: Content, log: Logger, metrics: MetricRegistry
+        credentials: ScramCredentials, access: AccessControl, calls: NodeCalls, metadata: PublishedMetadata,
+        content: Content, log: Logger, metrics: MetricRegistry
     ) throws(StartError) {
         let (management, plan, loop) = (configuration.management, configuration.listeners, network.loops.loops[0])
         let site = SitePolicy(
@@ -46,14 +52,16 @@ package final class ManagementServer: NodeComponent {
         var rules = HTTPRules()
         rules.responseHeaders = SitePolicy.responseHeaders
         let memory = HTTPBodyMemory(rules: rules)
+        let catalogKeys = CatalogKeys(calls: calls, metadata: metadata, loop: loop)
         var listeners: [(socket: Networking.Listener, requests: ManagementListener, url: String)] = []
         do throws(StartError) {
             for endpoint in management.listeners {
                 let security = try WebListenerSecurity(
                     endpoint, security, on: network, kafka: kafka, credentials: credentials, metrics: metrics)
+                let logins = RequestLogins(security, loop: loop, hashing: hashing)
                 let requests = ManagementListener(
-                    nodeID: configuration.nodeID, site: site,
-                    logins: RequestLogins(security, loop: loop, hashing: hashing),
+                    nodeID: configuration.nodeID, site: site, logins: logins,
+                    catalog: CatalogLogins(listener: endpoint.name, logins: logins, keys: catalogKeys, loop: loop),
                     loop: loop, access: access, content: content, log: log)
                 let socket = try security.listen(HTTPServer(rules: rules, memory: memory) { requests.serve($0) })
                 listeners.append(
@@ -66,6 +74,7 @@ package final class ManagementServer: NodeComponent {
         self.listeners = listeners
         self.network = network
         self.hashing = hashing
+        self.catalogKeys = catalogKeys
         self.log = log
     }
 
@@ -87,6 +96,7 @@ package final class ManagementServer: NodeComponent {
     }
 
     package func brokerServes() {
+        self.catalogKeys.brokerServes()
         for listener in self.listeners { listener.requests.isServing.store(true, ordering: .relaxed) }
     }
 

@@ -58,10 +58,14 @@ final class RequestLogins: @unchecked Sendable {
     }
 
     /// Calls `completion` on the loop, unless the client leaves first. Wrong credentials are answered after a delay.
-    func authenticate(_ exchange: HTTPExchange, completion: @escaping @Sendable (Result<RequestLogin, Refusal>) -> Void)
-    {
+    ///
+    /// - Parameter given: replaces the header `Authorization`.
+    func authenticate(
+        _ exchange: HTTPExchange, header given: String? = nil,
+        completion: @escaping @Sendable (Result<RequestLogin, Refusal>) -> Void
+    ) {
         self.loop.assertInEventLoop()
-        let header = exchange.head.headers["Authorization"]
+        let header = given ?? exchange.head.headers["Authorization"]
         let credential = header.flatMap(Credential.init)
         let certified = self.security.usesSASL ? nil : WebLogin(certified: exchange.connection.principal)
         if case .session(let session) = credential {

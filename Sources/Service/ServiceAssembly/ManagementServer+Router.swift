@@ -6,10 +6,13 @@ import ManagementServer
 import Networking
 import ServiceContext
 import Serving
+import TableAPI
 
 extension ManagementServer.Content {
     /// The embedded console, and an API whose handlers each get a task and a client that acts as the caller.
-    init(router: Router, clients: ServiceClients) {
+    ///
+    /// - Parameter catalog: nil without an object store.
+    init(router: Router, catalog: IcebergCatalog?, clients: ServiceClients) {
         // A closed client sends no request, and still tells the time.
         let clock = clients.makeClient(id: ServiceClients.userClientID)
         clock.close()
@@ -22,6 +25,13 @@ extension ManagementServer.Content {
                     ? Task.immediate { await router.serve(exchange, as: caller, admin: Admin(clock)) }
                     : Task { await Self.serve(exchange, as: caller, router, clients) }
                 exchange.whenGone { task.cancel() }
+            },
+            catalog: { exchange, caller, scope in
+                guard let catalog else {
+                    return CatalogError(400, "This broker has no tables, because it lacks apus.cloud.store.").send(
+                        on: exchange)
+                }
+                Task { await catalog.serve(exchange, as: caller, in: scope) }
             })
     }
 

@@ -22,6 +22,7 @@ import Replicas
 import SchemaAPI
 import ServiceContext
 package import Serving
+import TableAPI
 import Telemetry
 import ThroughputAPI
 
@@ -78,10 +79,13 @@ package struct ServiceAssembly {
         let inspector = self.host.configuration.inspection.isEnabled ? try self.addInspector() : nil
         if let inspector { try self.addMetering(leases, inspector) }
         ScramCredentials(metadata: self.host.metadata).serveComparisons(on: self.host.calls)
+        let tables = self.makeTableMonitor(inspector)
         let connectURLs = self.host.configuration.connectAllowedURLs
+        // A simulated broker does not get the service loop only for its store.
+        let showsTables = tables != nil && self.makeEnvironment == nil
         let takesCommands =
             inspector != nil || self.host.coordinators.schemas.isEnabled
-            || self.host.configuration.mirrorDirectory != nil || !connectURLs.isEmpty
+            || self.host.configuration.mirrorDirectory != nil || !connectURLs.isEmpty || showsTables
         guard takesCommands || self.host.configuration.management.isEnabled else { return }
         let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
         let node = APINode(
@@ -100,6 +104,7 @@ package struct ServiceAssembly {
             allowedURLs: connectURLs, transport: WebConnectTransport(allowedURLs: connectURLs),
             reports: self.host.reports, inspector: inspector)
         commandRoutes += connect.all
+        commandRoutes += TableRoutes(tables).all.map(\.inTurns)
         if takesCommands {
             let router = Router(node: node, routes: commandRoutes + records.groupReads.map(\.inTurns))
             CommandExchange.serve(on: self.host.calls, with: router, clients: try self.clients())
@@ -177,15 +182,31 @@ package struct ServiceAssembly {
         return MirrorRoutes(mirrors, seed: ~host.platform.seed).all
     }
 
+    /// Nil without an object store.
+    private func makeTableMonitor(_ inspector: InspectorService?) -> TableMonitor? {
+        let host = self.host
+        guard let tables = host.tables else { return nil }
+        let monitor = TableMonitor(
+            tables: tables, metadata: host.metadata, calls: host.calls,
+            pace: Pace(interval: host.configuration.inspection.interval), metrics: host.metrics)
+        inspector?.add(monitor)
+        return monitor
+    }
+
     private mutating func addManagementServer(_ router: Router) throws(StartError) {
         let host = self.host
-        let content = ManagementServer.Content(router: router, clients: try self.clients())
+        let catalog: IcebergCatalog? = host.tables.map {
+            IcebergCatalog(
+                tables: $0, metadata: host.metadata, log: host.logs.logger("management"), metrics: host.metrics)
+        }
+        let content = ManagementServer.Content(router: router, catalog: catalog, clients: try self.clients())
         let loop = try self.addLoop("management")
         self.add(
             try ManagementServer(
                 configuration: host.configuration, network: loop.network, kafka: host.platform.dataNetwork,
                 security: host.security, credentials: ScramCredentials(metadata: host.metadata, tokens: host.tokens),
-                access: host.access, content: content, log: host.logs.logger("management"), metrics: host.metrics))
+                access: host.access, calls: host.calls, metadata: host.metadata, content: content,
+                log: host.logs.logger("management"), metrics: host.metrics))
     }
 
     @discardableResult

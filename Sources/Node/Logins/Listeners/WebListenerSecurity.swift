@@ -43,6 +43,29 @@ package struct WebLogin: Hashable, Sendable {
         self.method = method
         self.basis = basis
     }
+
+    /// When the OAuth token or the single sign-on expires; nil for other logins.
+    package var expiry: Timestamp? {
+        guard case .bearer(let expiry) = self.basis else { return nil }
+        return expiry
+    }
+
+    /// The login without its secrets, for `WebListenerSecurity.login(claims:)` on any broker.
+    package var claims: JSONValue {
+        let basis: JSONValue.Member =
+            switch self.basis {
+            case .constant: JSONValue.Member(name: "constant", value: .boolean(true))
+            case .scram(let function, _): JSONValue.Member(name: "scram", value: .integer(Int64(function.rawValue)))
+            case .delegationToken(let id): JSONValue.Member(name: "token", value: .string(id))
+            case .bearer(let expiry): JSONValue.Member(name: "expiry", value: .integer(expiry.rawValue))
+            }
+        let members: [JSONValue.Member] = [
+            JSONValue.Member(name: "user", value: .string(self.principal.name)),
+            JSONValue.Member(name: "groups", value: .array(self.principal.groups.map { JSONValue.string($0) })),
+            JSONValue.Member(name: "method", value: .string(self.method.rawValue)), basis,
+        ]
+        return JSONValue.object(members)
+    }
 }
 
 /// The security of a Kafka listener, applied to HTTP: its TLS, limits, address rules and users. Thread-safe.
@@ -169,6 +192,39 @@ package struct WebListenerSecurity: Sendable {
         if let failure = policy.refusal(of: login) { throw failure }
         let principal = PeerPrincipal(name: login.name, groups: login.groups)
         return WebLogin(principal, login.isSignedOn ? .oidc : .bearer, .bearer(expiry: expiry))
+    }
+
+    /// The login that `claims` describe, with the user's present credential. It authenticates no one: the caller must check a
+    /// signature of the claims and of the login's fingerprint.
+    package func login(claims: JSONValue) -> WebLogin? {
+        guard let user = claims["user"]?.string, let groups = claims["groups"]?.strings,
+            let method = WebLogin.Method(rawValue: claims["method"]?.string ?? "")
+        else { return nil }
+        var principal = PeerPrincipal(name: user, groups: groups)
+        if claims["constant"] != nil { return WebLogin(principal, method, .constant) }
+        if let expiry = claims["expiry"]?.integer {
+            return WebLogin(principal, method, .bearer(expiry: Timestamp(expiry)))
+        }
+        if let id = claims["token"]?.string {
+            principal.usesToken = true
+            return WebLogin(principal, method, .delegationToken(id: id))
+        }
+        guard let number = claims["scram"]?.integer, let function = ScramFunction(rawValue: Int8(clamping: number)),
+            let keys = self.policy?.credentials.keys(of: user, function)
+        else { return nil }
+        return WebLogin(principal, method, .scram(function, keys))
+    }
+
+    /// A secret text that changes with the password of a login; empty for a login without one.
+    package func fingerprint(of login: WebLogin) -> String {
+        switch login.basis {
+        case .scram(_, let keys): return keys.fingerprint
+        case .delegationToken, .bearer: return ""
+        case .constant:
+            let passwords: PlainPasswords? = self.policy?.entries.compactMap(\.passwords).first
+            let hash: [UInt8] = passwords?.fingerprint(of: login.principal.name) ?? []
+            return String(hexadecimalOf: hash)
+        }
     }
 
     /// Whether the credential of a login is unchanged and has not expired. It takes a lookup.

@@ -82,8 +82,10 @@ package final class HTTPExchange: @unchecked Sendable {
     }
 
     /// Begins a streamed response. The body of the request can still be read.
-    package func begin(_ status: Int, headers: HTTPHeaders = [:]) {
-        self.perform { $0.begin(HTTPResponseHead(status, headers: headers), length: nil) }
+    ///
+    /// - Parameter length: the size of the body, if it is known. The handler then writes exactly that much, or aborts.
+    package func begin(_ status: Int, headers: HTTPHeaders = [:], length: Int? = nil) {
+        self.perform { $0.begin(HTTPResponseHead(status, headers: headers), length: length) }
     }
 
     /// Sends a part of a streamed response, and calls `completion` on the loop when there is room for the next.

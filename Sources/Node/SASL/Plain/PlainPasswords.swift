@@ -31,6 +31,11 @@ package struct PlainPasswords: Sendable, CustomStringConvertible {
         self.accounts = accounts
     }
 
+    /// A hash of the user's password; nil if there is no such user. It has no salt, so it must not leave the process.
+    package func fingerprint(of user: String) -> [UInt8]? {
+        self.accounts[Array(user.utf8)]?.passwords.first.map { ScramFunction.sha256.hash($0) }
+    }
+
     /// Initializes the SASL library once per process. Call it before the first authentication, and preferably before
     /// creating other threads. Throws if the system has no plugin for PLAIN.
     package static func prepare() throws(LoginFailure) {

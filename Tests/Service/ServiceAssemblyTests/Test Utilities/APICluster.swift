@@ -17,6 +17,8 @@ final class APICluster {
     let source: SimulatedCluster?
     /// The values that transcripts have kept, by their names.
     var captures: [String: String] = [:]
+    /// The node that gets the requests.
+    var nodeIndex = 0
     private let client: SimulatedHost
     private let kafka: ClusterClient
     private let sourceKafka: ClusterClient?
@@ -153,7 +155,7 @@ final class APICluster {
         ["Authorization": "Basic " + String(decoding: Base64.encode(Array("\(user):\(password)".utf8)), as: UTF8.self)]
     }
 
-    /// Begins a request to broker 1.
+    /// Begins a request, by default to broker 1.
     ///
     /// - Parameter line: the method, the target and the body, separated by spaces. A target without a leading slash is
     ///   below `/apus/v1`, and `v3` at its start stands for the cluster's path in REST v3. With the word `source` before the
@@ -167,7 +169,7 @@ final class APICluster {
         if headers["Transfer-Encoding"] == nil { fields["Content-Length"] = "\(words[2].utf8.count)" }
         fields.merge(headers) { $1 }
         let request = SimulatedRequest(
-            to: cluster.nodes[0].machine.address, port: Self.port, on: self.client.sockets)
+            to: cluster.nodes[self.nodeIndex].machine.address, port: Self.port, on: self.client.sockets)
         request.send("\(words[0]) \(self.target(words[1], in: cluster)) HTTP/1.1\r\n")
         for name in fields.keys.sorted() { request.send("\(name): \(fields[name, default: ""])\r\n") }
         request.send("\r\n\(words[2])")

@@ -1,0 +1,104 @@
+import ApusCore
+import CommandLineArguments
+import Inspection
+import ManagementAPI
+
+/// `apus tables`: the Iceberg tables of topics.
+enum TablesCommand {
+    static var command: Command {
+        Command(
+            CommandDeclaration(
+                "tables", "Show the lag and the size of Iceberg tables.",
+                discussion: "A topic gets a table with: apus configs set --topic TOPIC apus.table=append",
+                examples: ["apus tables list", "apus tables describe --topic orders"]),
+            subcommands: [
+                Command(self.listDeclaration) { try self.list($0, $1) },
+                Command(self.describeDeclaration) { try self.describe($0, $1) },
+            ])
+    }
+
+    private static let listDeclaration = CommandDeclaration(
+        "list", "List the tables, and why they wait.", options: RouteCall.options)
+
+    private static let describeDeclaration = CommandDeclaration(
+        "describe", "Show the table of one topic.",
+        options: [OptionDeclaration("--topic", short: "-t", value: "TOPIC", required: true, "The topic.")]
+            + RouteCall.options)
+
+    private static let absence = "this broker has no tables; it must be one of Apus with apus.cloud.store"
+    private static let pageSize = 1000
+
+    private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let rows: [JSONValue] = try RouteCall.run(parsed) { session in
+            let call = RouteCall(admin: session.admin, absence: Self.absence)
+            var rows: [JSONValue] = []
+            while true {
+                let page = try await call.json(
+                    "GET", "/tables", query: ["offset": "\(rows.count)", "limit": "\(Self.pageSize)"])
+                rows += page.rows
+                if page.rows.count < Self.pageSize { return rows }
+            }
+        }
+        var columns: [TextTable.Column] = ["Topic", "Mode", "State"].map { TextTable.Column($0) }
+        columns += ["Lag", "Behind", "Rows", "Size", "Files"].map { TextTable.Column($0, .right) }
+        var table = TextTable(columns)
+        var notes = ""
+        for row in rows {
+            let lag = self.lag(of: row)
+            table.add([
+                row.shown("topic"), row.shown("mode"), row.shown("state"), lag?.records ?? "-", lag?.time ?? "-",
+                row.shown("rows"), self.size(of: row), row.shown("files"),
+            ])
+            for note in self.notes(of: row) { notes += "\(row.shown("topic")): \(note)\n" }
+        }
+        let text: String = rows.isEmpty ? "There are no tables. Set apus.table=append on a topic.\n" : table.text
+        let json = JSONValue.object(["data": .array(rows), "total": .integer(Int64(rows.count))])
+        APIView(json).print(or: notes.isEmpty ? text : "\(text)\n\(notes)", parsed, terminal)
+        return 0
+    }
+
+    private static func describe(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        guard let topic = parsed.value("--topic"), !topic.isEmpty else {
+            throw parsed.invalid("--topic", "the name of a topic")
+        }
+        let table: JSONValue = try RouteCall.run(parsed) { session in
+            let call = RouteCall(admin: session.admin, command: session.command, absence: Self.absence)
+            return try await call.json("GET", "/tables/\(topic.percentEncoded)")
+        }
+        var lines: [String] = [
+            "Table:      \(table.shown("name"))", "Mode:       \(table.shown("mode"))",
+            "State:      \(table.shown("state"))",
+        ]
+        if let lag = self.lag(of: table) { lines.append("Lag:        \(lag.records) records, \(lag.time)") }
+        if table.text("committed_at") != nil {
+            lines.append("Rows:       \(table.shown("rows"))")
+            lines.append("Size:       \(self.size(of: table))")
+            lines.append("Files:      \(table.shown("files")), in \(table.shown("location"))")
+            lines.append("Snapshots:  \(table.shown("snapshots")), the latest at \(table.shown("committed_at"))")
+        }
+        for note in self.notes(of: table) { lines.append("Note:       \(note)") }
+        APIView(table).print(or: lines.joined(separator: "\n") + "\n", parsed, terminal)
+        return 0
+    }
+
+    private static func lag(of table: JSONValue) -> (records: String, time: String)? {
+        guard table.text("lag_records") != nil else { return nil }
+        return (table.shown("lag_records"), table.duration("lag_seconds"))
+    }
+
+    private static func size(of table: JSONValue) -> String {
+        let bytes: Int64 = Int64(table.shown("bytes")) ?? 0
+        return Wording.bytes(bytes)
+    }
+
+    private static func notes(of table: JSONValue) -> [String] {
+        var notes: [String] = [table.shown("cause"), table.shown("remark")].filter { !$0.isEmpty }
+        if table.shown("skipped_records") != "0" {
+            notes.append("up to \(table.shown("skipped_records")) records were deleted before they became rows")
+        }
+        if table.shown("diverged_records") != "0" {
+            notes.append("up to \(table.shown("diverged_records")) rows are of records that the topic has lost")
+        }
+        return notes
+    }
+}
