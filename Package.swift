@@ -52,6 +52,7 @@ let hot: Set = [
 
 /// Not optimized, which takes a fifth of the time: these run at a start, for a command, or a few times a second.
 let cold: Set = [
+    "TableAPI",
     "Alerts", "Applying", "Balancer", "Chaos", "ClientFiles", "CommandLineArguments", "Commands", "Configuration",
     "Connectors", "TableKeeping", "Tables",
     "Console", "Elasticity", "FaultTruth", "History", "Inspection", "InspectionAPI", "Inspector", "JavaPatterns",
@@ -508,7 +509,7 @@ let targets: [Target] =
                 "ManagementServer",
                 [
                     "ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "SignOn",
-                    "Telemetry",
+                    "Telemetry", "ClusterMetadata", "Digests", "KafkaPrimitives",
                 ]),
             target(
                 "SchemaAPI",
@@ -587,12 +588,19 @@ let targets: [Target] =
                     "MirrorService", "Mirroring", "Networking", "RegularExpressions",
                 ]),
             target(
+                "TableAPI",
+                [
+                    "ApusCore", "Authorization", "ClusterMetadata", "EventLoop", "Iceberg", "Inspection", "Inspector",
+                    "KafkaPrimitives", "ManagementAPI", "ManagementServer", "Networking", "ObjectStore", "Serving",
+                    "TableKeeping", "Tables", "Telemetry",
+                ]),
+            target(
                 "ServiceAssembly",
                 [
                     "Configuration", "EventLoop", "NodeAssembly", "ServiceContext", "Serving", "Broker", "Elasticity",
                     "Telemetry", "ApusCore", "Console", "KafkaAdmin", "KafkaClient", "Logins", "ManagementAPI",
                     "ManagementServer", "Networking", "RecordsAPI", "AdministrationAPI", "ThroughputAPI",
-                    "ConnectAPI", "ConnectClient",
+                    "ConnectAPI", "ConnectClient", "TableAPI",
                     "Coordinators", "Inspection", "InspectionAPI", "Inspector", "KafkaPrimitives", "ObjectStore",
                     "SchemaAPI", "MirrorAPI", "MirrorService", "KafkaProtocol", "Replicas",
                 ]),
@@ -919,7 +927,8 @@ let targets: [Target] =
                 name: "ServiceAssemblyTests",
                 dependencies: [
                     "ApusCore", "EventLoop", "KafkaAdmin", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
-                    "Networking", "RecordsAPI", "SASL",
+                    "Networking", "RecordsAPI", "SASL", "ClusterMetadata", "Iceberg", "Inspection", "S3Store",
+                    "TableAPI", "Tables",
                     "KafkaRecords", "Simulation",
                 ], swiftSettings: settings),
             tests(

@@ -20,7 +20,7 @@ package enum ApusProgram {
             GroupsCommand.command, TransactionsCommand.command, ProduceCommand.command, ConsumeCommand.command,
             SchemasCommand.command, MirrorCommand.command, ApplyCommand.command, ExportCommand.command,
             AclsCommand.command, RolesCommand.command, UsersCommand.command, TokensCommand.command, QuotasCommand.command,
-            ConnectorsCommand.command, ThroughputCommand.command, UsageCommand.command,
+            ConnectorsCommand.command, TablesCommand.command, ThroughputCommand.command, UsageCommand.command,
             BrokersCommand.command, BalancerCommand.command, ReassignCommand.command, LeadersCommand.command,
             LogDirsCommand.command, CloudCommand.command, ZonesCommand.command, QuorumCommand.command,
             FeaturesCommand.command, KubernetesCommand.command, ConnectCommand.command,
