@@ -45,9 +45,9 @@ extension JSONValue {
 
     static func id(_ id: Int32) -> JSONValue { .integer(Int64(id)) }
 
-    static func texts(_ texts: [String: String]) -> JSONValue {
+    static func members(of texts: [String: String]) -> [Member] {
         let members: [Member] = texts.map { Member(name: $0.key, value: .string($0.value)) }
-        return .object(members.sorted { $0.name < $1.name })
+        return members.sorted { $0.name < $1.name }
     }
 
     // These read a member that must exist. Numbers are not negative, and leave room to count on.

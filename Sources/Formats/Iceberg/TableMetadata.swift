@@ -1,5 +1,6 @@
 package import ApusCore
 package import KafkaPrimitives
+import KafkaRecords
 package import Parquet
 
 /// The content of a metadata file, with one branch and no sort order.
@@ -20,8 +21,8 @@ package struct TableMetadata: Hashable, Sendable {
     package private(set) var updatedMs: Int64 = 0
     private var specIndex = 0
 
-    /// Specs are never dropped. A table with this many keeps its current one instead of adding another.
-    private static let specCountMax = 1_000
+    /// Specs are never dropped, and each needs a manifest of its own. A table with this many adds no other.
+    private static let specCountMax = 100
 
     /// Creates a table without partitions and snapshots.
     package init(id: KafkaUUID, location: TableLocation, fields: [ColumnField], timestampMs: Int64) {
@@ -75,6 +76,18 @@ package struct TableMetadata: Hashable, Sendable {
             self.specIndex = self.specs.count
             self.specs.append(PartitionSpec(id: Int32(self.specIndex), fields: wanted))
         }
+    }
+
+    /// Why the spec differs from the terms of the last `evolve`; nil if it has all of them.
+    package func problem(with terms: [PartitionTerm]) -> String? {
+        let fields = self.schema.fields
+        let usable = terms.filter { $0.problem(in: fields) == nil }
+        let isCurrent = usable.elementsEqual(self.spec.fields) { term, field in
+            term.transform == field.transform && PartitionTerm.field(at: term.column, in: fields)?.id == field.sourceID
+        }
+        if isCurrent { return terms.compactMap { $0.problem(in: fields) }.first }
+        return "the table keeps its partitioning, because it has had \(Self.specCountMax) different ones; "
+            + "set apus.table.partition.by to one of those"
     }
 
     /// Makes a snapshot current. Its time is raised if the clock has gone back, because readers check the order.
@@ -150,9 +163,24 @@ package struct TableMetadata: Hashable, Sendable {
 // MARK: JSON
 
 extension TableMetadata {
+    /// The last property, which ends the file. A changed digit is still JSON, and could repeat or hide rows.
+    private static let checksumName = "apus.checksum"
+    /// Eight hexadecimal digits, a quote and two braces.
+    private static let endSize = 11
+
+    /// Replaces the end of a file by one with the CRC-32C of all bytes before it.
+    private static func withChecksum(_ file: [UInt8]) -> [UInt8] {
+        let front = Array(file.dropLast(Self.endSize))
+        let checksum: UInt32 = front.withUnsafeBytes { CRC32C.checksum(of: $0) }
+        let end: String = Int64(checksum).padded(to: 8, radix: 16) + "\"}}"
+        return front + Array(end.utf8)
+    }
+
     /// Reads a metadata file that Apus has written.
     package init(encoded: ByteSlice) throws(IcebergError) {
-        let json = try JSONValue(deep: encoded.array)
+        let bytes = encoded.array
+        guard Self.withChecksum(bytes) == bytes else { throw IcebergError(invalid: Self.checksumName) }
+        let json = try JSONValue(deep: bytes)
         guard try json.long(at: "format-version") == 2 else { throw IcebergError(invalid: "format-version") }
         guard let id = KafkaUUID(hyphenated: try json.text(at: "table-uuid")) else {
             throw IcebergError(invalid: "table-uuid")
@@ -165,6 +193,7 @@ extension TableMetadata {
         self.id = id
         self.location = location
         self.properties = try json.texts(at: "properties")
+        self.properties[Self.checksumName] = nil
         self.lastColumnID = try json.id(at: "last-column-id")
         self.updatedMs = try json.long(at: "last-updated-ms")
         self.specIndex = Int(try json.id(at: "default-spec-id"))
@@ -197,6 +226,8 @@ extension TableMetadata {
         let log: [JSONValue] = self.snapshots.map(\.logEntry)
         let schemas: [JSONValue] = self.schemas.map(\.json)
         let specs: [JSONValue] = self.specs.map(\.json)
+        var properties = JSONValue.members(of: self.properties)
+        properties.append(JSONValue.Member(name: Self.checksumName, value: .string("00000000")))
         let members: KeyValuePairs<String, JSONValue> = [
             "format-version": .integer(2), "table-uuid": .string(self.id.hyphenated),
             "location": .string("\(self.location)\(TableKey.root)\(self.id.hyphenated)"),
@@ -205,9 +236,10 @@ extension TableMetadata {
             "current-schema-id": .id(self.schema.id), "schemas": .array(schemas),
             "default-spec-id": .id(self.spec.id), "partition-specs": .array(specs),
             "default-sort-order-id": .integer(0), "sort-orders": .array([unsorted]),
-            "properties": .texts(self.properties), "current-snapshot-id": currentID, "refs": .object(refs),
+            "current-snapshot-id": currentID, "refs": .object(refs),
             "snapshots": .array(snapshots), "snapshot-log": .array(log), "metadata-log": .array([]),
+            "properties": .object(properties),
         ]
-        return ByteSlice(Array(JSONValue.object(members).text.utf8))
+        return ByteSlice(Self.withChecksum(Array(JSONValue.object(members).text.utf8)))
     }
 }

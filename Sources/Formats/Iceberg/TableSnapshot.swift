@@ -82,7 +82,7 @@ package struct TableSnapshot: Hashable, Sendable {
         let pairs: KeyValuePairs<String, JSONValue> = [
             "snapshot-id": .integer(self.id), "sequence-number": .integer(self.sequenceNumber),
             "timestamp-ms": .integer(self.timestampMs), "manifest-list": .string(location.url(of: self.manifestList)),
-            "schema-id": .id(self.schemaID), "summary": .texts(summary),
+            "schema-id": .id(self.schemaID), "summary": .object(JSONValue.members(of: summary)),
         ]
         var members = pairs.map { JSONValue.Member(name: $0.key, value: $0.value) }
         if let id = self.parentID { members.append(JSONValue.Member(name: "parent-snapshot-id", value: .integer(id))) }

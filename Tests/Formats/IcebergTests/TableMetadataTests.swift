@@ -157,6 +157,19 @@ struct TableMetadataTests {
         #expect(table.currentSnapshot?.timestampMs == 10)
     }
 
+    @Test("metadata with a changed digit is refused, but may be parsed and printed") func checksum() throws {
+        var table = try self.table()
+        table.properties = ["position": "~4"]
+        var bytes = table.encoded.array
+        let printed = try JSONValue(deep: bytes).text
+        #expect(try TableMetadata(encoded: ByteSlice(Array(printed.utf8))) == table)
+        let mark = try #require(bytes.firstIndex(of: UInt8(ascii: "~")))
+        bytes[mark + 1] ^= 1
+        for damaged in [ByteSlice(bytes), ByteSlice.empty] {
+            #expect(throws: IcebergError.self) { try TableMetadata(encoded: damaged) }
+        }
+    }
+
     @Test("expiry meets its limits, but keeps the current snapshot") func expiry() throws {
         var table = try self.table()
         for number in Int64(1)...4 { table.add(self.snapshot(number)) }
