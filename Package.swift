@@ -824,7 +824,7 @@ let targets: [Target] =
                 "Tables",
                 [
                     "ApusCore", "ClusterMetadata", "Iceberg", "KafkaPrimitives", "KafkaStoredMessages", "Parquet",
-                    "StateMachine",
+                    "StateMachine", "TableRows",
                 ]),
             tests("Translation", ["ApusCore", "Tables"]),
             tests("PageCaching", ["ApusCore"]),

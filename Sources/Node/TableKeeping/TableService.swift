@@ -100,7 +100,7 @@ package final class TableService: NodeComponent {
         }
     }
 
-    /// Why a term of `apus.table.partition.by` is left out.
+    /// Why the table is not partitioned as `apus.table.partition.by` says.
     package func remark(of topic: TopicID) -> String? {
         self.shared.withLock { $0.notes }.first(where: { $0.topic == topic })?.remark
     }
@@ -274,12 +274,17 @@ package final class TableService: NodeComponent {
         guard !delta.changedConfigurations.isEmpty || !delta.createdTopics.isEmpty || !delta.deletedTopics.isEmpty
         else { return }
         let image = publication.image
+        let isNeeded =
+            self.shared.withLock({ $0.isNeeded }) || image.topic(named: InternalTopic.tables) != nil
+            || delta.changedConfigurations.contains { $0.kind == .topic && image.tableConfig(ofTopic: $0.name).isOn }
+        // A cluster without tables does not pay for a scan of all configs.
+        guard isNeeded else { return }
         let topics = image.tableTopics
         let lag = topics.reduce(Interval.seconds(4)) { min($0, image.tableConfig(ofTopic: $1.name).lag) }
         self.change { shared in
             shared.topics = topics.map { $0.id }
             shared.pollPause = Interval(nanoseconds: lag.nanoseconds / 4)
-            if !topics.isEmpty || image.topic(named: InternalTopic.tables) != nil { shared.isNeeded = true }
+            shared.isNeeded = true
         }
     }
 

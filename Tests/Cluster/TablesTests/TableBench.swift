@@ -5,13 +5,13 @@ import KafkaPrimitives
 import KafkaStoredMessages
 import Parquet
 import StateMachine
+import TableRows
 import Tables
 import Testing
 
 /// A coordinator with a store and a log in memory, for a topic with one partition.
 final class TableBench {
-    static let topic = TopicID(KafkaUUID(high: 7, low: 7))
-
+    var topic = TopicID(KafkaUUID(high: 7, low: 7))
     var objects: [String: ByteSlice] = [:]
     var records: [TableRecord] = []
     /// After this many steps, all others hang.
@@ -24,12 +24,20 @@ final class TableBench {
     private var offset: Offset = 0
 
     init(mode: String = "append") throws {
+        try self.create("orders", id: self.topic)
+        try self.set("apus.table", mode)
+        self.wait(0)
+    }
+
+    var remark: String? { self.machine.notes(self.context).first?.remark }
+
+    func create(_ name: String, id: TopicID) throws {
         var topic = TopicRecord()
-        topic.name = "orders"
-        topic.topicId = Self.topic
+        topic.name = name
+        topic.topicId = id
         try self.apply(.topic(topic))
         var partition = PartitionRecord()
-        partition.topicId = Self.topic
+        partition.topicId = id
         partition.partitionId = 0
         partition.replicas = [1]
         partition.isr = [1]
@@ -37,8 +45,12 @@ final class TableBench {
         partition.leaderEpoch = 3
         partition.partitionEpoch = 3
         try self.apply(.partition(partition))
-        try self.set("apus.table", mode)
-        self.wait(0)
+    }
+
+    func deleteTopic() throws {
+        var removal = RemoveTopicRecord()
+        removal.topicId = self.topic
+        try self.apply(.removeTopic(removal))
     }
 
     func apply(_ record: MetadataRecord) throws {
@@ -53,7 +65,7 @@ final class TableBench {
     func wait(_ seconds: Int64) {
         self.context.now = self.context.now + Interval.seconds(seconds)
         self.context.time += seconds * 1000
-        _ = self.run(.tick([Self.topic]))
+        _ = self.run(.tick([self.topic]))
     }
 
     /// Replaces the coordinator.
@@ -72,7 +84,7 @@ final class TableBench {
     /// Nil if the request waits.
     func ask(_ action: TableRequest.Action) throws -> TableResponse? {
         self.count += 1
-        let request = TableRequest(topic: Self.topic, action: action)
+        let request = TableRequest(topic: self.topic, action: action)
         guard let response = self.run(.request(request.payload, CallID(rawValue: self.count))) else { return nil }
         let decoded = try TableResponse(payload: response.payload)
         #expect(decoded == response)
@@ -86,8 +98,8 @@ final class TableBench {
         return refusal
     }
 
-    func state() throws -> TableState {
-        let response = try self.ask(.state(adding: [], filesOf: [0]))
+    func state(adding shapes: [RowShape] = []) throws -> TableState {
+        let response = try self.ask(.state(adding: shapes, filesOf: [0]))
         if case .refused(let refusal)? = response { throw refusal }
         guard case .state(let state)? = response else { throw TableRefusal.unavailable("no response") }
         return state
@@ -104,7 +116,7 @@ final class TableBench {
     func file(rows: Int64, deleting target: TableKey? = nil) throws -> TableFile {
         let state = try self.state()
         let key = TableKey(
-            table: Self.topic.uuid, kind: target == nil ? .rows : .deletes, generation: state.generation,
+            table: self.topic.uuid, kind: target == nil ? .rows : .deletes, generation: state.generation,
             id: KafkaUUID(high: 1, low: self.count))
         self.objects[key.description] = ByteSlice.empty
         let time = ColumnValue.long(self.context.time.rawValue * 1000).serialized
@@ -143,8 +155,7 @@ final class TableBench {
 
     /// Checks what a reader finds, and that each snapshot has all its files.
     func expect(_ files: [TableKey], upTo offset: Int) throws {
-        guard case .committed(let summary)? = self.records.last?.value else { throw TableRefusal.invalid("no commit") }
-        let metadata = try TableMetadata(encoded: self.read(summary.metadata))
+        let metadata = try self.metadata()
         var found: [TableKey] = []
         for snapshot in metadata.snapshots {
             found = []
@@ -157,7 +168,13 @@ final class TableBench {
         #expect(metadata.currentSnapshot?.summary["apus.positions"] == "0:\(offset):3")
     }
 
-    private func read(_ key: TableKey) throws -> ByteSlice {
+    func metadata() throws -> TableMetadata {
+        let record = self.records.last(where: { $0.topic == self.topic })
+        guard case .committed(let summary)? = record?.value else { throw TableRefusal.invalid("no commit") }
+        return try TableMetadata(encoded: self.read(summary.metadata))
+    }
+
+    func read(_ key: TableKey) throws -> ByteSlice {
         guard let bytes = self.objects[key.description] else { throw TableRefusal.invalid("\(key) is missing") }
         return bytes
     }
@@ -169,7 +186,7 @@ final class TableBench {
             switch effects.removeFirst() {
             case .perform(let step, let task) where self.stepsLeft > 0:
                 self.stepsLeft -= 1
-                let outcome = self.perform(step)
+                let outcome = self.perform(step, in: TableKey.folder(of: task.topic.uuid))
                 effects += self.machine.handle(.completed(task, outcome), self.context)
             case .respond(_, let response): last = response
             case .perform, .inform, .warn: break
@@ -178,10 +195,10 @@ final class TableBench {
         return last
     }
 
-    private func perform(_ step: TableStep) -> TableStep.Outcome {
+    private func perform(_ step: TableStep, in folder: String) -> TableStep.Outcome {
         switch step {
         case .announce, .look: break
-        case .list: return TableStep.Outcome(names: self.objects.keys.sorted())
+        case .list: return TableStep.Outcome(names: self.objects.keys.filter { $0.hasPrefix(folder) }.sorted())
         case .get(let key): return TableStep.Outcome(bytes: self.objects[key.description])
         case .put(let key, let bytes): self.objects[key.description] = bytes
         case .delete(let keys): for key in keys { self.objects[key] = nil }

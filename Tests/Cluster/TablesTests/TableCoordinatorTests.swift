@@ -3,7 +3,9 @@ import ClusterMetadata
 import Iceberg
 import KafkaPrimitives
 import KafkaStoredMessages
+import Parquet
 import StateMachine
+import TableRows
 import Tables
 import Testing
 
@@ -56,6 +58,135 @@ struct TableCoordinatorTests {
         bench.records = Array(bench.records.prefix(keptCount))
         try bench.elect()
         try bench.expect(files, upTo: 20)
+    }
+
+    @Test("a metadata file without its record counts only after an unclean election", arguments: [false, true])
+    func uncleanElection(isUnclean: Bool) throws {
+        let bench = try TableBench()
+        let files = try [bench.commit(), bench.commit()]
+        bench.records.removeLast()
+        let log = TopicID(KafkaUUID(high: 9, low: 9))
+        try bench.create(InternalTopic.tables, id: log)
+        let report = LossReport(
+            partition: TopicIDPartition(topicID: log, partition: 0), topic: InternalTopic.tables, leaderEpoch: 3,
+            leader: 1, trigger: .request, time: 0, isTiered: false, replicas: [])
+        if isUnclean, let record = LossReportStore.record(report) { try bench.apply(.config(record)) }
+        try bench.elect()
+        try bench.expect(isUnclean ? files : [files[0]], upTo: isUnclean ? 20 : 10)
+    }
+
+    @Test("a position goes back only if the log has diverged, and the rows stay")
+    func divergence() throws {
+        let bench = try TableBench()
+        let first = try bench.commit()
+        var back = try bench.proposal()
+        back.ranges[0].end.offset = 8
+        #expect(try bench.refusal(of: back) == .invalid("a range ends before its start"))
+        back.ranges[0].divergedCount = 4
+        let second = try bench.commit(back)
+        try bench.elect()
+        try bench.expect([first, second], upTo: 8)
+        guard case .committed(let summary)? = bench.records.last?.value else { throw TableRefusal.invalid("no commit") }
+        #expect(summary.divergedCount == 4)
+        #expect(summary.lostAt == bench.context.time)
+    }
+
+    /// One int column with a name of one letter, in the encoding of version 1.
+    private func shape(_ name: Unicode.Scalar) throws -> RowShape {
+        let letter = UInt8(ascii: name)
+        return try RowShape(encoded: [1, 2, 0, 2, letter, 12, 2, 0, 0, 0, 0, 0, 0, 0, letter, 0, 0])
+    }
+
+    @Test("a column is committed before a leader learns its id, and can then partition the table")
+    func columns() throws {
+        let bench = try TableBench()
+        let (a, b) = try (self.shape("a"), self.shape("b"))
+        try bench.set("apus.table.partition.by", "a")
+        bench.wait(0)
+        // All steps but the record.
+        bench.stepsLeft = 3
+        for _ in 0..<2 { #expect(try bench.ask(.state(adding: [a], filesOf: [])) == nil) }
+        try bench.elect()
+        _ = try bench.state(adding: [b])
+        #expect(bench.remark != nil)
+        try bench.elect()
+        let state = try bench.state(adding: [a])
+        let names: [String] = state.columns.fields.suffix(2).map { $0.name }
+        #expect(names == ["b", "a"])
+        #expect(try bench.metadata().schema.fields == state.columns.fields)
+        #expect(state.spec.fields.first?.sourceID == state.columns.lastColumnID)
+        #expect(bench.remark == nil)
+        let recordCount = bench.records.count
+        #expect(try bench.state(adding: [a, b]) == state)
+        #expect(bench.records.count == recordCount)
+    }
+
+    @Test("a table has at most 100 snapshots, manifests and partitionings, and says when it keeps its partitioning")
+    func limits() throws {
+        let bench = try TableBench()
+        for count in 1...99 {
+            #expect(bench.remark == nil)
+            let proposal = try bench.proposal()
+            try bench.set("apus.table.partition.by", "bucket(\(count), _kafka_offset)")
+            try bench.commit(proposal)
+        }
+        #expect(bench.remark?.hasPrefix("the table keeps its partitioning") == true)
+        // Only the limit joins a manifest with a smaller one.
+        for count in [40, 17, 1] {
+            var proposal = try bench.proposal()
+            proposal.added = try (0..<count).map { _ in try bench.file(rows: 1) }
+            try bench.commit(proposal)
+        }
+        let metadata = try bench.metadata()
+        let snapshot = try #require(metadata.currentSnapshot)
+        let manifests = try ManifestFile.list(in: bench.read(snapshot.manifestList))
+        #expect(manifests.count == 100)
+        #expect(metadata.snapshots.count == 100)
+        try bench.set("apus.table.partition.by", "none")
+        bench.wait(0)
+        #expect(bench.remark == nil)
+    }
+
+    @Test("a table that the store has lost begins at offset 0, so that its leaders report what is gone")
+    func lostTable() throws {
+        let bench = try TableBench()
+        try bench.commit()
+        bench.objects = [:]
+        try bench.elect()
+        #expect(try bench.state().positions[0] == TablePosition(offset: 0, epoch: .unknown))
+    }
+
+    @Test("a table without a topic and a record stays only after a restore", arguments: [false, true])
+    func lostTopic(isRestored: Bool) throws {
+        let bench = try TableBench()
+        let file = try bench.commit()
+        try bench.deleteTopic()
+        bench.records = []
+        if isRestored {
+            try bench.apply(
+                .config(ConfigResource.defaultBroker.record(key: CloudConfigKey.firstProducerID, value: "1")))
+        }
+        try bench.elect()
+        bench.wait(1000)
+        #expect(bench.has(file) == isRestored)
+    }
+
+    @Test("a drop that hangs does not block the next topic of that name, and spares its files")
+    func sameName() throws {
+        let bench = try TableBench()
+        let old = try bench.commit()
+        try bench.deleteTopic()
+        bench.stepsLeft = 0
+        bench.wait(0)
+        bench.stepsLeft = .max
+        bench.topic = TopicID(KafkaUUID(high: 8, low: 8))
+        try bench.create("orders", id: bench.topic)
+        try bench.set("apus.table", "upsert")
+        let new = try bench.commit()
+        try bench.elect()
+        bench.wait(1000)
+        #expect(!bench.has(old))
+        try bench.expect([new], upTo: 10)
     }
 
     @Test("data files without metadata make the table wait, and stay")
@@ -151,9 +282,7 @@ struct TableCoordinatorTests {
     func drop() throws {
         let bench = try TableBench()
         let file = try bench.commit()
-        var removal = RemoveTopicRecord()
-        removal.topicId = TableBench.topic
-        try bench.apply(.removeTopic(removal))
+        try bench.deleteTopic()
         bench.wait(0)
         bench.wait(999)
         try bench.elect()

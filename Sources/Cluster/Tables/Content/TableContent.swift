@@ -107,12 +107,10 @@ package struct TableLedger: Equatable, Sendable {
 
     var isKeyed: Bool { self.mode != TableConfig.Mode.append.rawValue }
 
-    /// The terms of `partitionBy`, and why one of them is left out.
+    /// The terms of `partitionBy`, or why it cannot be parsed.
     var partitioning: (terms: [PartitionTerm], remark: String?) {
         do {
-            let terms = try PartitionTerm.parse(self.partitionBy)
-            let fields = self.columns.fields
-            return (terms, terms.compactMap { $0.problem(in: fields) }.first)
+            return (try PartitionTerm.parse(self.partitionBy), nil)
         } catch {
             return ([], "\(error)")
         }

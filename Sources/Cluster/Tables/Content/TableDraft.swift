@@ -95,8 +95,11 @@ struct TableDraft {
         try Self.require(keys.isEmpty || proposal.ranges.contains { $0.start != $0.end }, "files cover no records")
         try Self.require(removed.isEmpty || self.content.ledger.isKeyed, "an append removes files")
         guard self.content.files.count < Self.fileCountMax else {
-            throw TableRefusal.unavailable(
-                "the table has reached the limit of \(Self.fileCountMax) files; set a shorter apus.table.retention.ms")
+            let remedy =
+                self.content.ledger.isKeyed
+                ? "if merges do not reduce them, divide the keys among several topics"
+                : "set a shorter apus.table.retention.ms"
+            throw TableRefusal.unavailable("the table has reached the limit of \(Self.fileCountMax) files; \(remedy)")
         }
     }
 

@@ -196,11 +196,13 @@ struct TableKeeper: Sendable {
         case .empty:
             let config = context.image.topic(id: self.topic).map { context.image.tableConfig(ofTopic: $0.name) }
             guard let config, config.isOn else { return self.erase(now: context.now) }
-            if self.record?.summary != nil {
+            var ledger = TableLedger(
+                mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
+            if let lost = self.record?.summary {
+                // The leaders then report the offsets before their log start as skipped.
+                ledger.positions = lost.positions.mapValues { _ in TablePosition(offset: 0, epoch: .unknown) }
                 self.effects.append(.warn(self.topic, "the store has lost the table; building it again from the topic"))
             }
-            let ledger = TableLedger(
-                mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
             let key = TableKey(
                 table: self.topic.uuid, kind: .metadata, generation: loader.generation, number: loader.number, id: .zero
             )
@@ -303,7 +305,8 @@ struct TableKeeper: Sendable {
         self.record = commit.record
         self.recordEpoch = nil
         self.oldestTime = content.files.values.compactMap { $0.lastTime }.min()
-        self.remark = content.ledger.partitioning.remark
+        let partitioning = content.ledger.partitioning
+        self.remark = partitioning.remark ?? content.metadata.problem(with: partitioning.terms)
         for call in commit.calls {
             self.effects.append(.respond(call.id, .state(content.state(filesOf: call.partitions))))
         }
@@ -361,14 +364,17 @@ struct TableKeeper: Sendable {
 
     /// A coordinator announces before it creates a table. So after a look, a topic that the metadata lacks was deleted.
     private mutating func confirmDrop(_ context: TableContext) {
+        // A restore loses the local topics that are newer than its backup. Their tables are then the only copy.
+        let mayPrecedeRestore = self.record == nil && context.image.firstRestoredProducerID != nil
         if context.image.topic(id: self.topic) != nil {
             self.phase = .closed(retry: nil)
         } else if case .dropped(let time)? = self.record {
             self.keepFiles(since: time, context)
-        } else if context.image.mayLackTopics, !self.hasSeenTopic {
+        } else if context.image.mayLackTopics || mayPrecedeRestore, !self.hasSeenTopic {
             self.phase = .dropped(until: .distantFuture)
             let text =
-                "the store has a table whose topic the controllers may have lost; it stays until you delete its folder"
+                "the store has a table whose topic a recovery or restore may have lost; "
+                + "it stays until you delete its folder"
             self.effects.append(.warn(self.topic, text))
         } else {
             let text = "dropping the table of a deleted topic; its files stay for apus.log.stray.delete.delay.ms"
