@@ -274,6 +274,10 @@ package final class TableService: NodeComponent {
         guard !delta.changedConfigurations.isEmpty || !delta.createdTopics.isEmpty || !delta.deletedTopics.isEmpty
         else { return }
         let image = publication.image
+        let isNeeded: Bool = self.shared.withLock { $0.isNeeded }
+        guard isNeeded || publication.configuresTables || image.topic(named: InternalTopic.tables) != nil else {
+            return
+        }
         let topics = image.tableTopics
         let lag = topics.reduce(Interval.seconds(4)) { min($0, image.tableConfig(ofTopic: $1.name).lag) }
         self.change { shared in

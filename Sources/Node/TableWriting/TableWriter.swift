@@ -61,7 +61,8 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (image, delta) = (publication.image, publication.delta)
         let former: [String]? = self.names.withLock { $0 }
-        let isChanged = former == nil || !delta.changedConfigurations.isEmpty || !delta.createdTopics.isEmpty
+        guard former?.isEmpty != true || publication.configuresTables else { return }
+        let isChanged = former == nil || !delta.changedConfigurations.isEmpty
         let names: [String] = isChanged ? image.tableTopics.map(\.name) : (former ?? [])
         self.names.withLock { $0 = names }
         guard !names.isEmpty || former?.isEmpty == false else { return }

@@ -129,7 +129,8 @@ int apus_processor_count(void) {
 void apus_thread_background(void) {
     // Both are only hints, so errors can be ignored. On Linux they apply to the calling thread.
     sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
-    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 10);
+    // It counts from the main thread, because the creator of this thread may be in the background too.
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, (id_t)getpid()) + 10);
 }
 
 void apus_thread_name(const char *name) { pthread_setname_np(pthread_self(), name); }

@@ -48,7 +48,7 @@ package final class BlockingPool: Sendable {
     /// - Parameters:
     ///   - isBackground: whether the threads give way to all others.
     ///   - startsOnDemand: whether the pool begins with one thread, and adds another whenever all are busy, up to
-    ///     `threadCount`. They stay until `stop` or `resize`.
+    ///     `threadCount`. They stay until `stop` or `resize`. A background pool has no thread until it gets work.
     package init(
         threadCount: Int, capacity: Int = 65_536, name: String = "blocking", isBackground: Bool = false,
         startsOnDemand: Bool = false
@@ -59,7 +59,11 @@ package final class BlockingPool: Sendable {
         self.name = name
         self.isBackground = isBackground
         self.startsOnDemand = startsOnDemand
-        try self.resize(to: threadCount)
+        if isBackground, startsOnDemand {
+            self.queue.withLock { $0.threadCountMax = threadCount }
+        } else {
+            try self.resize(to: threadCount)
+        }
     }
 
     /// Creates a pool without threads: `host` runs the submitted work.
@@ -100,7 +104,7 @@ package final class BlockingPool: Sendable {
 
     /// Runs `work` on a thread of the pool. Work starts in order of submission.
     ///
-    /// - Returns: false if the queue is full or the pool was stopped; the work does not run then.
+    /// - Returns: false if the queue is full, the pool was stopped or its first thread cannot be created; the work does not run then.
     @discardableResult
     package func submit(_ work: @escaping @Sendable () -> Void) -> Bool { self.submit(work, capacity: self.capacity) }
 
@@ -115,8 +119,17 @@ package final class BlockingPool: Sendable {
             guard !self.queue.withLock({ $0.isStopping }) else { return false }
             return host.submit(work)
         }
-        let isAccepted = self.queue.withLock { queue in
+        let isAccepted = self.queue.withLock { queue -> Bool in
             guard !queue.isStopping, queue.work.count - queue.head < capacity else { return false }
+            if queue.threads.isEmpty {
+                do throws(SystemError) {
+                    queue.threads[0] = try WorkerThread(name: "\(self.name)-0", isBackground: self.isBackground) {
+                        self.run(0)
+                    }
+                } catch {
+                    return false
+                }
+            }
             queue.work.append(work)
             return true
         }

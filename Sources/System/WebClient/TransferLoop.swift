@@ -17,8 +17,9 @@ package final class TransferLoop: Sendable {
     private struct Inbox {
         /// In the order of `start`.
         var jobs: [Job] = []
-        /// The address of the multi handle; nil after `stop`. Other threads use it only to wake the loop.
+        /// The address of the multi handle; nil without a thread. Other threads use it only to wake the loop.
         var multi: UInt?
+        var isStopped = false
 
         func wake() { curl_multi_wakeup(self.multi.flatMap(UnsafeMutableRawPointer.init(bitPattern:))) }
     }
@@ -26,6 +27,8 @@ package final class TransferLoop: Sendable {
     /// Far more than callers have in flight.
     private static let waitingCountMax = 65_536
 
+    private let name: String
+    private let isBackground: Bool
     private let connectionsMax: Int
     private let inbox = Mutex(Inbox())
     private let progress = Atomic<Int64>(0)
@@ -34,18 +37,14 @@ package final class TransferLoop: Sendable {
     ///
     /// - Parameters:
     ///   - connectionsMax: so many requests run at once, and so many idle connections stay open.
-    ///   - isBackground: whether the thread gives way to all others.
+    ///   - isBackground: whether the thread gives way to all others. It then starts with the first request.
     package init(name: String, connectionsMax: Int, isBackground: Bool) throws(SystemError) {
         self.connectionsMax = connectionsMax
-        guard Transfer.isLibraryReady, let multi = curl_multi_init() else {
-            throw SystemError(number: ENOMEM, operation: "cannot initialize libcurl")
-        }
-        apus_curl_keep_connections(multi, connectionsMax)
-        let address = UInt(bitPattern: multi)
-        self.inbox.withLock { $0.multi = address }
-        _ = try WorkerThread(name: name, isBackground: isBackground) {
-            self.run(UnsafeMutableRawPointer(bitPattern: address))
-        }
+        self.name = name
+        self.isBackground = isBackground
+        // A thread inherits the priority of its creator and cannot raise it, so only a background thread may start later.
+        guard !isBackground else { return }
+        try self.inbox.withLock { (inbox) throws(SystemError) -> Void in inbox.multi = try self.startThread() }
     }
 
     /// When the server has last shown that it works.
@@ -61,7 +60,12 @@ package final class TransferLoop: Sendable {
     ) {
         let job = Job(start: MonotonicClock.now() + delay, request: request, completion: completion)
         let refusal = self.inbox.withLock { inbox -> String? in
-            guard inbox.multi != nil else { return "the client was stopped" }
+            guard !inbox.isStopped else { return "the client was stopped" }
+            do throws(SystemError) {
+                if inbox.multi == nil { inbox.multi = try self.startThread() }
+            } catch {
+                return "\(error)"
+            }
             guard inbox.jobs.count < Self.waitingCountMax else { return "too many requests are waiting" }
             inbox.jobs.insert(job, at: inbox.jobs.lastIndex { $0.start <= job.start }.map { $0 + 1 } ?? 0)
             inbox.wake()
@@ -73,9 +77,28 @@ package final class TransferLoop: Sendable {
     /// Ends all transfers without their completions, and the thread. It does not wait for that.
     package func stop() {
         self.inbox.withLock { inbox in
-            inbox.wake()
+            if inbox.multi != nil { inbox.wake() }
             inbox = Inbox()
+            inbox.isStopped = true
         }
+    }
+
+    /// Returns the address of the multi handle. The caller holds the lock until the inbox has it.
+    private func startThread() throws(SystemError) -> UInt {
+        guard Transfer.isLibraryReady, let multi = curl_multi_init() else {
+            throw SystemError(number: ENOMEM, operation: "cannot initialize libcurl")
+        }
+        apus_curl_keep_connections(multi, self.connectionsMax)
+        let address = UInt(bitPattern: multi)
+        do throws(SystemError) {
+            _ = try WorkerThread(name: self.name, isBackground: self.isBackground) {
+                self.run(UnsafeMutableRawPointer(bitPattern: address))
+            }
+        } catch {
+            curl_multi_cleanup(multi)
+            throw error
+        }
+        return address
     }
 
     private func run(_ multi: UnsafeMutableRawPointer?) {

@@ -67,8 +67,8 @@ struct BlockingPoolTests {
         let priorities = Mutex<[Int32]>([])
         var counts = [pool.threadCount]
         for _ in 0..<4 {
-            // The work comes from a thread with another priority than the pool's.
-            try WorkerThread(name: "submitter", isBackground: !isBackground) {
+            // The priority of the submitter must neither replace the pool's nor add to it.
+            try WorkerThread(name: "submitter", isBackground: true) {
                 pool.submit {
                     priorities.withLock { $0.append(Self.niceness) }
                     started.signal()
@@ -81,7 +81,8 @@ struct BlockingPoolTests {
         for _ in 0..<4 { released.signal() }
         pool.stop()
         let expected = isBackground ? min(19, Self.niceness + 10) : Self.niceness
-        #expect(counts == [1, 2, 3, 4, 4])
+        let idleCount = isBackground ? 0 : 1
+        #expect(counts == [idleCount, 2, 3, 4, 4])
         #expect(priorities.withLock { $0 } == Array(repeating: expected, count: 4))
     }
 

@@ -157,8 +157,10 @@ struct WebRequestTests {
         #expect(error?.reason.hasSuffix(note) == true)
     }
 
-    @Test("a loop runs requests at once, reuses a connection, and refuses requests after its end")
-    func loop() throws {
+    @Test(
+        "a loop runs requests at once, reuses a connection, and refuses requests after its end",
+        arguments: [false, true])
+    func loop(isBackground: Bool) throws {
         let secondArrived = ThreadSignal()
         let server = try LoopbackServer { request in
             if request.line.contains("second") { secondArrived.signal() }
@@ -170,7 +172,7 @@ struct WebRequestTests {
             return response(body: "\(request.connection)")
         }
         defer { server.stop() }
-        let loop = try TransferLoop(name: "test-loop", connectionsMax: 2, isBackground: false)
+        let loop = try TransferLoop(name: "test-loop", connectionsMax: 2, isBackground: isBackground)
         let connections = Self.send(["\(server.url)/first", "\(server.url)/second"], on: loop)
         _ = Self.send(["\(server.url)/third"], on: loop)
         loop.stop()

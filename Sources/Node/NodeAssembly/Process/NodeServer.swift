@@ -23,7 +23,8 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let diskPools: [DiskPools]
     private let computing: BlockingPool
-    private let tables: BlockingPool?
+    /// Up to a thread for each job of the `TableWriter`, and one for commits.
+    private let tables: BlockingPool
     private let quorumFlushes: BlockingPool
     private let metadataThread: BlockingPool
     /// Never stopped, because a thread may wait for a disk that hangs.
@@ -62,7 +63,7 @@ package final class NodeServer: Sendable {
             self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
             self.diskPools = try Self.makeDiskPools(configuration, counts: counts)
             self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
-            self.tables = try Self.makeTablePool(configuration)
+            self.tables = try BlockingPool(threadCount: 5, name: "tables", isBackground: true, startsOnDemand: true)
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
             self.metadataThread = try BlockingPool(threadCount: 1, name: "metadata")
             self.diskProbes = try BlockingPool(threadCount: 16, name: "probe", startsOnDemand: true)
@@ -79,7 +80,7 @@ package final class NodeServer: Sendable {
             data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
             halt: { Self.halt(logs) })
         platform.computing = self.computing
-        platform.tables = self.tables ?? pool
+        platform.tables = self.tables
         platform.quorumFlushes = self.quorumFlushes
         let metadataThread = self.metadataThread
         platform.onMetadataThread = { work in _ = metadataThread.submit(work) }
@@ -165,12 +166,6 @@ package final class NodeServer: Sendable {
         if !ApusVersion.isOptimized { self.log.info(ApusVersion.slowness) }
     }
 
-    /// A thread for each job of the `TableWriter`, and one for commits; nil without an object store.
-    private static func makeTablePool(_ configuration: BrokerConfiguration) throws(SystemError) -> BlockingPool? {
-        guard configuration.cloud != nil else { return nil }
-        return try BlockingPool(threadCount: 5, name: "tables", isBackground: true, startsOnDemand: true)
-    }
-
     private static func makeDiskPools(_ configuration: BrokerConfiguration, counts: ThreadCounts) throws(SystemError)
         -> [DiskPools]
     {
@@ -235,7 +230,7 @@ package final class NodeServer: Sendable {
         self.pool.stop()
         for disk in self.diskPools { disk.stop() }
         self.computing.stop()
-        self.tables?.stop()
+        self.tables.stop()
         self.quorumFlushes.stop()
         self.metadataThread.stop()
         self.logThread?.stop()
