@@ -49,14 +49,20 @@ final class TableJob: Sendable {
     typealias Step = @Sendable () throws -> Void
     typealias Completion = @Sendable (TranslationSchedule.Outcome, _ cause: String?) -> Void
 
+    private struct Upload: Sendable {
+        let files: [OutputFiles.Finished]
+        let next: Step
+    }
+
     let table: Table
     let services: Services
     let seed: UInt64
-    /// Once the loop has cancelled it, no step begins, and the completion is not called.
-    let scope = CancellationScope()
+    private let scope = CancellationScope()
     private let completion: Completion
     /// When the job sent the request to the store for which it waits.
     private let askedAt = Mutex<Instant?>(nil)
+    /// Waits for the check of the store. That lasts as long as an outage, and must not keep the files of cancelled jobs.
+    private let upload = Mutex<Upload?>(nil)
 
     private static let stallTime = Interval.seconds(3)
 
@@ -71,6 +77,12 @@ final class TableJob: Sendable {
     var now: Instant { self.services.loop.clock.monotonic }
 
     var isCancelled: Bool { self.scope.isCancelled }
+
+    /// No further step begins, and the completion is not called. Call it on the loop.
+    func cancel() {
+        self.scope.cancel()
+        _ = self.upload.withLock { $0.take() }
+    }
 
     /// Why the job has made no progress for a while.
     func stall(at now: Instant) -> String? {
@@ -125,8 +137,15 @@ final class TableJob: Sendable {
         guard !files.isEmpty else { return self.run(next) }
         self.noteRequest()
         let tier = self.services.tier
+        let upload = Upload(files: files, next: next)
+        self.upload.withLock { $0 = self.isCancelled ? nil : upload }
         // A broker with another store than the coordinator's would commit files that no reader finds.
-        tier.loop.execute { tier.verifyIdentity { self.put(rest: files[...], then: next) } }
+        tier.loop.execute { tier.verifyIdentity { self.storeVerified() } }
+    }
+
+    private func storeVerified() {
+        guard let upload = self.upload.withLock({ $0.take() }) else { return }
+        self.put(rest: upload.files[...], then: upload.next)
     }
 
     /// Few at a time, so that the coordinator's requests in the same lane do not wait long.

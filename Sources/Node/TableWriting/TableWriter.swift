@@ -78,7 +78,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
 
     package func abandon() {
         self.isStopped = true
-        for job in self.jobs.values { job.scope.cancel() }
+        for job in self.jobs.values { job.cancel() }
         self.jobs = [:]
     }
 
@@ -96,7 +96,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {
-            self.jobs.removeValue(forKey: topic)?.scope.cancel()
+            self.jobs.removeValue(forKey: topic)?.cancel()
             self.schemaWaits[topic] = nil
             if let table = led[topic] {
                 self.schedule.lead(topic, lag: table.config.lag, now: self.services.loop.now)
