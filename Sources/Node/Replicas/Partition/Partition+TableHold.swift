@@ -42,7 +42,9 @@ extension Partition.State {
     /// After an unclean election, a cut or a restore, the offsets below a position may have other records.
     private func sharedEnd(with position: EpochEndOffset?) -> Offset {
         guard let position else { return 0 }
-        let epochEnd = self.log.epochs.end(of: position.leaderEpoch, logEndOffset: self.log.logEndOffset).endOffset
-        return epochEnd < 0 ? position.endOffset : min(position.endOffset, epochEnd)
+        guard position.leaderEpoch >= 0 else { return position.endOffset }
+        let end = self.log.epochs.end(of: position.leaderEpoch, logEndOffset: self.log.logEndOffset)
+        // A log without the position's epoch may diverge anywhere before it (KIP-279).
+        return end.epoch == position.leaderEpoch ? min(position.endOffset, end.endOffset) : 0
     }
 }

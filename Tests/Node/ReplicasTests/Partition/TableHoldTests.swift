@@ -77,6 +77,17 @@ struct TableHoldTests {
         #expect(starts == [3, 4])
     }
 
+    @Test("A position in an epoch that the log never had releases nothing")
+    func missedEpoch() throws {
+        self.commit(2, epoch: 2)
+        var starts: [Offset] = [try self.startAfterRetention()]
+        let assignment = PartitionAssignment(leader: 1, leaderEpoch: 3, partitionEpoch: 2, replicas: [1], isr: [1])
+        _ = self.partition.apply(assignment, brokers: [], now: self.start)
+        try self.append()
+        starts.append(try self.startAfterRetention())
+        #expect(starts == [0, 0])
+    }
+
     @Test("Each record waits for the whole limit, whatever its timestamp, and is reported once")
     func limit() throws {
         self.commit(1)
