@@ -116,7 +116,27 @@ def test_a_frozen_table_continues_and_reports_what_was_deleted_meanwhile(small_l
     set_config(lake.admin, topic, apus_table="append")
     assert column(lake.rows(topic), "_kafka_offset") == [0, 1, 2, 8, 9]
     assert lake.status(topic)["skipped_records"] == "5"
-    lake.wait(topic, lambda: "table_loss" in str(lake.api.request("GET", "findings")), "a finding reports the loss")
+    lake.wait(topic, lambda: "table-loss" in str(lake.api.request("GET", "findings")), "a finding reports the loss")
+
+
+def test_compaction_of_records_that_a_table_lacks_is_reported_after_a_restart(small_lake):
+    lake = small_lake
+    topic = lake.topic(1, {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
+
+    def is_compacted():
+        lake.write(topic, [{"key": b"same", "value": b"x"}])
+        return lake.records(topic)[1].offset() > 3
+
+    lake.write(topic, [{"key": b"first", "value": b"x"}])
+    lake.catch_up(topic)
+    set_config(lake.admin, topic, apus_table="off")
+    lake.wait(topic, is_compacted, "the log is compacted")
+    lake.cluster.stop()
+    lake.cluster.start()
+    set_config(lake.admin, topic, apus_table="append")
+    offsets = column(lake.rows(topic), "_kafka_offset")
+    assert int(lake.status(topic)["skipped_records"]) == offsets[-1] + 1 - len(offsets) > 0
+    lake.wait(topic, lambda: "table-loss" in str(lake.api.request("GET", "findings")), "a finding reports the loss")
 
 
 def test_a_restored_cluster_continues_its_tables(small_lake):

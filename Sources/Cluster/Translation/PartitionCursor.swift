@@ -8,6 +8,10 @@ package struct PartitionCursor: Sendable {
         let leaderEpoch: LeaderEpoch
         let offsets: Range<Offset>
         let epochEnds: [LeaderEpoch: TablePosition]
+        /// A mirror copies the gaps of its source.
+        package var isMirror = false
+        /// The records below have waited for `apus.table.hold.ms`, so any gap among them may be new.
+        package var overdueEnd: Offset = 0
 
         /// - Parameters:
         ///   - offsets: from the log start offset to the log end offset.
@@ -30,6 +34,10 @@ package struct PartitionCursor: Sendable {
     private var reached: [TablePosition]
     private var skipped: [Range<Offset>] = []
     private var divergedCount: Int64 = 0
+    /// The offsets whose records compaction has removed before this round.
+    private var compactedCount: Int64 = 0
+    private let gapsEnd: Offset
+    private let overdueEnd: Offset
 
     /// Every commit stores them for each partition. A replica that has missed more epochs is compared as by a consumer.
     private static let earlierCountMax = 4
@@ -41,6 +49,9 @@ package struct PartitionCursor: Sendable {
         self.leaderEpoch = log.leaderEpoch
         self.endOffset = endOffset
         self.start = start
+        let logEnd = log.offsets.upperBound
+        self.gapsEnd = log.isMirror ? logEnd : min(start?.gapsEnd ?? logEnd, logEnd)
+        self.overdueEnd = log.overdueEnd
         self.history = []
         self.reached = [logStart]
         guard let start else { return }
@@ -68,7 +79,10 @@ package struct PartitionCursor: Sendable {
         if let start = self.start, start.offset == end.offset, start.epoch == end.epoch { return nil }
         let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
         end.earlier = Array(others.prefix(Self.earlierCountMax))
-        var skippedCount: Int64 = 0
+        if end.offset < self.gapsEnd { end.gapsEnd = self.gapsEnd }
+        // A shortened round has also counted gaps beyond its end.
+        let passedCount: Int64 = end.offset - self.reached[0].offset
+        var skippedCount: Int64 = min(self.compactedCount, passedCount)
         for range in self.skipped { skippedCount += range.upperBound - range.lowerBound }
         return TableRange(
             partition: self.partition, leaderEpoch: self.leaderEpoch, start: self.start, end: end,
@@ -76,8 +90,15 @@ package struct PartitionCursor: Sendable {
     }
 
     /// All committed records below `offset` have rows. The last batch was of `epoch`.
-    package mutating func advance(to offset: Offset, epoch: LeaderEpoch) {
+    ///
+    /// - Parameter foundCount: how many of the new offsets have a record or a marker; nil for all.
+    package mutating func advance(to offset: Offset, epoch: LeaderEpoch, foundCount: Int64? = nil) {
         precondition(offset > self.offset, "a record is read once")
+        if let foundCount {
+            let first: Offset = self.offset < self.overdueEnd ? self.offset : max(self.offset, self.gapsEnd)
+            let expectedCount: Int64 = offset - first
+            if expectedCount > foundCount { self.compactedCount += expectedCount - foundCount }
+        }
         if self.reached.count > 1, self.reached[self.reached.count - 1].epoch == epoch { self.reached.removeLast() }
         self.reached.append(TablePosition(offset: offset, epoch: epoch))
     }

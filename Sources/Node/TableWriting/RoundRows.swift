@@ -82,7 +82,8 @@ final class RoundRows {
                 return .damaged
             }
             if header.isControl || chunk.aborted.transaction(of: header) != nil {
-                self.cursors[index].advance(to: header.nextOffset, epoch: header.leaderEpoch)
+                let count: Int64 = header.nextOffset - header.baseOffset
+                self.cursors[index].advance(to: header.nextOffset, epoch: header.leaderEpoch, foundCount: count)
             } else if let stop = try self.append(batch, at: index) {
                 return stop
             }
@@ -107,12 +108,15 @@ final class RoundRows {
                 self.cursors[index].skip(first..<header.nextOffset, epoch: header.leaderEpoch)
                 return nil
             }
+            let count = Int64(self.translator.rows.rowCount - rowCount)
             guard let stop = stopped else {
-                self.cursors[index].advance(to: header.nextOffset, epoch: header.leaderEpoch)
+                self.cursors[index].advance(to: header.nextOffset, epoch: header.leaderEpoch, foundCount: count)
                 return nil
             }
             guard stop.offset >= start, stop.offset < header.nextOffset else { throw Self.invalidOffset }
-            if stop.offset > start { self.cursors[index].advance(to: stop.offset, epoch: header.leaderEpoch) }
+            if stop.offset > start {
+                self.cursors[index].advance(to: stop.offset, epoch: header.leaderEpoch, foundCount: count)
+            }
             start = stop.offset
             switch stop.cause {
             case .needsSchema(let name): return .needsSchema(name)

@@ -99,7 +99,9 @@ final class TranslationRound: @unchecked Sendable {
             }
             var endOffset = source.stableOffset
             if let waited { endOffset = min(endOffset, waited[id.partition] ?? 0) }
-            let log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
+            var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
+            log.isMirror = source.isMirror
+            log.overdueEnd = source.overdueEnd
             let cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
             guard !cursor.isAtEnd || cursor.range != nil else { continue }
             plan.cursors.append(cursor)
@@ -284,7 +286,7 @@ final class TranslationRound: @unchecked Sendable {
             self.job.services.records.increment(by: self.rows.recordCount)
             for range in proposal.ranges where range.skippedCount > 0 || range.divergedCount > 0 {
                 self.job.services.tier.services.log.warn(
-                    "a table differs from its topic: it skips deleted or invalid records, and keeps rows that the log has lost",
+                    "a table differs from its topic: it skips deleted, compacted or invalid records, and keeps rows that the log has lost",
                     [
                         "partition": LogValue(TopicPartition(topic: self.job.table.name, partition: range.partition)),
                         "position": LogValue(range.start?.offset ?? Offset.unknown),

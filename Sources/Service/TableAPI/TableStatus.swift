@@ -111,7 +111,7 @@ package struct TableStatus: Sendable {
         var remedies: [String] = []
         if summary.skippedCount > 0 {
             values.append("lacks up to \(Wording.count(summary.skippedCount, "record"))")
-            causes.append("Records were deleted before they became rows.")
+            causes.append("Records were deleted or compacted before they became rows.")
             remedies.append(
                 "To prevent gaps, keep the table on, raise apus.table.hold.ms, and delete only records that it has.")
         }

@@ -18,7 +18,8 @@ import Translation
     }
 
     @Test("a new table begins at the log start, and an idle one proposes nothing") func beginning() {
-        let first = TableRange(partition: 0, leaderEpoch: 9, start: nil, end: self.at(7, -1))
+        var first = TableRange(partition: 0, leaderEpoch: 9, start: nil, end: self.at(7, -1))
+        first.end.gapsEnd = 100
         #expect(self.open(nil, logStart: 7, [:]).range == first)
         #expect(self.open(first.end, logStart: 7, [:]).range == nil)
         #expect(self.open(self.at(8, 1), [1: self.at(10, 1)]).range == nil)
@@ -56,5 +57,24 @@ import Translation
         cursor.skip(Offset(10)..<Offset(20), epoch: 2)
         cursor.shorten(after: 4, epoch: 1)
         #expect(cursor.range == TableRange(partition: 0, leaderEpoch: 9, start: start, end: self.at(5, 1)))
+    }
+
+    @Test("a gap that may be older than the table, or copied by a mirror, counts only after the hold") func gaps() {
+        func skipped(gapsEnd: Offset, isMirror: Bool = false, overdueEnd: Offset = 0) -> Int64? {
+            var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
+            log.isMirror = isMirror
+            log.overdueEnd = overdueEnd
+            var start = self.at(10, 1)
+            start.gapsEnd = gapsEnd
+            var cursor = PartitionCursor(0, from: start, to: 100, in: log)
+            cursor.advance(to: 20, epoch: 1, foundCount: 1)
+            return cursor.range?.skippedCount
+        }
+        let counts: [Int64?] = [
+            skipped(gapsEnd: 0), skipped(gapsEnd: 15), skipped(gapsEnd: 20), skipped(gapsEnd: 0, isMirror: true),
+            skipped(gapsEnd: 20, overdueEnd: 20),
+        ]
+        let expected: [Int64?] = [9, 4, 0, 0, 9]
+        #expect(counts == expected)
     }
 }

@@ -5,6 +5,7 @@ import KafkaRecords
 import LogStorage
 import Parquet
 import TableRows
+import Tables
 import Testing
 import Translation
 
@@ -38,13 +39,14 @@ import Translation
         LogChunk(bytes: ByteSlice(batches.flatMap { $0 }), aborted: AbortedRecords(aborted))
     }
 
-    /// A round over two partitions.
+    /// A round over two partitions. The second is new to the table.
     private func round(isKeyed: Bool = false, by column: KafkaColumn = .partition, bytesMax: Int = 1 << 20) throws -> (
         RoundRows, OutputFiles
     ) {
         let log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(5000), epochEnds: [:])
         let cursors = [
-            PartitionCursor(0, from: nil, to: 5000, in: log), PartitionCursor(1, from: nil, to: 5000, in: log),
+            PartitionCursor(0, from: TablePosition(offset: 0, epoch: .unknown), to: 5000, in: log),
+            PartitionCursor(1, from: nil, to: 5000, in: log),
         ]
         let translator = try RowTranslator(
             columns: TableColumns(), mode: isKeyed ? .upsert : .append, values: .bytes, bytesMax: bytesMax
@@ -89,6 +91,16 @@ import Translation
         #expect(stops == [.damaged, .damaged])
         #expect(found == [0, 1, 4])
         #expect(rows.cursors[0].offset.rawValue == 5)
+    }
+
+    @Test("compacted records count as skipped, unless they are older than the table", arguments: [1, 1_000_000])
+    func compacted(bytesMax: Int) throws {
+        let (rows, _) = try self.round(bytesMax: bytesMax)
+        let abort = AbortedTransaction(producerID: 7, firstOffset: 6, lastOffset: 9, lastStableOffset: 10)
+        let chunk = try self.chunk(self.batch("ab", at: 3), self.batch("cd", at: 6, producer: 7), aborted: [abort])
+        for index in 0..<2 { _ = try rows.take(chunk, at: index) }
+        let counts: [Int64] = rows.cursors.compactMap { $0.range?.skippedCount }
+        #expect(counts == [4, 0])
     }
 
     @Test("a full round ends within a batch, after its last row") func full() throws {

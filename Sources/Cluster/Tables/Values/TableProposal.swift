@@ -25,6 +25,8 @@ package struct TablePosition: Hashable, Sendable {
     package var epoch: LeaderEpoch
     /// How far the table has read a few earlier epochs, for a leader that never saw `epoch`. These have no `earlier`.
     package var earlier: [TablePosition] = []
+    /// Gaps below this offset are no loss: they may be older than the table, or copied by a mirror. 0 once it is passed.
+    package var gapsEnd: Offset = 0
 
     package init(offset: Offset, epoch: LeaderEpoch) {
         self.offset = offset

@@ -13,6 +13,8 @@ extension Partition {
         package let stableOffset: Offset
         package let epochs: LeaderEpochCache
         package let isMirror: Bool
+        /// The records below no longer wait for the table.
+        package let overdueEnd: Offset
     }
 
     /// Nil unless this replica leads. Reads no files.
@@ -24,7 +26,8 @@ extension Partition {
                 leaderEpoch: state.replica.leaderEpoch, offsets: start..<max(start, state.log.logEndOffset),
                 stableOffset: state.replica.visibleEnd(.lastStable, lastStableOffset: state.lastStableOffset),
                 epochs: state.log.epochs,
-                isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted)
+                isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted,
+                overdueEnd: state.tableHold.overdue?.endOffset ?? 0)
         }
     }
 }
