@@ -208,6 +208,8 @@ package struct ControllerContext: Sendable {
     package var hiddenConfigurations: Set<String> = []
     /// The client whose quota applies; nil for none.
     package var client: QuotaClient?
+    /// The client may switch a table on while the cluster has fewer.
+    package var tableCountMax: Int = TableFeature.countMax
 
     package init(now: Instant, time: Timestamp, appendOffset: Offset, apiVersion: Int16 = .max) {
         self.now = now

@@ -14,6 +14,10 @@ struct RecordDraft {
     var cloudOwners: CloudOwners?
     /// The reports of its unclean elections, until `storeLossReports` makes records of them.
     var lossReports: [LossReport] = []
+    /// See `ControllerContext.tableCountMax`.
+    var tableCountMax: Int = TableFeature.countMax
+    /// The topics with a table by `TableConfig.foldedName`. Nil until the command switches one on.
+    var tables: [String: String]?
     private let appendOffset: Offset
 
     /// The maximum number of records of a request, which is also that of a batch.
@@ -35,6 +39,7 @@ struct RecordDraft {
             preconditionFailure("the controller drafted a record that cannot be applied: \(error)")
         }
         self.records.append(record)
+        if case .config(let config) = record, config.name == TableConfig.key { self.noteTable(of: config.resourceName) }
     }
 
     /// Sets a config without any check; nil deletes it.

@@ -15,6 +15,7 @@ extension Controller {
     ) -> CommandResult<MetadataRecord, Message.Response> {
         var response = Message.Response()
         var draft = self.draft(at: context.appendOffset)
+        draft.tableCountMax = context.tableCountMax
         let repeated = Self.repeated(request.resources.map { Message.resource(of: $0) })
         for target in request.resources {
             let resource = Message.resource(of: target)
@@ -70,7 +71,7 @@ extension Controller {
         if resource.kind == .topic, let topic = draft.image.topic(named: resource.name) {
             try Self.checkProtection(among: whole.assigned, in: draft.image)
             try Self.checkStorage(of: topic, changingFrom: current, to: configuration, in: draft.image)
-            try Self.checkTable(of: topic.name, changingFrom: current, to: configuration, in: draft.image)
+            try Self.checkTable(of: topic.name, changingFrom: current, to: configuration, in: &draft)
         }
         guard draft.records.count + records.count <= RecordDraft.userRecordsMax else {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")

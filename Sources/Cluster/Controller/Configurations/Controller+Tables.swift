@@ -4,7 +4,7 @@ import ClusterMetadata
 extension Controller {
     /// Checks the table of a topic with new configs. It can always be switched off.
     static func checkTable(
-        of topic: String, changingFrom old: [String: String], to new: [String: String], in image: MetadataImage
+        of topic: String, changingFrom old: [String: String], to new: [String: String], in draft: inout RecordDraft
     ) throws(ControllerError) {
         guard new[TableConfig.key] != nil else { return }
         let (before, after) = (TableConfig(old), TableConfig(new))
@@ -29,21 +29,41 @@ extension Controller {
             throw ControllerError(
                 .invalidConfig, "apus.table=debezium must decode its envelopes. Remove \(TableConfig.valuesKey)=bytes.")
         }
-        guard !before.isOn, let refusal = Self.refusal(ofNewTable: topic, in: image) else { return }
+        guard !before.isOn, let refusal = draft.refusal(ofNewTable: topic) else { return }
         throw ControllerError(.invalidConfig, "\(topic) cannot have a table: \(refusal).")
     }
+}
 
-    private static func refusal(ofNewTable topic: String, in image: MetadataImage) -> String? {
+extension RecordDraft {
+    /// Keeps `tables` current, so that a request with many topics visits all configs only once.
+    mutating func noteTable(of topic: String) {
+        let name = TableConfig.foldedName(ofTopic: topic)
+        if self.image.tableConfig(ofTopic: topic).isOn {
+            self.tables?[name] = topic
+        } else if self.tables?[name] == topic {
+            self.tables?[name] = nil
+        }
+    }
+
+    fileprivate mutating func refusal(ofNewTable topic: String) -> String? {
         if topic.hasPrefix("__") || InternalTopic.isInternal(topic) { return "its name is that of an internal topic" }
-        if let refusal = TableFeature.refusal(in: image) { return refusal }
-        let others = image.tableTopics
+        if let refusal = TableFeature.refusal(in: self.image) { return refusal }
+        if self.tables == nil {
+            self.tables = [:]
+            for other in self.image.tableTopics { self.noteTable(of: other.name) }
+        }
+        let others: [String: String] = self.tables ?? [:]
         guard others.count < TableFeature.countMax else {
             return "the cluster has reached its limit of \(TableFeature.countMax) tables; switch another one off"
         }
-        let name = TableConfig.tableName(ofTopic: topic).lowercased()
-        guard others.contains(where: { TableConfig.tableName(ofTopic: $0.name).lowercased() == name }) else {
-            return nil
+        guard others.count < self.tableCountMax else {
+            return "your account has used its share of the cluster's tables; switch another one off, or ask an operator"
         }
+        guard others[TableConfig.foldedName(ofTopic: topic)] != nil else { return nil }
         return "the name of another table differs only in case, which some readers ignore; use another topic name"
     }
+}
+
+extension TableConfig {
+    fileprivate static func foldedName(ofTopic topic: String) -> String { Self.tableName(ofTopic: topic).lowercased() }
 }

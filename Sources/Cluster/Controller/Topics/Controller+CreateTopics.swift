@@ -22,6 +22,7 @@ extension Controller {
         let names = request.topics.map(\.name)
         let repeated = Set(Dictionary(grouping: names) { $0 }.filter { $0.value.count > 1 }.keys)
         var draft = self.draft(at: context.appendOffset)
+        draft.tableCountMax = context.tableCountMax
         var collisions = self.collisions
         var charge = context.charge(strictFrom: 6)
         var configurations = NewTopicConfigurations(
@@ -102,7 +103,7 @@ extension Controller {
             zones: MetadataImage.zoneList(zones), drainedZones: draft.image.drainedZones)
         let configs: [String: String] = Dictionary(uniqueKeysWithValues: overrides)
         try Self.checkProtection(among: configs, in: draft.image)
-        try Self.checkTable(of: topic.name, changingFrom: [:], to: configs, in: draft.image)
+        try Self.checkTable(of: topic.name, changingFrom: [:], to: configs, in: &draft)
         let storage = TopicKind(configs)
         // The owners of cloud partitions are counted by topic id.
         let cloudID = storage == .cloud ? self.newTopicID(in: draft.image) : nil

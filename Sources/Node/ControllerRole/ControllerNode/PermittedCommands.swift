@@ -40,6 +40,24 @@ struct PermittedCommands {
         return isRefused ? (.invalidTopicException, Self.reserved) : nil
     }
 
+    /// Unless the caller is an operator, its account gets half of the tables that the others leave free. Topics have no owner, so
+    /// a table counts for every account that may create, configure or write its topic.
+    private func tableCountMax(in image: MetadataImage) -> Int {
+        let (request, cluster) = (self.request, ResourceType.clusterName)
+        if request.allows(.alterConfigs, on: .cluster, cluster, audit: .probe) { return TableFeature.countMax }
+        if request.allows(.create, on: .cluster, cluster, audit: .probe) { return TableFeature.countMax / 2 }
+        let account = Account(of: request.caller.principal.name)
+        var otherCount = 0
+        for topic in image.tableTopics {
+            let isOwn: Bool =
+                request.allows(.create, on: .topic, topic.name, audit: .probe)
+                || request.allows(.alterConfigs, on: .topic, topic.name, audit: .probe)
+                || request.caller.identity.access.isWriter(account, of: topic.name)
+            if !isOwn { otherCount += 1 }
+        }
+        return otherCount + (TableFeature.countMax - otherCount) / 2
+    }
+
     // MARK: - Topics
 
     func createTopics(
@@ -64,6 +82,8 @@ struct PermittedCommands {
             message.topics.map(\.name).filter {
                 !self.request.allows(.describeConfigs, on: .topic, $0, audit: .probe)
             })
+        let hasTables: Bool = message.topics.contains { topic in topic.configs.contains { $0.name == TableConfig.key } }
+        if hasTables { context.tableCountMax = self.tableCountMax(in: controller.image) }
         var result = controller.createTopics(message, context: context)
         result.response.topics += refused
         return result
@@ -167,9 +187,9 @@ struct PermittedCommands {
     }
 
     func alterConfigs<Message: ConfigChangeRequest>(
-        _ controller: inout Controller, _ given: Message, _ context: ControllerContext
+        _ controller: inout Controller, _ given: Message, _ givenContext: ControllerContext
     ) -> CommandResult<MetadataRecord, Message.Response> {
-        var message = given
+        var (message, context) = (given, givenContext)
         var refused: [(ConfigResource, ErrorCode, String)] = []
         let image = controller.image
         message.resources.removeAll { target in
@@ -182,6 +202,8 @@ struct PermittedCommands {
             refused.append((resource, refusal.code, refusal.message))
             return true
         }
+        let hasTables: Bool = message.resources.contains { Message.values(in: $0)[TableConfig.key] != nil }
+        if hasTables { context.tableCountMax = self.tableCountMax(in: image) }
         var result = controller.alterConfigs(message, context: context)
         for (resource, code, text) in refused {
             Message.answer(resource, with: code, message: text, in: &result.response)

@@ -85,4 +85,23 @@ struct TableConfigTests {
             #expect(isAccepted == expected, "\(topic): \(configs)")
         }
     }
+
+    @Test("The tables of one request count for the client's share and as case twins")
+    func share() throws {
+        var test = try Self.cluster()
+        _ = try test.join(1, knowing: Self.features)
+        _ = try test.accepts("a.b", ["apus.table": "append"])
+        var creation = CreateTopicsRequest()
+        for name in ["x", "X", "y", "z"] {
+            creation.topics.append(
+                TestController.creatable(name, partitions: 1, factor: 1, configs: [("apus.table", "append")]))
+        }
+        let result = try test.run { (controller, given) -> CommandResult<MetadataRecord, CreateTopicsResponse> in
+            var context = given
+            context.tableCountMax = 3
+            return controller.createTopics(creation, context: context)
+        }
+        let codes: [ErrorCode] = result.response.topics.map(\.errorCode)
+        #expect(codes == [.noError, .invalidConfig, .noError, .invalidConfig])
+    }
 }
