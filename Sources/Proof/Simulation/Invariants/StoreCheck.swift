@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Iceberg
 import LogStorage
 import Replicas
 import SimulatedStorage
@@ -57,6 +58,7 @@ final class StoreCheck: Check {
             case .partition, .identity, .notice, nil: break
             }
         case .deleted(let key, let node):
+            if key.hasPrefix(TableKey.root) { self.store.deletedTableKeys.insert(key) }
             do {
                 try self.checkDeletion(of: key, memory)
             } catch {

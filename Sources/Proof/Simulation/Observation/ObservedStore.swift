@@ -10,6 +10,8 @@ final class ObservedStore {
     private let conditions: StoreConditions
     /// The objects of partitions that were put after a later manifest. Leaders search for them only every few hours.
     private var latecomers: Set<String> = []
+    /// The files of tables that a broker has deleted. A late put may have brought one back.
+    var deletedTableKeys: Set<String> = []
     private var manifests: [String: Manifest] = [:]
     private var segments: [String: Segment] = [:]
     private var writeAheads: [String: [Chunk]] = [:]

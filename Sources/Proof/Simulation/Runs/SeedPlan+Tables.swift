@@ -31,6 +31,9 @@ extension SeedPlan {
             }
             self.tableTopics.append(topic)
         }
+        guard Bool.random(using: &random), var dropped = self.tableTopics.randomElement(using: &random) else { return }
+        dropped.name = TableWorkload.droppedName
+        self.tableTopics.append(dropped)
     }
 }
 

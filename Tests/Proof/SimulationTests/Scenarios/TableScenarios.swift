@@ -43,4 +43,13 @@ struct TableScenarios {
             try s.pass(.seconds(7))
         }
     }
+
+    @Test("The files of a deleted topic go, and the next topic of its name gets a new table", .enabled(if: isThorough))
+    func drop() throws {
+        let topic = Self.topic(TableWorkload.droppedName, isKeyed: false)
+        try Scenario.run(Self.shape.with("apus.log.stray.delete.delay.ms", "1000")) { s in
+            s.start { TableWorkload($0, topics: [topic]) }
+            try s.pass(.seconds(5))
+        }
+    }
 }

@@ -16,7 +16,7 @@ final class ObservedTable {
     /// The live rows of its current snapshot.
     private(set) var rows: [PartitionIndex: [RecordLedger.Row]] = [:]
     /// The files that a query of this snapshot needs.
-    private var needed: [TableKey] = []
+    private(set) var needed: [TableKey] = []
 
     private static let columnNames = ["partition", "offset", "epoch", "key", "raw"].map { "_kafka_\($0)" }
 

@@ -13,7 +13,10 @@ final class TableCheck {
     private let watch: ClusterWatch
     private let topic: String
     private let isKeyed: Bool
-    private let table: ObservedTable
+    private let store: ObservedStore
+    private var topicID: TopicID?
+    private var table: ObservedTable
+    private(set) var garbage: TableGarbage
     private var positions: [PartitionIndex: TablePosition] = [:]
     /// Whether the last comparison left out a partition.
     private(set) var isBlind = false
@@ -23,7 +26,9 @@ final class TableCheck {
         self.watch = watch
         self.topic = topic
         self.isKeyed = isKeyed
+        self.store = store
         self.table = ObservedTable(store.objects)
+        self.garbage = TableGarbage(store)
     }
 
     var invariant: Invariant { self.isKeyed ? .newestRows : .sameRows }
@@ -34,6 +39,7 @@ final class TableCheck {
         guard let topic = memory.metadata.topic(named: self.topic),
             memory.metadata.tableConfig(ofTopic: self.topic).isOn
         else { return nil }
+        guard topic.id == self.topicID, self.table.metadata != nil else { return "\(self.topic) has no table yet" }
         for index in topic.partitionIndexes {
             let id = TopicIDPartition(topicID: topic.id, partition: index)
             guard let last = memory.committed[id]?.batches.last else { continue }
@@ -45,12 +51,19 @@ final class TableCheck {
     }
 
     func look() {
-        guard let topic = self.watch.memory.metadata.topic(named: self.topic) else { return }
+        let current = self.watch.memory.metadata.topic(named: self.topic)
+        if current?.id != self.topicID {
+            self.topicID = current?.id
+            self.table = ObservedTable(self.store.objects)
+            self.positions = [:]
+            self.isBlind = false
+            self.garbage.topicDeleted()
+        }
+        guard let topic = current else { return }
         let served: [TableSummary] = self.watch.cluster.running.compactMap { $0.node?.tables?.summaries[topic.id] }
+        let newest: TableSummary? = served.max { $0.metadata < $1.metadata }
         do {
-            if let newest = served.max(by: { $0.metadata < $1.metadata }),
-                self.table.metadata.map({ $0 < newest.metadata }) ?? true
-            {
+            if let newest, self.table.metadata.map({ $0 < newest.metadata }) ?? true {
                 try self.table.read(newest.metadata)
                 self.positions = newest.positions
                 self.isBlind = false
@@ -61,6 +74,7 @@ final class TableCheck {
                 }
             }
             try self.table.checkFiles()
+            if let newest { self.garbage.look(at: newest, of: topic, needed: self.table.needed, in: self.watch.memory) }
         } catch {
             self.watch.report(error as? Violation ?? Violation(.wholeTable, "the table of \(self.topic): \(error)"))
         }
@@ -79,6 +93,7 @@ final class TableCheck {
         }
         let position = self.positions[id.partition]
         let end: Offset = position?.offset ?? 0
+        if end == 0, rows.isEmpty { return nil }
         guard let log = memory.committed[id], memory.claimedEnd(id) == log.endOffset,
             let committed = (memory.ledgers[id] ?? RecordLedger()).rows(of: log),
             forkCount == 0 || (!self.isKeyed && log.batch(at: end - 1)?.epoch == position?.epoch)

@@ -1,7 +1,8 @@
 import ApusCore
 import ClusterMetadata
 
-/// Topics with Iceberg tables: their producers, an operator who freezes and repartitions the tables, and a reader of each.
+/// Topics with Iceberg tables: their producers, an operator who freezes, repartitions and drops the tables, and a reader of
+/// each. It is quiet when the tables have all records and no unused files.
 package final class TableWorkload: Workload {
     package let name = "tables"
     private let context: WorkloadContext
@@ -11,10 +12,11 @@ package final class TableWorkload: Workload {
     private let requests: RandomRequests
     private let checks: [TableCheck]
 
+    package static let droppedName = "lake-dropped"
     private static let partitionings = ["none", "_kafka_partition", "bucket(2, _kafka_key)"]
 
     /// - Parameters:
-    ///   - topics: it creates them, and is their only client.
+    ///   - topics: it creates them, and is their only client. It deletes one named `droppedName`, and creates it again.
     ///   - others: topics with tables that other workloads write.
     package init(_ context: WorkloadContext, topics: [WorkloadTopic], others: [WorkloadTopic] = []) {
         self.context = context
@@ -57,7 +59,7 @@ package final class TableWorkload: Workload {
         guard self.requests.isQuiet, self.writers.allSatisfy({ $0.isQuiet }) else {
             return "a client of the tables has no response"
         }
-        return self.checks.compactMap { $0.backlog }.first
+        return self.checks.compactMap { $0.backlog ?? $0.garbage.complaint }.first
     }
 
     private func lookLater() {
@@ -70,6 +72,7 @@ package final class TableWorkload: Workload {
 
     private func act(_ admin: AdminClient) {
         guard let topic = self.topics.randomElement(using: &self.requests.random) else { return }
+        guard topic.name != Self.droppedName else { return self.replace(topic, admin) }
         let config = TableConfig(topic.settings)
         var (key, value) = (TableConfig.key, config.mode.rawValue)
         switch Int.random(in: 0..<6, using: &self.requests.random) {
@@ -83,5 +86,17 @@ package final class TableWorkload: Workload {
         default: break
         }
         admin.set(key, to: value, of: topic.name, self.requests.start("setting \(key)=\(value) of \(topic.name)"))
+    }
+
+    /// The producer stops first, while the leaders may still write files.
+    private func replace(_ topic: WorkloadTopic, _ admin: AdminClient) {
+        guard self.making.left.isEmpty, let index = self.topics.firstIndex(of: topic) else { return }
+        self.writers[index].windDown()
+        guard self.writers[index].isQuiet else { return }
+        if self.context.watch.memory.metadata.topic(named: topic.name) == nil {
+            admin.create(topic, self.requests.start("creating \(topic.name)"))
+        } else {
+            admin.delete(topic.name, self.requests.start("deleting \(topic.name)"))
+        }
     }
 }
