@@ -61,7 +61,8 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     package func replicasUpdated(_ publication: MetadataPublication) {
         let (image, delta) = (publication.image, publication.delta)
         let former: [String]? = self.names.withLock { $0 }
-        let isChanged = former == nil || !delta.changedConfigurations.isEmpty || !delta.createdTopics.isEmpty
+        guard former?.isEmpty != true || publication.configuresTables else { return }
+        let isChanged = former == nil || !delta.changedConfigurations.isEmpty
         let names: [String] = isChanged ? image.tableTopics.map(\.name) : (former ?? [])
         self.names.withLock { $0 = names }
         guard !names.isEmpty || former?.isEmpty == false else { return }
@@ -77,7 +78,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
 
     package func abandon() {
         self.isStopped = true
-        for job in self.jobs.values { job.scope.cancel() }
+        for job in self.jobs.values { job.cancel() }
         self.jobs = [:]
     }
 
@@ -95,7 +96,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {
-            self.jobs.removeValue(forKey: topic)?.scope.cancel()
+            self.jobs.removeValue(forKey: topic)?.cancel()
             self.schemaWaits[topic] = nil
             if let table = led[topic] {
                 self.schedule.lead(topic, lag: table.config.lag, now: self.services.loop.now)
@@ -144,16 +145,16 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
         // What stops the running jobs also stops the tables that wait for their turn.
         let stall = self.jobs.values.compactMap { $0.stall(at: now) }.min()
         for (topic, table) in self.led {
-            var lagRecords = Offset(0)
+            var lagRecords: Int64 = 0
             for id in table.ids {
                 guard let log = self.services.tier.services.replicas[id]?.leaderBounds(.lastStable)?.log else {
                     continue
                 }
                 let position = max(summaries[topic]?.positions[id.partition]?.offset ?? 0, log.startOffset)
                 let count: Int64 = log.endOffset - position
-                lagRecords = lagRecords.addingClamped(Offset(max(count, 0)))
+                lagRecords = lagRecords.addingClamped(max(count, 0))
             }
-            guard var progress = self.schedule.progress(of: topic, lagRecords: lagRecords.rawValue, now: now) else {
+            guard var progress = self.schedule.progress(of: topic, lagRecords: lagRecords, now: now) else {
                 continue
             }
             if let stall, progress.lag > table.config.lag { progress.cause = stall }
