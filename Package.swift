@@ -509,7 +509,7 @@ let targets: [Target] =
                 "ManagementServer",
                 [
                     "ApusCore", "Configuration", "EventLoop", "Logins", "Networking", "SASL", "Serving", "SignOn",
-                    "Telemetry", "ClusterMetadata", "Digests", "KafkaPrimitives",
+                    "Telemetry", "BrokerReports", "ClusterMetadata", "Digests", "KafkaPrimitives",
                 ]),
             target(
                 "SchemaAPI",
@@ -592,7 +592,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "EventLoop", "Iceberg", "Inspection", "Inspector",
                     "KafkaPrimitives", "ManagementAPI", "ManagementServer", "Networking", "ObjectStore", "Serving",
-                    "TableKeeping", "Tables", "Telemetry",
+                    "Broker", "BrokerReports", "TableKeeping", "Tables", "Telemetry",
                 ]),
             target(
                 "ServiceAssembly",

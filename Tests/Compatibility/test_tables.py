@@ -23,14 +23,19 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         status, table = api.request("GET", "/iceberg/v1/namespaces/topics/tables/shop_orders")
         return status == 200 and table["metadata"]["snapshots"][-1]["summary"]["apus.positions"].startswith(f"0:{end}:") and table
 
+    # The metadata of this column nests more deeply than the JSON of the API may. A value has one byte.
+    deep = "int"
+    for level in range(13):
+        deep = {"type": "record", "name": f"Level{level}", "fields": [{"name": "inner", "type": deep}]}
+
     with apus_node(apus, tmp_path, lines).start() as node:
         api, shell = Registry(node).await_leader(), Shell(apus, "-b", node.address)
-        schema_id = api.register("shop.orders-value", avro("Order", id="long"))
+        schema_id = api.register("shop.orders-value", avro("Order", id="long", deep=deep))
         shell.run("topics create --topic shop.orders --partitions 1 --replication-factor 1")
-        produce({"bootstrap.servers": node.address}, "shop.orders", [framed(schema_id, b"\x02"), b"not Avro"])
+        produce({"bootstrap.servers": node.address}, "shop.orders", [framed(schema_id, b"\x02\0"), b"not Avro"])
         shell.run("configs set --topic shop.orders apus.table=append apus.table.lag.ms=100")
         wait_until(lambda: load(2), 20, f"the table has the first records; see {tmp_path}")
-        produce({"bootstrap.servers": node.address}, "shop.orders", [framed(schema_id, b"\x0e")])
+        produce({"bootstrap.servers": node.address}, "shop.orders", [framed(schema_id, b"\x0e\0")])
         node.stop(signal.SIGKILL)
         node.start()
         table = wait_until(lambda: load(3), 20, f"the table has all records; see {tmp_path}")["metadata"]
@@ -46,3 +51,12 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         assert sorted(int.from_bytes(bound, "little") for bound in statistic("upper_bounds", "id")) == [1, 7]
         assert sum(statistic("null_value_counts", "_kafka_error")) == 2
         assert shell.json("tables describe --topic shop.orders")["rows"] == "3"
+
+        wait_until(lambda: shell.json("tables list")["data"][0]["lag_records"] == "0", 20, "the leader reports no lag")
+        [row] = [line.split() for line in shell.run("tables list").stdout.splitlines() if line.startswith("shop.orders ")]
+        assert row[:4] == ["shop.orders", "append", "current", "0"]
+        assert {"Table:      topics.shop_orders", "Rows:       3"} <= set(shell.run("tables describe -t shop.orders").stdout.splitlines())
+        assert "has no table" in shell.error("tables describe -t __apus_tables")
+        gauges = {"rows": 3, "files": len(files), "bytes": sum(file["file_size_in_bytes"] for file in files), "lag_records": 0,
+                  "waiting": 0, "skipped_records": 0}
+        assert {name: node.metric(f'apus_table_{name}{{topic="shop.orders"}}') for name in gauges} == gauges

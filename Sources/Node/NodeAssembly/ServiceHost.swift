@@ -34,6 +34,7 @@ package struct ServiceHost: Sendable {
     package let recoveries: RecoveryCaller
     package let replication: ReplicaServices
     package let meters: TrafficMeters
+    package let throttle: ClientThrottle
     package let schemaGate: SchemaGate
     package let topicCreation: AutoTopicCreation
     package let coordinators: BrokerCoordinators
@@ -62,6 +63,7 @@ package struct ServiceHost: Sendable {
         self.recoveries = broker.recoveries
         self.replication = broker.records.replication
         self.meters = broker.records.meters
+        self.throttle = broker.throttle
         self.schemaGate = broker.schemaGate
         self.topicCreation = broker.topicCreation
         self.coordinators = broker.coordinators

@@ -1,4 +1,5 @@
 import ApusCore
+import BrokerReports
 import ClusterMetadata
 import EventLoop
 import KafkaPrimitives
@@ -11,15 +12,10 @@ import Synchronization
 /// Each broker creates its own keys and gives them to the others, so that a query survives the loss of the broker at which it
 /// began. No key is stored: a restart of all brokers at once ends all tokens.
 final class CatalogKeys: Sendable {
-    struct Key: Sendable {
-        let id: String
-        let secret: String
-        let expiry: Timestamp
-    }
-
     private struct State {
-        var own: Key?
-        var keys: [String: Key] = [:]
+        /// The id of the key that this broker signs with.
+        var ownID = ""
+        var keys: [String: CatalogKey] = [:]
         /// The lookups that wait for the next round.
         var waiting: [@Sendable () -> Void] = []
         var isInRound = false
@@ -59,13 +55,13 @@ final class CatalogKeys: Sendable {
     }
 
     /// A key that lasts until `expiry`.
-    func signingKey(until expiry: Timestamp) -> Key {
-        if let own = self.state.withLock({ $0.own }), expiry <= own.expiry { return own }
-        let key = Key(
+    func signingKey(until expiry: Timestamp) -> CatalogKey {
+        if let own = self.state.withLock({ $0.keys[$0.ownID] }), expiry <= own.expiry { return own }
+        let key = CatalogKey(
             id: SecretDigest.randomSecret(), secret: SecretDigest.randomSecret(),
             expiry: Timestamp(expiry.rawValue + Self.lifetimeMs))
         self.state.withLock { state -> Void in
-            state.own = key
+            state.ownID = key.id
             state.keys[key.id] = key
         }
         self.exchange(with: self.brokers) {}
@@ -73,7 +69,7 @@ final class CatalogKeys: Sendable {
     }
 
     /// Asks the other brokers if the key is unknown. Call it on the loop, where it completes.
-    func find(_ id: String, completion: @escaping @Sendable (Key?) -> Void) {
+    func find(_ id: String, completion: @escaping @Sendable (CatalogKey?) -> Void) {
         if let key = self.key(id) { return completion(key) }
         let lookup: @Sendable () -> Void = { completion(self.key(id)) }
         let isInRound = self.state.withLock { state -> Bool in
@@ -83,7 +79,7 @@ final class CatalogKeys: Sendable {
         if !isInRound { self.beginRound() }
     }
 
-    private func key(_ id: String) -> Key? {
+    private func key(_ id: String) -> CatalogKey? {
         guard let key = self.state.withLock({ $0.keys[id] }), self.loop.clock.wall < key.expiry else { return nil }
         return key
     }
@@ -126,25 +122,23 @@ final class CatalogKeys: Sendable {
     }
 
     private var encoded: ByteSlice {
-        let keys: [Key] = self.state.withLock { Array($0.keys.values) }
-        let entries = keys.map { key -> JSONValue in
-            JSONValue.object([
-                "id": .string(key.id), "secret": .string(key.secret), "expiry": .integer(key.expiry.rawValue),
-            ])
-        }
-        return ByteSlice(Array(JSONValue.array(entries).text.utf8))
+        let keys: [CatalogKey] = self.state.withLock { Array($0.keys.values) }
+        return keys.payload
     }
 
     private func merge(_ payload: ByteSlice) {
         let now = self.loop.clock.wall
-        let entries: [JSONValue] = JSONValue(payload.array)?.array ?? []
+        let keys: [CatalogKey]
+        do {
+            keys = try [CatalogKey](payload: payload)
+        } catch {
+            // It is from a release with another layout. Its readers log in again here.
+            return
+        }
         self.state.withLock { state -> Void in
             state.keys = state.keys.filter { now < $0.value.expiry }
-            for entry in entries where state.keys.count < Self.countMax {
-                guard let id = entry["id"]?.string, let secret = entry["secret"]?.string,
-                    let expiry = entry["expiry"]?.integer, now.rawValue < expiry, state.keys[id] == nil
-                else { continue }
-                state.keys[id] = Key(id: id, secret: secret, expiry: Timestamp(expiry))
+            for key in keys where now < key.expiry && state.keys.count < Self.countMax {
+                if state.keys[key.id] == nil { state.keys[key.id] = key }
             }
         }
     }

@@ -1,4 +1,5 @@
 package import ApusCore
+import BrokerReports
 import Digests
 import EventLoop
 import Logins
@@ -182,7 +183,7 @@ struct CatalogLogins: Sendable {
     }
 
     /// It depends on the password, so a new password ends the user's tokens and keys.
-    private func secret(of claims: String, _ login: WebLogin, _ key: CatalogKeys.Key) -> String {
+    private func secret(of claims: String, _ login: WebLogin, _ key: CatalogKey) -> String {
         Digest.hmac(key: Array(key.secret.utf8), "\(claims).\(self.logins.security.fingerprint(of: login))").hexadecimal
     }
 }

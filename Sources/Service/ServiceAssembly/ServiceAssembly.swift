@@ -196,9 +196,11 @@ package struct ServiceAssembly {
 
     private mutating func addManagementServer(_ router: Router) throws(StartError) {
         let host = self.host
+        let charge = TableCharge(meters: host.meters, throttle: host.throttle, clientID: ServiceClients.userClientID)
         let catalog: IcebergCatalog? = host.tables.map {
             IcebergCatalog(
-                tables: $0, metadata: host.metadata, log: host.logs.logger("management"), metrics: host.metrics)
+                tables: $0, metadata: host.metadata, charge: charge, log: host.logs.logger("management"),
+                metrics: host.metrics)
         }
         let content = ManagementServer.Content(router: router, catalog: catalog, clients: try self.clients())
         let loop = try self.addLoop("management")

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+package import Broker
 import ClusterMetadata
 import Iceberg
 import ManagementAPI
@@ -34,10 +35,12 @@ package struct IcebergCatalog: Sendable {
         let file: TableKey
     }
 
-    package init(tables: TableService, metadata: PublishedMetadata, log: Logger, metrics: MetricRegistry) {
+    package init(
+        tables: TableService, metadata: PublishedMetadata, charge: TableCharge, log: Logger, metrics: MetricRegistry
+    ) {
         self.tables = tables
         self.metadata = metadata
-        self.files = TableFiles(store: tables.store, log: log, metrics: metrics)
+        self.files = TableFiles(store: tables.store, charge: charge, log: log, metrics: metrics)
     }
 
     /// Answers an authenticated request below `/iceberg`.
@@ -54,7 +57,7 @@ package struct IcebergCatalog: Sendable {
                     throw CatalogError(404, "The topic of this table was deleted.")
                 }
                 guard caller.allows(.read, on: .topic, topic.name) else { throw Self.denial(of: caller, topic.name) }
-                try await self.files.serve(key, on: exchange)
+                try await self.files.serve(key, of: topic, to: caller, on: exchange)
             }
         } catch {
             error.send(on: exchange)
@@ -101,7 +104,7 @@ package struct IcebergCatalog: Sendable {
 
     private func load(_ file: TableKey, with key: SignedLogin, on exchange: HTTPExchange) async throws(CatalogError) {
         let bytes = try await self.files.metadata(file, for: exchange)
-        guard let location = JSONValue(bytes)?["location"]?.string else {
+        guard let location = Self.location(in: bytes) else {
             throw CatalogError(503, "The metadata file \(file) in the object store is damaged.")
         }
         let name = file.description.dropFirst(TableKey.folder(of: file.table).count)
@@ -129,6 +132,15 @@ package struct IcebergCatalog: Sendable {
         // `respond` would claim the memory a second time.
         exchange.begin(200, headers: ["Content-Type": "application/json"], length: writer.bytes.count)
         exchange.write(writer.bytes) { _ in exchange.end() }
+    }
+
+    /// Nil if the metadata is damaged.
+    private static func location(in metadata: [UInt8]) -> String? {
+        do {
+            return try JSONValue(deep: metadata)["location"]?.string
+        } catch {
+            return nil
+        }
     }
 
     private func entries() throws(CatalogError) -> [Entry] {

@@ -1,4 +1,6 @@
 import ApusCore
+import Broker
+import ClusterMetadata
 import EventLoop
 import Iceberg
 import KafkaPrimitives
@@ -12,6 +14,7 @@ import Telemetry
 /// Sends the files of tables as S3 does. The caller has checked the reader's rights. Thread-safe.
 final class TableFiles: Sendable {
     private let store: ObjectStore
+    private let charge: TableCharge
     private let log: Logger
     private let lines = LineLimit()
     private let sentBytes: Counter
@@ -23,14 +26,17 @@ final class TableFiles: Sendable {
     /// The bytes of one request to the store.
     private static let pieceSize = 1 << 20
 
-    init(store: ObjectStore, log: Logger, metrics: MetricRegistry) {
+    init(store: ObjectStore, charge: TableCharge, log: Logger, metrics: MetricRegistry) {
         self.store = store
+        self.charge = charge
         self.log = log
         self.sentBytes = metrics.counter("apus_table_served_bytes_total", "Bytes of table files sent to readers.")
     }
 
     /// Answers HEAD or GET. It throws only before the response has begun.
-    func serve(_ file: TableKey, on exchange: HTTPExchange) async throws(CatalogError) {
+    func serve(_ file: TableKey, of topic: TopicImage, to caller: Caller, on exchange: HTTPExchange)
+        async throws(CatalogError)
+    {
         let key = file.description
         let size = try await self.size(of: key, on: exchange.loop)
         var headers: HTTPHeaders = [
@@ -53,8 +59,7 @@ final class TableFiles: Sendable {
         exchange.begin(asked == nil ? 200 : 206, headers: headers, length: range.count)
         do {
             while !piece.isEmpty {
-                try await exchange.write(piece)
-                self.sentBytes.increment(by: piece.count)
+                try await self.send(piece, of: topic, to: caller, on: exchange)
                 rest = rest.dropFirst(piece.count)
                 piece = try await self.read(key, rest.prefix(Self.pieceSize), on: exchange.loop)
             }
@@ -62,6 +67,26 @@ final class TableFiles: Sendable {
         } catch {
             // The client has left, or `read` has logged the cause. A reader notices the missing bytes.
             exchange.abort()
+        }
+    }
+
+    /// Sends a piece as fast as the reader's quota and the cluster's ceiling allow.
+    private func send(_ piece: [UInt8], of topic: TopicImage, to caller: Caller, on exchange: HTTPExchange)
+        async throws(HTTPFailure)
+    {
+        let loop = exchange.loop
+        var rest: ArraySlice<UInt8> = piece[...]
+        while !rest.isEmpty {
+            guard !exchange.isGone else { throw HTTPFailure.gone }
+            let part = self.charge.take(upTo: rest.count, of: topic, for: caller, now: loop.clock.monotonic)
+            if part.pause > Interval.zero {
+                _ = await awaitCompletion(ifDropped: false) { completion in
+                    _ = loop.execute { _ = loop.schedule(after: part.pause) { completion(true) } }
+                }
+            }
+            try await exchange.write(Array(rest.prefix(part.count)))
+            self.sentBytes.increment(by: part.count)
+            rest = rest.dropFirst(part.count)
         }
     }
 

@@ -1,4 +1,5 @@
 package import ApusCore
+import BrokerReports
 import ClusterMetadata
 package import Inspection
 import Inspector
@@ -47,14 +48,12 @@ package final class TableMonitor: FindingSource {
         let image = self.metadata.current.image
         let active = topics.filter { image.tableConfig(ofTopic: $0.name).isOn }
         let brokers = Set<NodeID>(active.flatMap { $0.partitions.map(\.leader) }).subtracting([NodeID.none]).sorted()
-        let requests: [Task<[KafkaUUID: TableProgress]?, Never>] = brokers.map { broker in
-            Task { await self.progress(at: broker) }
-        }
-        var responses: [NodeID: [KafkaUUID: TableProgress]] = [:]
-        for (broker, request) in zip(brokers, requests) { responses[broker] = await request.value }
+        let results: [[TopicID: TableProgress]?] = await brokers.concurrentMap { await self.progress(at: $0) }
+        var responses: [NodeID: [TopicID: TableProgress]] = [:]
+        for (broker, result) in zip(brokers, results) { responses[broker] = result }
         let summaries = self.tables.summaries
         return topics.map { topic -> TableStatus in
-            let reports: [NodeID: TableProgress?] = responses.mapValues { $0[topic.id.uuid] }
+            let reports: [NodeID: TableProgress?] = responses.mapValues { $0[topic.id] }
             var status = TableStatus(
                 topic: topic.name, config: image.tableConfig(ofTopic: topic.name), summary: summaries[topic.id],
                 cause: self.tables.cause(of: topic.id), leaders: Set(topic.partitions.map(\.leader)), reports: reports)
@@ -81,35 +80,32 @@ package final class TableMonitor: FindingSource {
 
     // MARK: The call
 
-    /// Nil if the broker does not answer.
-    private func progress(at broker: NodeID) async -> [KafkaUUID: TableProgress]? {
+    /// Nil if the broker does not answer, or if its release has another layout.
+    private func progress(at broker: NodeID) async -> [TopicID: TableProgress]? {
         let result = await awaitCompletion(ifDropped: Result<ByteSlice, NodeCallError>.failure(.stopping)) {
             completion in
             self.calls.call(Self.kind, ByteSlice.empty, to: broker, timeout: Self.timeout, completion: completion)
         }
-        guard case .success(let payload) = result, let entries = JSONValue(payload.array)?.array else { return nil }
-        var progress: [KafkaUUID: TableProgress] = [:]
-        for entry in entries {
-            guard let id = KafkaUUID(hyphenated: entry["topic"]?.string ?? ""), let records = entry["records"]?.integer,
-                let nanoseconds = entry["nanoseconds"]?.integer
-            else { return nil }
-            progress[id] = TableProgress(
-                lagRecords: records, lag: Interval(nanoseconds: max(0, nanoseconds)), cause: entry["cause"]?.string)
+        let reports: [TableReport]
+        do {
+            reports = try [TableReport](payload: result.get())
+        } catch {
+            return nil
+        }
+        var progress: [TopicID: TableProgress] = [:]
+        for report in reports {
+            progress[report.topic] = TableProgress(
+                lagRecords: report.lagRecords, lag: Interval(nanoseconds: report.lagNanoseconds), cause: report.cause)
         }
         return progress
     }
 
     private static func encode(_ progress: [TopicID: TableProgress]) -> ByteSlice {
-        var entries: [JSONValue] = []
-        for (id, table) in progress.sorted(by: { $0.key < $1.key }) {
-            let cause: JSONValue = table.cause.map { JSONValue.string($0) } ?? JSONValue.null
-            entries.append(
-                JSONValue.object([
-                    "topic": .string(id.uuid.hyphenated), "records": .integer(table.lagRecords),
-                    "nanoseconds": .integer(table.lag.nanoseconds), "cause": cause,
-                ]))
+        let reports: [TableReport] = progress.sorted(by: { $0.key < $1.key }).map { id, table in
+            TableReport(
+                topic: id, lagRecords: table.lagRecords, lagNanoseconds: table.lag.nanoseconds, cause: table.cause)
         }
-        return ByteSlice(Array(JSONValue.array(entries).text.utf8))
+        return reports.payload
     }
 
     // MARK: Metrics

@@ -1,5 +1,6 @@
 import ApusCore
 import S3Store
+import Simulation
 import Testing
 
 struct TableRouteTests {
@@ -119,6 +120,64 @@ struct TableRouteTests {
         }
         try api.expect(self.read(access, api, range: "bytes=\(size)-"), "416")
         try api.expect(self.read(access, api, range: "bytes=5-2"), "200")
+    }
+
+    @Test("tokens and keys expire after an hour")
+    func expiry() throws {
+        try APICluster.run(Self.store) { api in
+            try self.addTable("t", api)
+            let token = try self.token("admin", api)
+            let access = try self.load("t", token, api)
+            api.cluster.nodes[0].machine.clock.wallStart += 3_540_000
+            let later = try self.load("t", token, api)
+            try api.expect(self.read(access, api), "200")
+            api.cluster.nodes[0].machine.clock.wallStart += 61_000
+            try api.expect(api.open("GET /iceberg/v1/config", token), "401 error.message~expired")
+            try api.expect(self.read(access, api), "403 ~expired")
+            // The broker now signs with a new key, and keeps the former one.
+            try api.expect(api.open("GET /iceberg/v1/config", self.token("admin", api)), "200")
+            try api.expect(self.read(later, api), "200")
+        }
+    }
+
+    @Test("a token survives a rolling restart, but not a restart of all brokers at once")
+    func restarts() throws {
+        try APICluster.run(brokers: 3, Self.store) { api in
+            func restart(_ nodes: [SimulatedNode]) throws {
+                api.pass(.seconds(1))
+                for node in nodes { node.kill() }
+                for node in nodes { node.start() }
+                try api.wait(until: "all brokers serve") { api.cluster.isWhole }
+            }
+            try self.addTable("t", api)
+            let token = try self.token("admin", api)
+            for node in api.cluster.nodes { try restart([node]) }
+            try api.expect(api.open("GET /iceberg/v1/config", token), "200")
+            try restart(api.cluster.nodes)
+            try api.expect(api.open("GET /iceberg/v1/config", token), "401")
+        }
+    }
+
+    @Test(
+        "a reader keeps to the limit, and its bytes are metered",
+        arguments: [
+            #"throughput {"fetch_ceiling":2000}"#, #"quotas {"user":"acme","values":{"consumer_byte_rate":2000}}"#,
+        ])
+    func limited(limit: String) throws {
+        try APICluster.run(Self.store.merging(APICluster.inspection) { $1 }) { api in
+            try self.addTable("t", api)
+            try api.allow("acme", "READ TOPIC t")
+            let access = try self.load("t", APICluster.login("acme"), api)
+            let whole: [UInt8] = try self.read(access, api).body
+            try api.play("PATCH \(limit) -> 204")
+            api.pass(.seconds(3))
+            let start = api.world.now
+            let count = 30_000 / whole.count + 1
+            for _ in 0..<count { #expect(try self.read(access, api).body == whole) }
+            let elapsed: Interval = api.world.now - start
+            #expect(elapsed > Interval.seconds(4))
+            try api.play("until acme: GET usage?topic=t -> 200 total.bytes_out=\((count + 1) * whole.count)")
+        }
     }
 
     @Test("every broker accepts tokens and keys, until the password changes")

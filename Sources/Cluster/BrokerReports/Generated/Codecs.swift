@@ -405,3 +405,31 @@ extension GivenUp: ReportPart {
         (self.age as Int64).encode(into: &writer)
     }
 }
+
+extension TableReport: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.topic = try TopicID(from: &reader)
+        self.lagRecords = Swift.max(0, try Int64(from: &reader))
+        self.lagNanoseconds = Swift.max(0, try Int64(from: &reader))
+        self.cause = try String?(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.topic as TopicID).encode(into: &writer)
+        (self.lagRecords as Int64).encode(into: &writer)
+        (self.lagNanoseconds as Int64).encode(into: &writer)
+        (self.cause as String?).encode(into: &writer)
+    }
+}
+
+extension CatalogKey: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.id = try String(from: &reader)
+        self.secret = try String(from: &reader)
+        self.expiry = try Timestamp(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.id as String).encode(into: &writer)
+        (self.secret as String).encode(into: &writer)
+        (self.expiry as Timestamp).encode(into: &writer)
+    }
+}

@@ -59,6 +59,12 @@ package final class UsageMeter: Sendable {
         self.shards[loop.index % self.shards.count].add(usage, of: partition, user: user)
     }
 
+    /// Counts bytes of a topic's table.
+    func count(_ usage: Usage, ofTable topic: TopicImage, user: String) {
+        let key = UsageKey(user: user, topicID: topic.id)
+        self.shards[0].counts.withLock { _ = $0.add(usage, to: key, topic: topic.name) }
+    }
+
     /// Counts a batch whose request is answered.
     ///
     /// A batch may survive an error, such as a timeout of 0. This broker then counts it when its own replica shows that it is

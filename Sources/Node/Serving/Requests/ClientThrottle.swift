@@ -41,6 +41,18 @@ package final class ClientThrottle: Sendable {
         }
     }
 
+    /// Counts up to `size` bytes of a streamed response as fetched, and returns how many. Zero if the client must wait.
+    package func stream(upTo size: Int, user: String, clientID: String, now: Instant) -> Int {
+        guard self.whereNeeded != nil else { return size }
+        let client = QuotaClient(user: user, id: clientID)
+        return self.withUsage { usage -> Int in
+            guard let bytesMax = usage.fetchBytesMax(of: client) else { return size }
+            // Small parts let the streams of a client take turns.
+            let count = min(size, max(1024, bytesMax / 16))
+            return usage.fetched(count, by: client, now: now) > Interval.zero ? 0 : count
+        }
+    }
+
     func withUsage<Result: Sendable>(_ body: (inout ClientUsage) -> Result) -> Result {
         self.usage.withLock { body(&$0) }
     }

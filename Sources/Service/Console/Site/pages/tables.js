@@ -38,11 +38,12 @@ export function tablesPage(view) {
 function readers(table) {
   const uri = `${location.origin}${PREFIX}/iceberg`;
   const method = session()?.method;
+  if (method === "certificate") return [noticeSlot("warn", "Readers need a listener with passwords or tokens.")];
   const [option, setting] = method === "password"
     ? [', credential="USER:PASSWORD"', ", catalog_credential = 'USER:PASSWORD'"]
     : method === "bearer" || method === "oidc"
     ? [', token="TOKEN"', ", auth_header = 'Authorization: Bearer TOKEN'"]
-    : [method === "certificate" ? ', ssl={"client": {"cert": "client.pem"}}' : "", ""];
+    : ["", ""];
   const load = `from pyiceberg.catalog.rest import RestCatalog
 table = RestCatalog("apus", uri="${uri}"${option}).load_table("${table}")`;
   return Object.entries({
@@ -63,9 +64,14 @@ export function tablePage(view) {
     heading(topic, { parent: ["tables", "Tables"], text: ["The table of the topic ", topicLink(topic)] }),
     live(view, load, (one) => [
       noticeSlot("warn", one.cause),
+      noticeSlot("warn", one.remark),
       noticeSlot(
         "bad",
-        one.skipped_records !== "0" && `The topic lost ${plural(one.skipped_records, "record")} that the table lacks.`,
+        one.skipped_records !== "0" && `The table lacks up to ${plural(one.skipped_records, "deleted record")}.`,
+      ),
+      noticeSlot(
+        "warn",
+        one.diverged_records !== "0" && `The topic lost the records of up to ${plural(one.diverged_records, "row")}.`,
       ),
       stats([
         { label: "State", value: state(one), note: words(one.mode) },
