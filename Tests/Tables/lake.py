@@ -7,6 +7,7 @@ import json
 
 import fastavro
 from cluster import PROGRAM, create_topic, wait_until
+from command_line import Shell
 from confluent_kafka.admin import AdminClient, NewTopic
 from managed import MANAGEMENT, ManagedCluster
 from mirrors import mirroring_broker
@@ -35,6 +36,14 @@ class Lake:
     def use_node(self, node):
         self.api = Registry(self.cluster, node=node).await_leader()
         self.readers = Readers(self.api.url, self.login)
+
+    @property
+    def shell(self):
+        login = ["--command-config", self.cluster.client_file()] if self.login else []
+        return Shell(PROGRAM, "-b", self.settings["bootstrap.servers"], *login)
+
+    def await_finding(self, topic, check):
+        self.wait(topic, lambda: f"'{check}'" in str(self.api.request("GET", "findings")), f"there is a finding {check}")
 
     def topic(self, partitions=1, configs=None, mode="append", name=None):
         name = name or fresh("orders")
@@ -171,14 +180,14 @@ class LakeCluster(ManagedCluster):
 
 
 @contextlib.contextmanager
-def running_lake(folder, store_kind):
+def running_lake(folder, store_kind, extra=()):
     with contextlib.ExitStack() as stack:
         if store_kind == "minio":
             server = stack.enter_context(MinIO())
             store = BucketStore(server, stack.enter_context(Gate(server.port)))
         else:
             store = DirectoryStore(folder / "store")
-        cluster = stack.enter_context(LakeCluster(PROGRAM, folder / "nodes", lambda node: CONFIGS + store.configs).running())
+        cluster = stack.enter_context(LakeCluster(PROGRAM, folder / "nodes", lambda node: [*CONFIGS, *store.configs, *extra]).running())
         yield Lake(cluster, cluster.settings("admin"), store, ("admin", SECRETS["admin"]), replicas=3)
         cluster.check_file_calls()
 

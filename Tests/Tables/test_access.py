@@ -1,6 +1,9 @@
 """Who may read a table, and the lines with which the manual and the console connect readers."""
 
+import json
 import re
+import time
+from random import Random
 
 import boto3
 import pytest
@@ -9,10 +12,13 @@ from botocore.exceptions import ClientError
 from browser import Console, chromium
 from cluster import PROGRAM, ROOT, free_port
 from command_line import Shell
-from pyiceberg.exceptions import ForbiddenError, RESTError, UnauthorizedError
+from lake import column, running_lake
+from oauth import MODULE, OAUTH, encode
+from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.exceptions import ForbiddenError, NoSuchTableError, RESTError, UnauthorizedError
 from readers import Readers, clickhouse
 from registries import Registry, avro
-from secured import SECRETS
+from secured import SECRETS, jaas
 from stores import KEY
 
 
@@ -68,6 +74,42 @@ def test_a_reader_gets_only_the_tables_that_the_acls_allow(lake):
     lake.wait(mine, lambda: status_of_get(table, own) == 403, "the keys lose their right")
 
 
+def test_keys_have_the_groups_and_the_expiry_of_a_token(tmp_path):
+    def load(groups):
+        parts = [{"alg": "none"}, {"sub": "olga", "exp": expiry, "groups": groups}]
+        token = "".join(encode(json.dumps(part).encode()) + "." for part in parts)
+        options = {"s3.endpoint": lake.readers.endpoint, "s3.region": "us-east-1"}
+        return RestCatalog("apus", uri=lake.readers.uri, token=token, **options).load_table("topics.orders")
+
+    expiry, listener = int(time.time()) + 1800, "listener.name.sasl_plaintext"
+    handler = f"{OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+    with running_lake(tmp_path, "directory", [
+        f"{listener}.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", f"{listener}.oauthbearer.sasl.jaas.config={jaas(MODULE)}",
+        f"{listener}.oauthbearer.sasl.server.callback.handler.class={handler}", "apus.sasl.oauthbearer.groups.claim.name=groups",
+    ]) as lake:
+        lake.shell.run("acls add --allow-principal Role:analysts --operation read --topic orders")
+        lake.shell.run("roles add analysts Group:staff")
+        lake.write(topic := lake.topic(name="orders"), [b"x"])
+        lake.catch_up(topic)
+        with pytest.raises(NoSuchTableError):
+            load(["guests"])
+        staff, leaver = load(["staff"]), load(["staff", "leavers"])
+        assert len(leaver.scan().to_arrow()) == 1
+        assert staff.config["s3.session-token-expires-at-ms"] == str(expiry * 1000)
+        lake.shell.run("acls add --deny-principal Group:leavers --operation read --topic orders")
+        lake.wait(topic, lambda: status_of_get(leaver, leaver.metadata_location) == 403, "the group's denial holds for its keys")
+        assert len(staff.scan().to_arrow()) == 1
+
+
+def test_readers_do_not_give_up_when_their_quota_is_used_up(tmp_path):
+    with running_lake(tmp_path, "directory", ["apus.table.delete.delay.ms=3600000"]) as lake:
+        lake.shell.run("quotas set --user alice consumer_byte_rate=60000")
+        grant(lake, "orders", "READ")
+        lake.write(topic := lake.topic(name="orders"), [value := Random(0).randbytes(900_000)])
+        lake.catch_up(topic)
+        assert column(Readers(lake.api.url, ("alice", SECRETS["alice"])).rows(topic), "_kafka_raw") == [value]
+
+
 def run(lake, lines, capsys):
     """The output of Python or SQL. The endpoint is added, so that a wrong catalog cannot send a reader to AWS."""
     lines = lines.replace("http://localhost:8080", lake.api.url).replace("USER:PASSWORD", ":".join(lake.login))
@@ -83,11 +125,10 @@ def test_the_lines_of_the_manual_and_of_the_console_read_the_table(lake, capsys)
     topic = lake.topic(mode="off", name="orders")
     lake.write(topic, [lake.avro(topic, avro("Order", article="string", cents="long"))({"article": "cocoa", "cents": 1200})])
     page = (ROOT / "docs" / "tables.md").read_text()
-    shell = Shell(PROGRAM, "-b", lake.cluster.plain, "--command-config", lake.cluster.client_file())
     switch_on, *views = re.findall(r"^apus (.*)", page, re.MULTILINE)
-    shell.run(switch_on)
+    lake.shell.run(switch_on)
     lake.rows(topic)
-    assert all("orders" in shell.run(line).stdout for line in views)
+    assert all("orders" in lake.shell.run(line).stdout for line in views)
     blocks = re.findall(r"```(?:python|sql)\n(.*?)```", page, re.DOTALL)
     with chromium() as browser:
         console = Console(browser, lake.api.url)

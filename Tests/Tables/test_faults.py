@@ -96,6 +96,9 @@ def test_retention_and_compaction_wait_while_the_store_is_down(own_lake):
     with lake.store.down():
         lake.wait(topics[0], lambda: are_cleaned(controls), "topics without a table are cleaned")
         lake.wait(topics[0], lambda: "store" in (lake.status(topics[0]).get("cause") or ""), "the cause is the store")
+        waiting = f'apus_table_waiting{{topic="{topics[0]}"}} 1'
+        lake.wait(topics[0], lambda: any(waiting in lake.cluster.scrape(node) for node in range(3)), "a metric shows the wait")
+        lake.await_finding(topics[0], "table-lag")
         lake.cluster.kill(1)
         lake.cluster.start(1)
     lake.wait(topics[0], lambda: are_cleaned(topics), "the topics are cleaned after the outage")
@@ -116,7 +119,28 @@ def test_a_frozen_table_continues_and_reports_what_was_deleted_meanwhile(small_l
     set_config(lake.admin, topic, apus_table="append")
     assert column(lake.rows(topic), "_kafka_offset") == [0, 1, 2, 8, 9]
     assert lake.status(topic)["skipped_records"] == "5"
-    lake.wait(topic, lambda: "table_loss" in str(lake.api.request("GET", "findings")), "a finding reports the loss")
+    assert "up to 5 records were deleted" in lake.shell.run("tables list").stdout
+    lake.await_finding(topic, "table-loss")
+
+
+def test_an_unclean_election_keeps_the_lost_rows_and_skips_no_new_one(own_lake):
+    lake, cluster, topic = own_lake, own_lake.cluster, "orders"
+    lake.shell.run("topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c unclean.leader.election.enable=true "
+                   "-c apus.table=append -c apus.table.lag.ms=200")
+    lake.write(topic, [b"a"])
+    lake.await_offsets(topic, {0: 1})
+    assert cluster.leave(2) == 0
+    lake.write(topic, [b"b", b"c"])
+    lake.await_offsets(topic, {0: 3})
+    cluster.kill(1)
+    cluster.start(2)
+    lake.wait(topic, lambda: lake.shell.partitions(topic, "leader") == [2], "broker 2 leads")
+    cluster.start(1)
+    lake.write(topic, [b"d", b"e", b"f"])
+    rows = sorted(lake.rows(topic), key=lambda row: row["_kafka_epoch"])
+    assert (b"".join(column(rows, "_kafka_raw")), column(rows, "_kafka_offset")) == (b"abcdef", [0, 1, 2, 1, 2, 3])
+    assert lake.status(topic)["diverged_records"] == "2"
+    lake.await_finding(topic, "table-loss")
 
 
 def test_a_restored_cluster_continues_its_tables(small_lake):
