@@ -332,7 +332,7 @@ SECTIONS = [
         Figure("table-outage", "produce with a table while the store is down: p99 compared with none", "x", 2, 1.1),
         Figure("table-visible", "time until a record is in the table: p99 compared with `apus.table.lag.ms`", "x", 2, 2),
         Figure("table-scan", "a scan after 1,440 commits: CPU compared with a table that was written at once", "x", 2, 3),
-        Figure("table-written", "Parquet bytes written in 1,440 commits, with merges, compared with the table", "x", 2, 4),
+        Figure("table-written", "bytes written in 1,440 commits, with merges and metadata, compared with the table", "x", 2, 4),
     ]),
     Section("Connectors", {"connectors"},
             "The load of a slow sink grows tenfold until its backlog is drained. The brokers scale it 15 times as fast as by default.", [

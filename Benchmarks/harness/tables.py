@@ -129,8 +129,7 @@ def running(make: Make) -> Iterator[Lake]:
     with tempfile.TemporaryDirectory(prefix="apus-tables-") as folder:
         store = Path(folder) / "store"
         store.mkdir()
-        with started(lambda extra: make(extra=f"{extra}\napus.cloud.store={store}")) as (cluster, [port, *_], health_ports):
-            cluster.http = health_ports
+        with started(lambda extra: make(extra=f"{extra}\napus.cloud.store={store}")) as (cluster, [port, *_], _):
             os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_REGION="us-east-1",
                               AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}/iceberg/s3/")
             yield Lake(cluster, port, store)
@@ -234,15 +233,18 @@ def maintenance(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
         for start in range(0, len(payloads), step):
             lake.write(grown, payloads[start:start + step], 1)
             lake.await_rows(grown, start + step)
-        written, size = sum(lake.cluster.series("apus_table_written_bytes_total")), lake.total(grown, "files-size")
+        # Replaced files stay for an hour, so the folder has all that was written.
+        folder = lake.store / "tables" / lake.load(grown)["metadata"]["table-uuid"]
         ideal = lake.topic({}, 1)
         lake.write(ideal, payloads, 1)
         lake.backfill(ideal, len(payloads))
         best, actual = alternate(load.pairs, *(partial(cpu_seconds, partial(lake.scan, topic)) for topic in (ideal, grown)))
-        metadata = lake.store / "tables" / lake.load(grown)["metadata"]["table-uuid"] / "metadata"
+        written, metadata = (sum(file.stat().st_size for file in each.rglob("*") if file.is_file())
+                             for each in (folder, folder / "metadata"))
+        size = lake.total(grown, "files-size")
         say(f"{kind}: a scan of {lake.total(grown, 'data-files')} files takes {actual:.2f} CPU s, and of "
             f"{lake.total(ideal, 'data-files')} files {best:.2f}; the table has {size / 1e6:.0f} MB, and its commits wrote "
-            f"{sum(file.stat().st_size for file in metadata.iterdir()) / 1e6:.0f} MB of metadata")
+            f"{written / 1e6:.0f} MB, of which {metadata / 1e6:.0f} MB are metadata")
     return {"table-scan": actual / best, "table-written": written / size}
 
 
