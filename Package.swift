@@ -851,7 +851,7 @@ let targets: [Target] =
                 "TableWriting",
                 [
                     "ApusCore", "Iceberg", "KafkaPrimitives", "KafkaRecords", "LogStorage", "Parquet", "SchemaCatalog",
-                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "TableRows", "Translation",
+                    "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "TableRows", "Tables", "Translation",
                 ]),
             tests(
                 "SchemaCatalog",

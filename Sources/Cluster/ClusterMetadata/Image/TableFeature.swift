@@ -15,13 +15,6 @@ package enum TableFeature {
     }
 }
 
-extension MetadataPublication {
-    /// Whether a topic with `apus.table` has new configs. Until then, a cluster without tables needs no `tableTopics`.
-    package var configuresTables: Bool {
-        self.delta.changedConfigurations.contains { self.image.configuration(of: $0)[TableConfig.key] != nil }
-    }
-}
-
 extension MetadataImage {
     package func tableConfig(ofTopic name: String) -> TableConfig { TableConfig(self.configuration(of: .topic(name))) }
 

@@ -106,6 +106,11 @@ package struct MetadataPublication: Equatable, Sendable {
     package let image: MetadataImage
     package let delta: MetadataDelta
 
+    /// Whether a topic with `apus.table` has new configs. Until then, a cluster without tables needs no `tableTopics`.
+    package var configuresTables: Bool {
+        self.delta.changedConfigurations.contains { self.image.configuration(of: $0)[TableConfig.key] != nil }
+    }
+
     package init(image: MetadataImage, delta: MetadataDelta) {
         self.image = image
         self.delta = delta

@@ -63,11 +63,13 @@ extension TablePosition: ReportPart {
         self.offset = try Offset(from: &reader)
         self.epoch = try LeaderEpoch(from: &reader)
         self.earlier = try reader.earlier() as [TablePosition]
+        self.gapsEnd = try Offset(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
         (self.epoch as LeaderEpoch).encode(into: &writer)
         writer.put(earlier: self.earlier as [TablePosition])
+        (self.gapsEnd as Offset).encode(into: &writer)
     }
 }
 

@@ -35,12 +35,12 @@ struct TableGarbage {
     /// - Parameter needed: the files of the newest snapshot.
     mutating func look(at summary: TableSummary, of topic: TopicImage, needed: [TableKey], in memory: ClusterMemory) {
         let ids: [TopicIDPartition] = topic.partitionIndexes.map { TopicIDPartition(topicID: topic.id, partition: $0) }
-        let ends: [Offset] = ids.map { memory.committedEnd($0) }
-        if ends != self.ends {
+        let current: [Offset] = ids.map { memory.committedEnd($0) }
+        if current != self.ends {
             self.due = self.listed
             self.generation = summary.metadata.generation
         }
-        self.ends = ends
+        self.ends = current
         self.listed = self.store.objects.keys(prefix: TableKey.folder(of: topic.id.uuid))
         self.unused = nil
         if summary.snapshotCount > 1, summary.metadata.generation > self.generation + Self.generationCountMax { return }
