@@ -60,14 +60,20 @@ struct ParquetFileTests {
         var fields: [ColumnField] = []
         for id in Int32(1)...4 { fields.append(self.randomField(id: id, isWide: isWide, &random)) }
         let buffer = try RowBuffer(fields: fields)
+        for count in retries ? [9, 1] : [] {
+            for _ in 0..<count {
+                buffer.beginRow()
+                for column in buffer.columns { try self.fill(column, &random) }
+                try buffer.endRow()
+            }
+            buffer.removeAll()
+        }
         for row in rows {
             buffer.beginRow()
             if retries {
                 for column in buffer.columns { try self.fill(column, &random) }
                 buffer.cancelRow()
                 buffer.beginRow()
-                try self.fill(buffer.columns[0], &random)
-                buffer.columns[0].setNull()
             }
             random = SeededRandom(seed: 1000 * seed + UInt64(row))
             for column in buffer.columns { try self.fill(column, &random) }
@@ -149,7 +155,7 @@ struct ParquetFileTests {
         }
     }
 
-    @Test("cancelled rows and removed values leave nothing") func cancellation() throws {
+    @Test("cancelled and removed rows leave nothing") func cancellation() throws {
         for seed in UInt64(1)...10 {
             let expected = try self.file(self.sample(seed: seed, rows: Array(0..<9))).bytes
             let actual = try self.file(self.sample(seed: seed, rows: Array(0..<9), retries: true)).bytes
@@ -197,6 +203,7 @@ struct ParquetFileTests {
         let cases: [(ColumnType, ColumnValue, ParquetError.Code)] = [
             (.string, .bytes([0xED, 0xA0, 0x80]), .invalidValue),
             (.string, .bytes([0xFF, 1, 1, 1, 1, 1, 1, 1, 1]), .invalidValue),
+            (.string, .bytes([1, 1, 1, 1, 1, 1, 1, 1, 0xFF]), .invalidValue),
             (.fixed(2), .bytes([1]), .invalidValue),
             (.decimal(precision: 2, scale: 0), .decimal(-100), .invalidValue),
             (.decimal(precision: 39, scale: 0), .decimal(1), .invalidSchema),

@@ -118,11 +118,6 @@ package final class Column {
         elements.owners.append(Int32(self.own.count - 1))
     }
 
-    /// Removes what is set in the current parent.
-    package func setNull() {
-        if self.isSet { self.truncate(parentCount: self.parent.count - 1) }
-    }
-
     /// The value of a primitive column outside of lists and maps; nil for null.
     package func value(row: Int) -> ColumnValue? {
         self.index(of: row, in: self.own).map { self.values.value(at: $0) }
@@ -138,6 +133,13 @@ package final class Column {
         var columns: [Column] = [self]
         for child in self.children { columns += child.flattened }
         return columns
+    }
+
+    /// Removes the values of this column alone, not those of its children.
+    func removeAll() {
+        self.own.removeAll()
+        self.elements?.removeAll()
+        self.values.removeAll()
     }
 
     func truncate(parentCount: Int) {
@@ -159,9 +161,10 @@ package final class Column {
         for child in self.children { child.append(from: buffer, within: runs) }
     }
 
+    @inline(__always)
     private func begin(_ physical: PhysicalType) {
         precondition(self.values.physical == physical, "the column has another type")
-        precondition(self.parent.isCurrent, "the row, struct or element is not open")
+        precondition(self.parent.isRowOpen || self.parent.isCurrent, "the row, struct or element is not open")
         let owner = Int32(self.parent.count - 1)
         if self.own.owners.last == owner { self.truncate(parentCount: Int(owner)) }
         self.own.owners.append(owner)
@@ -183,7 +186,11 @@ package final class Column {
             bits |= bytes.loadUnaligned(fromByteOffset: position, as: UInt64.self)
             position += 8
         }
-        for index in position..<bytes.count { bits |= UInt64(bytes[index]) }
+        if position > 0 {
+            bits |= bytes.loadUnaligned(fromByteOffset: bytes.count - 8, as: UInt64.self)
+        } else {
+            for byte in bytes { bits |= UInt64(byte) }
+        }
         if bits & 0x8080_8080_8080_8080 == 0 { return true }
         return !transcode(bytes.makeIterator(), from: UTF8.self, to: UTF32.self, stoppingOnError: true, into: { _ in })
     }

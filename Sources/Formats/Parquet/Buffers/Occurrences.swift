@@ -42,8 +42,12 @@ final class Occurrences {
 
     /// Keeps only what the first `parentCount` occurrences of the parent contain.
     func truncate(parentCount: Int) {
-        if parentCount == 0 { self.owners.removeAll(keepingCapacity: true) }
         while let last = self.owners.last, Int(last) >= parentCount { self.owners.removeLast() }
+    }
+
+    func removeAll() {
+        let isUsed = 4 * self.count >= self.owners.capacity
+        self.owners.removeAll(keepingCapacity: isUsed)
     }
 
     /// Copies the occurrences within `parents`, which the parent has just copied. Returns their ranges in `source`.

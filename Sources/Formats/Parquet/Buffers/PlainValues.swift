@@ -10,6 +10,8 @@ final class PlainValues {
     private var writer = ByteWriter(capacity: 16)
     /// The position of each length, if the width is 0.
     private var starts: [Int] = []
+    /// The most bytes that `writer` had before a truncation.
+    private var peak = 0
 
     init(type: ColumnType) {
         let layout = type.layout
@@ -74,11 +76,23 @@ final class PlainValues {
     func truncate(to count: Int) {
         let end = self.position(of: count)
         precondition(end <= self.writer.count)
+        self.peak = max(self.peak, self.writer.count)
         self.writer.count = end
         if self.width == 0 { self.starts.removeLast(self.starts.count - count) }
     }
 
+    func removeAll() {
+        if 2 * self.writer.count >= self.peak {
+            self.truncate(to: 0)
+        } else {
+            self.writer = ByteWriter(capacity: 16)
+            self.starts = []
+            self.peak = 0
+        }
+    }
+
     /// A value without its length. The memory is valid until the next change.
+    @inline(__always)
     func bytes(at index: Int) -> UnsafeRawBufferPointer {
         let start = self.position(of: index) + (self.width == 0 ? 4 : 0)
         let end = self.position(of: index + 1)

@@ -63,10 +63,19 @@ package final class RowBuffer {
     }
 
     /// Removes the open row, if there is one.
-    package func cancelRow() { self.truncate(to: self.rowCount) }
+    package func cancelRow() {
+        guard self.root.isRowOpen else { return }
+        self.root.owners.removeLast()
+        self.root.isRowOpen = false
+        for column in self.columns { column.truncate(parentCount: self.root.count) }
+    }
 
-    /// Removes all rows and keeps the memory.
-    package func removeAll() { self.truncate(to: 0) }
+    /// Removes all rows. A column keeps its memory only if they used much of it, or each could keep that of a full buffer.
+    package func removeAll() {
+        self.root.removeAll()
+        self.root.isRowOpen = false
+        for column in self.all { column.removeAll() }
+    }
 
     /// Copies `rows` in that order, or all rows. It matches columns by id, and widens their values.
     ///
@@ -92,12 +101,5 @@ package final class RowBuffer {
             self.root.owners.append(contentsOf: repeatElement(0, count: run.count))
         }
         for column in self.columns { column.append(from: source, within: runs) }
-    }
-
-    private func truncate(to rowCount: Int) {
-        let excess = self.root.count - rowCount
-        self.root.owners.removeLast(excess)
-        self.root.isRowOpen = false
-        for column in self.columns { column.truncate(parentCount: rowCount) }
     }
 }

@@ -152,7 +152,9 @@ struct ColumnSummary {
         self.nanCount = found.nanCount
     }
 
+    @inline(__always)
     private static func isOrdered(_ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer) -> Bool {
+        if left.count > 0, right.count > 0, left[0] != right[0] { return left[0] < right[0] }
         guard let first = left.baseAddress, let second = right.baseAddress else { return left.count < right.count }
         let order = memcmp(first, second, min(left.count, right.count))
         return order == 0 ? left.count < right.count : order < 0

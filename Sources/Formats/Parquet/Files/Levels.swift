@@ -1,3 +1,4 @@
+import ApusCore
 import KafkaPrimitives
 
 /// The repetition and definition levels of one node of the schema: an entry for each value, null and empty list.
@@ -104,7 +105,12 @@ struct Levels {
         let start = writer.count
         let first = levels[0]
         writer.writeInt32(0)
-        if levels.allSatisfy({ $0 == first }) {
+        // Compares eight levels at a time with their successors.
+        let isUniform = levels.withUnsafeBytes { bytes -> Bool in
+            let successors = UnsafeRawBufferPointer(rebasing: bytes[1...])
+            return successors.hasSameBytes(as: UnsafeRawBufferPointer(rebasing: bytes[..<successors.count]))
+        }
+        if isUniform {
             writer.writeUnsignedVarint(UInt32(2 * levels.count))
             writer.writeInteger(first)
         } else {
