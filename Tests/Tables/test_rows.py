@@ -103,6 +103,10 @@ def test_a_debezium_table_has_the_rows_of_the_database(lake):
     assert column(lake.rows(topic), "name") == ["Ada", "Bo", "Cy"]
     lake.write(topic, [change("u", 1, "Adele"), change("d", 2), change("d", 3), {"key": "3"}, change("c", 3, "Cyd")])
     assert values(lake.rows(topic)) == [{"id": 1, "name": "Adele"}, {"id": 3, "name": "Cyd"}]
+    lake.write(topic, [change("u", 3, "Cyril")])
+    lake.rows(topic)
+    lake.write(topic, [change("c", 4, "Di"), {"value": change("t", 0)["value"]}, change("c", 1, "Eve")])
+    assert values(lake.rows(topic)) == [{"id": 1, "name": "Eve"}]
 
 
 def test_files_are_merged_and_the_replaced_ones_deleted(lake):

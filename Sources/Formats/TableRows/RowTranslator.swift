@@ -19,21 +19,30 @@ package enum SchemaLookup: Sendable {
 /// Turns records of one topic into rows, exactly one for each record.
 package final class RowTranslator {
     package let rows: RowBuffer
-    /// The rows that only delete their key, in ascending order. They do not belong into a file.
+    /// The rows that only delete their key, in ascending order. They do not belong in a file.
     package private(set) var deletes: [Int] = []
+    /// The last row that stands for a truncation. It deletes itself and all earlier rows of the table.
+    package private(set) var truncation: Int?
     /// The number of rows with `_kafka_error`.
     package private(set) var errorCount = 0
     private let columns: TableColumns
+    private let kafka: KafkaColumns
     private let mode: Mode
+    private let hasOnePartition: Bool
     private let values: Values
     private let bytesMax: Int
     private let lookup: (SchemaFrame.Name?) -> SchemaLookup
     private let schemaHeader = ByteSlice(SchemaFrame.headerName(isKey: false))
     private var sources: [SchemaFrame.Name?: Source] = [:]
     private var lastSource: Source?
+    /// The plan that was used last, unless its format is Protobuf, whose records also choose a message.
+    private var lastPlan: RowPlan?
+    private var lastPlanName: SchemaFrame.Name?
     private var cachedWeight = 0
     /// At least the size of `rows`, which takes a step for each column to measure.
     private var estimatedBytes = 0
+    /// What cancelled rows had grown by. The columns keep that memory until `removeAll`.
+    private var cancelledBytes = 0
 
     /// Of the key, the value and the headers together. A row can have its value twice, and must fit into a file.
     private static let recordBytesMax = 16 << 20
@@ -64,8 +73,6 @@ package final class RowTranslator {
         let name: SchemaFrame.Name?
         let schema: SchemaLookup
         var plans: [MessagePath: Result<RowPlan, RowFault>] = [:]
-        /// The only plan, unless the format is Protobuf.
-        var plan: RowPlan?
 
         init(name: SchemaFrame.Name?, schema: SchemaLookup) {
             self.name = name
@@ -73,20 +80,24 @@ package final class RowTranslator {
         }
     }
 
-    private enum Treatment {
-        case decode(RowPlan, ByteSlice)
-        case copy
+    private enum Outcome {
+        case decoded(RowPlan.Change)
+        case bytes
         case stop(Cause)
     }
 
     /// - Parameters:
     ///   - bytesMax: the last row can pass it by up to 40 MiB.
+    ///   - hasOnePartition: only then a truncation has an order with all records of the topic.
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
     package init(
-        columns: TableColumns, mode: Mode, values: Values, bytesMax: Int,
+        columns: TableColumns, mode: Mode, values: Values, bytesMax: Int, hasOnePartition: Bool = false,
         lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup
     ) throws(ParquetError) {
-        self.rows = try RowBuffer(fields: columns.fields)
+        let rows = try RowBuffer(fields: columns.fields)
+        self.rows = rows
+        self.kafka = KafkaColumns(of: rows)
+        self.hasOnePartition = hasOnePartition
         self.columns = columns
         self.mode = mode
         self.values = values
@@ -98,27 +109,27 @@ package final class RowTranslator {
     package func removeAll() {
         self.rows.removeAll()
         self.deletes = []
+        self.truncation = nil
         self.errorCount = 0
+        self.cancelledBytes = 0
         self.estimatedBytes = 0
     }
 
     /// Appends the records of a data batch from `start` on. Returns nil if all of them have rows.
     ///
     /// - Throws: if the batch is damaged. The rows before the damage remain.
-    package func append(_ entry: LogEntry, partition: PartitionIndex, from start: Offset, scratch: CompressionScratch)
-        throws(RecordError) -> Stop?
-    {
-        var epoch = LeaderEpoch.unknown
-        if case .batch(let batch) = entry { epoch = batch.header.leaderEpoch }
-        var records = try EntryRecordIterator(entry, scratch: scratch)
-        var next = try records.next(from: start)
-        while let record = next {
-            if self.estimatedBytes >= self.bytesMax { self.estimatedBytes = self.rows.byteCount }
+    package func append(
+        _ batch: RecordBatchView, partition: PartitionIndex, from start: Offset, scratch: CompressionScratch
+    ) throws(RecordError) -> Stop? {
+        let epoch = batch.header.leaderEpoch
+        var records = try RecordIterator(batch, scratch: scratch)
+        while let record = try records.next() {
+            guard record.offset >= start else { continue }
+            if self.estimatedBytes >= self.bytesMax { self.estimatedBytes = self.rows.byteCount + self.cancelledBytes }
             let count = self.rows.rowCount
             if self.estimatedBytes >= self.bytesMax, count > 0 { return Stop(offset: record.offset, cause: .full) }
             if let cause = self.append(record, partition, epoch) { return Stop(offset: record.offset, cause: cause) }
             precondition(self.rows.rowCount == count + 1)
-            next = try records.next()
         }
         return nil
     }
@@ -127,119 +138,131 @@ package final class RowTranslator {
         var size: Int = record.value?.count ?? 0
         size += record.key?.count ?? 0
         var header: ByteSlice?
-        for candidate in record.headers {
-            size += 2 * RowTally.valueBytes + 2 * candidate.key.count
-            size += candidate.value?.count ?? 0
-            if candidate.key == self.schemaHeader { header = candidate.value }
+        if record.headers.count > 0 {
+            for candidate in record.headers {
+                size += 2 * RowTally.valueBytes + 2 * candidate.key.count
+                size += candidate.value?.count ?? 0
+                if candidate.key == self.schemaHeader { header = candidate.value }
+            }
         }
-        var tally = RowTally(bytes: 2 * size + Int(self.columns.lastColumnID) * RowTally.valueBytes)
-        var isDelete = record.value == nil && self.mode != .append
-        var kept = record
+        let plainBytes = 2 * size + Int(self.columns.lastColumnID) * RowTally.valueBytes
+        var tally = RowTally(bytes: plainBytes)
         var reason: String?
         self.rows.beginRow()
         do {
             guard size <= Self.recordBytesMax else {
-                kept.value = nil
-                kept.headers = .empty
-                if let key = record.key, key.count > Self.recordBytesMax { kept.key = nil }
                 throw RowFault("the record has more than 16 MiB, so the row lacks its content; read it from the topic")
             }
-            switch try self.treatment(of: record.value, header: header) {
-            case .copy: tally.hasUndeclaredFields = true
-            case .decode(let plan, let payload): isDelete = try plan.read(payload, &tally)
+            switch try self.read(record.value, header: header, &tally) {
+            case .decoded(let change): try self.note(change, hasKey: record.key != nil)
+            case .bytes:
+                tally.needsRawValue = true
+                try self.note(.write, hasKey: record.key != nil)
             case .stop(let cause):
                 self.rows.cancelRow()
                 return cause
             }
-            guard record.key != nil || self.mode == .append else {
-                throw RowFault("the record has no key, which upserts need")
-            }
-            if isDelete { self.deletes.append(self.rows.rowCount) }
-            if !tally.hasUndeclaredFields { kept.value = nil }
         } catch {
             self.rows.cancelRow()
             self.rows.beginRow()
             reason = RowFault.of(error).description
+            tally.needsRawValue = true
+            self.cancelledBytes += tally.bytes - plainBytes
         }
         self.estimatedBytes += tally.bytes + (reason?.utf8.count ?? 0)
+        if self.kafka.setPlace(of: record, partition, epoch, error: reason) { self.errorCount += 1 }
         do {
-            try self.endRow(of: kept, partition, epoch, reason: reason)
+            if let key = record.key, key.count <= Self.recordBytesMax { try self.kafka.set(key: key) }
+            if size <= Self.recordBytesMax { try self.kafka.setContent(of: record, withValue: tally.needsRawValue) }
+            try self.rows.endRow()
         } catch {
             preconditionFailure("the _kafka_ columns refuse a record: \(error)")
         }
         return nil
     }
 
-    private func column(_ column: KafkaColumn) -> Column { self.rows.columns[Int(column.rawValue) - 1] }
-
-    /// - Parameter record: its value goes into `_kafka_raw`.
-    private func endRow(of record: Record, _ partition: PartitionIndex, _ epoch: LeaderEpoch, reason: String?) throws {
-        var reason = reason
-        self.column(.partition).setInt(partition.rawValue)
-        self.column(.offset).setLong(record.offset.rawValue)
-        self.column(.epoch).setInt(epoch.rawValue)
-        let (microseconds, overflows) = record.timestamp.rawValue.multipliedReportingOverflow(by: 1000)
-        if overflows {
-            reason = reason ?? "the record's timestamp \(record.timestamp.rawValue) is too large for milliseconds"
-        } else if record.timestamp != Timestamp.none {
-            self.column(.timestamp).setLong(microseconds)
+    /// Records what the open row does to a keyed table.
+    private func note(_ change: RowPlan.Change, hasKey: Bool) throws {
+        guard self.mode != .append else { return }
+        guard change == .truncate else {
+            guard hasKey else { throw RowFault("the record has no key, which upserts need") }
+            if change == .delete { self.deletes.append(self.rows.rowCount) }
+            return
         }
-        try self.column(.key).set(record.key)
-        try self.column(.raw).set(record.value)
-        let headers = self.column(.headers)
-        headers.open()
-        for header in record.headers {
-            let element = headers.children[0]
-            headers.addElement()
-            element.open()
-            // The name of a header in a copied log may not be UTF-8. `name` repairs it.
-            do { try element.children[0].set(header.key) } catch { element.children[0].setString(header.name) }
-            try element.children[1].set(header.value)
+        guard self.hasOnePartition else {
+            throw RowFault(
+                "the source table was truncated, but the rows stay, because the topic has several partitions")
         }
-        if let reason {
-            self.column(.error).setString(reason)
-            self.errorCount += 1
-        }
-        try self.rows.endRow()
+        self.truncation = self.rows.rowCount
     }
 
-    private func treatment(of value: ByteSlice?, header: ByteSlice?) throws -> Treatment {
-        guard let value, self.values != .bytes else { return .copy }
-        // A bare payload can begin like an id, so with `latest` only a header names a schema.
-        let carrier: ByteSlice? = header ?? (self.values == .registry ? value : nil)
-        var name: SchemaFrame.Name?
-        if let carrier { name = carrier.withUnsafeBytes { SchemaFrame.Name($0, isHeader: header != nil) } }
+    /// Sets the value's columns in the open row.
+    private func read(_ value: ByteSlice?, header: ByteSlice?, _ tally: inout RowTally) throws -> Outcome {
+        guard let value else { return .decoded(.delete) }
+        guard self.values != .bytes else { return .bytes }
+        if let header {
+            let name = header.withUnsafeBytes { SchemaFrame.Name($0, isHeader: true) }
+            return try self.decode(value, named: name, header: header, &tally)
+        }
+        let name = value.withUnsafeBytes { SchemaFrame.Name($0, isHeader: false) }
+        guard self.values == .latest, name != nil else { return try self.decode(value, named: name, &tally) }
+        let bytesBefore = tally.bytes
+        // A bare payload of Avro can begin like an id. So the id counts only if the value does not decode without it.
+        do {
+            return try self.decode(value, named: nil, &tally)
+        } catch {
+            switch self.source(named: name).schema {
+            case .bytes, .refused: throw error
+            case .schema, .pending: self.rows.cancelRow()
+            }
+            self.cancelledBytes += tally.bytes - bytesBefore
+            self.rows.beginRow()
+            return try self.decode(value, named: name, &tally)
+        }
+    }
+
+    /// - Parameter name: from the header if there is one, or else from the start of the value.
+    private func decode(
+        _ value: ByteSlice, named name: SchemaFrame.Name?, header: ByteSlice? = nil, _ tally: inout RowTally
+    ) throws -> Outcome {
+        if let plan = self.lastPlan, name == self.lastPlanName {
+            let start: Int = header == nil ? (name?.size ?? 0) : 0
+            return .decoded(try plan.read(value[start..<value.count], &tally))
+        }
         let source = self.source(named: name)
-        var payload = value
-        if let name, header == nil { payload = value[name.size..<value.count] }
-        if let plan = source.plan { return .decode(plan, payload) }
         switch source.schema {
         case .bytes where self.mode == .debezium:
             throw RowFault("the topic has no schema; give Debezium a converter that uses the schema registry")
-        case .bytes: return .copy
+        case .bytes: return .bytes
         case .pending: return .stop(.needsSchema(name))
         case .refused(let reason): throw RowFault(reason)
         case .schema(let schema):
-            guard name != nil, let frame = SchemaFrame(value, header: header) else {
-                return try self.treatment(of: payload, as: .first, of: schema, source)
+            var content: (message: MessagePath, payload: ByteSlice) = (MessagePath.first, value)
+            if name != nil, let frame = SchemaFrame(value, header: header) {
+                content = try frame.content(schema.format)
             }
-            let content = try frame.content(schema.format)
-            return try self.treatment(of: content.payload, as: content.message, of: schema, source)
+            let plan: RowPlan
+            if let known = source.plans[content.message] {
+                plan = try known.get()
+            } else {
+                plan = try self.makePlan(for: content.message, of: schema, source)
+                if let shape = plan.bind(to: self.columns, in: self.rows) { return .stop(.needsColumns(shape)) }
+                // A huge plan must not displace itself.
+                self.cachedWeight += min(plan.weight, Self.cachedWeightMax / 4)
+                source.plans[content.message] = .success(plan)
+            }
+            if schema.format != .protobuf {
+                self.lastPlan = plan
+                self.lastPlanName = name
+            }
+            return .decoded(try plan.read(content.payload, &tally))
         }
     }
 
-    private func treatment(of payload: ByteSlice, as message: MessagePath, of schema: AnySchema, _ source: Source)
-        throws -> Treatment
-    {
-        if let known = source.plans[message] { return .decode(try known.get(), payload) }
+    /// Caches a failure.
+    private func makePlan(for message: MessagePath, of schema: AnySchema, _ source: Source) throws -> RowPlan {
         do {
-            let plan = try RowPlan(schema, message: message, isEnvelope: self.mode == .debezium)
-            if let shape = plan.bind(to: self.columns, in: self.rows) { return .stop(.needsColumns(shape)) }
-            // A huge plan must not displace itself.
-            self.cachedWeight += min(plan.weight, Self.cachedWeightMax / 4)
-            source.plans[message] = .success(plan)
-            if schema.format != .protobuf { source.plan = plan }
-            return .decode(plan, payload)
+            return try RowPlan(schema, message: message, isEnvelope: self.mode == .debezium)
         } catch {
             self.cachedWeight += message.indexes.count
             source.plans[message] = .failure(RowFault.of(error))
@@ -259,13 +282,5 @@ package final class RowTranslator {
         if self.sources.updateValue(source, forKey: name) == nil { self.cachedWeight += 1 }
         self.lastSource = source
         return source
-    }
-}
-
-extension Column {
-    fileprivate func set(_ bytes: ByteSlice?) throws {
-        guard let bytes else { return }
-        defer { withExtendedLifetime(bytes) {} }
-        try self.setBytes(UnsafeRawBufferPointer(start: bytes.pointer, count: bytes.count))
     }
 }

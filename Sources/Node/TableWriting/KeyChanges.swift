@@ -14,6 +14,10 @@ final class KeyChanges {
     private var latest: [KeyHash.Value: Latest] = [:]
     /// Where each call of `write` has put its rows.
     private var groups: [OutputFiles.Place?] = []
+    /// The number of rows in each of `groups`.
+    private var rowCounts: [Int] = []
+    /// Whether the round deletes all committed rows.
+    private(set) var isTruncated = false
     /// A bit for each changed key, which spares most rows of the table a lookup. Empty until the first search.
     private var filter: [UInt64] = []
     /// The rows in this round's files that later records have replaced, in no order.
@@ -44,6 +48,18 @@ final class KeyChanges {
         }
         let place: OutputFiles.Place? = try kept.isEmpty ? nil : write(kept)
         self.groups.append(place)
+        self.rowCounts.append(kept.count)
+    }
+
+    /// Deletes all rows so far, also those without a key.
+    func truncate() {
+        self.isTruncated = true
+        self.latest = [:]
+        self.replaced = [:]
+        for (place, count) in zip(self.groups, self.rowCounts) {
+            guard let place else { continue }
+            self.replaced[place.file, default: []].append(contentsOf: place.row..<(place.row + count))
+        }
     }
 
     /// The rows of an older file that have a changed key, in ascending order.

@@ -27,6 +27,8 @@ final class RoundRows {
     /// The round takes no more records.
     private(set) var isFull = false
     private(set) var recordCount = 0
+    /// The rows with `_kafka_error`.
+    private(set) var errorCount = 0
     private let output: OutputFiles
     private let hash: KeyHash?
     private let scratch = CompressionScratch()
@@ -99,7 +101,7 @@ final class RoundRows {
             let stopped: RowTranslator.Stop?
             do throws(RecordError) {
                 stopped = try self.translator.append(
-                    .batch(batch), partition: partition, from: start, scratch: self.scratch)
+                    batch, partition: partition, from: start, scratch: self.scratch)
             } catch {
                 // The checksum is right, so every replica has these bytes, and the table would wait forever.
                 let readCount = Int64(self.translator.rows.rowCount - rowCount)
@@ -137,6 +139,9 @@ final class RoundRows {
         let deletes = Set(self.translator.deletes)
         for part in parts {
             self.recordCount += part.rows.count
+            if self.translator.errorCount > 0 {
+                self.errorCount += part.rows.count(where: { self.column(.error).bytes(row: $0) != nil })
+            }
             guard let hash = self.hash else {
                 try self.output.write(buffer, rows: part.rows, to: part.partition)
                 continue
@@ -146,7 +151,12 @@ final class RoundRows {
             }
             let changes = self.changes[partition] ?? KeyChanges(hash: hash)
             self.changes[partition] = changes
-            try changes.add(part.rows, keys: self.column(.key), deletes: deletes) {
+            var rows = part.rows
+            if let truncation = self.translator.truncation {
+                changes.truncate()
+                rows.removeAll { $0 <= truncation }
+            }
+            try changes.add(rows, keys: self.column(.key), deletes: deletes) {
                 try self.output.write(buffer, rows: $0, to: part.partition)
             }
         }

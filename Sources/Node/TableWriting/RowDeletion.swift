@@ -79,6 +79,10 @@ final class RowDeletion: @unchecked Sendable {
         }
         self.partition.partition = range.partition
         self.left = (self.committed[range.partition] ?? []).filter { $0.key.kind == .rows }
+        if changes.isTruncated {
+            for file in self.committed[range.partition] ?? [] { self.proposal.removed.append(file.key) }
+            self.left = []
+        }
         self.job.services.keys.keep(Set(self.left.map(\.key)), of: self.partition)
     }
 

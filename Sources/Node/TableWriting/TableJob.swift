@@ -30,6 +30,7 @@ final class TableJob: Sendable {
         let pool: BlockingPool
         let keys: KeyIndex
         let records: Counter
+        let errorRows: Counter
         let readBytes: Counter
         let writtenBytes: Counter
     }
@@ -42,6 +43,7 @@ final class TableJob: Sendable {
         let partitions: [PartitionIndex]
         /// Whether the cluster has a schema registry.
         let hasRegistry: Bool
+        let hasOnePartition: Bool
 
         var ids: [TopicIDPartition] { self.partitions.map { TopicIDPartition(topicID: self.id, partition: $0) } }
     }

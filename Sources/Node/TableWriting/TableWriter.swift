@@ -49,6 +49,8 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
             keys: KeyIndex(hash: hash, bytesMax: platform.memoryBytes / 16),
             records: metrics.counter(
                 "apus_table_translated_records_total", "Records that this broker has committed to tables."),
+            errorRows: metrics.counter(
+                "apus_table_error_rows_total", "Records that this broker has committed to tables with _kafka_error."),
             readBytes: metrics.counter(
                 "apus_table_translated_bytes_total", "Bytes of logs that this broker has read for tables."),
             writtenBytes: metrics.counter(
@@ -91,7 +93,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
             guard !partitions.isEmpty else { continue }
             led[topic.id] = TableJob.Table(
                 id: topic.id, name: name, config: image.tableConfig(ofTopic: name), partitions: partitions,
-                hasRegistry: hasRegistry)
+                hasRegistry: hasRegistry, hasOnePartition: topic.partitionIndexes.count == 1)
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {

@@ -118,7 +118,7 @@ final class TranslationRound: @unchecked Sendable {
         if !table.hasRegistry { schemas.freshness = .confirmed }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.hasWaited
         let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)
-        let translator = try Self.translator(state.columns, table.config, schemas)
+        let translator = try Self.translator(state.columns, table, schemas)
         self.rows = RoundRows(
             plan.cursors, translator: translator, spec: state.spec,
             hash: table.config.isKeyed ? services.keys.hash : nil, output: output)
@@ -132,24 +132,24 @@ final class TranslationRound: @unchecked Sendable {
         self.cause = plan.cause
     }
 
-    private static func translator(_ columns: TableColumns, _ config: TableConfig, _ schemas: TopicSchemas) throws
+    private static func translator(_ columns: TableColumns, _ table: TableJob.Table, _ schemas: TopicSchemas) throws
         -> RowTranslator
     {
         let mode: RowTranslator.Mode =
-            switch config.mode {
+            switch table.config.mode {
             case .off, .append: .append
             case .upsert: .upsert
             case .debezium: .debezium
             }
         let values: RowTranslator.Values =
-            switch config.values {
+            switch table.config.values {
             case .registry: .registry
             case .latest: .latest
             case .bytes: .bytes
             }
-        return try RowTranslator(columns: columns, mode: mode, values: values, bytesMax: RoundRows.groupBytesMax) {
-            schemas.find($0)
-        }
+        return try RowTranslator(
+            columns: columns, mode: mode, values: values, bytesMax: RoundRows.groupBytesMax,
+            hasOnePartition: table.hasOnePartition, lookup: { schemas.find($0) })
     }
 
     // MARK: - Reading
@@ -209,7 +209,7 @@ final class TranslationRound: @unchecked Sendable {
                     }
                     self.columns = state.columns
                     try self.rows.use(
-                        Self.translator(state.columns, self.job.table.config, self.schemas), spec: state.spec)
+                        Self.translator(state.columns, self.job.table, self.schemas), spec: state.spec)
                     try again()
                 }
             }
@@ -281,6 +281,7 @@ final class TranslationRound: @unchecked Sendable {
 
     private func propose(_ proposal: TableProposal) {
         self.job.propose(proposal) {
+            self.job.services.errorRows.increment(by: self.rows.errorCount)
             self.job.services.records.increment(by: self.rows.recordCount)
             for range in proposal.ranges where range.skippedCount > 0 || range.divergedCount > 0 {
                 self.job.services.tier.services.log.warn(

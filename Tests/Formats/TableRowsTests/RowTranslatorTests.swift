@@ -109,13 +109,47 @@ struct RowTranslatorTests {
         #expect(full?.cause == RowTranslator.Cause.full)
     }
 
-    @Test("with the latest schema, a payload that begins with zero has no id") func latest() throws {
+    @Test("with the latest schema, an id counts only if the value does not decode without it") func latest() throws {
         let table = TestTable()
         try table.add(.avro, avroRecord(["a": "'int'", "s": "'string'"]))
         table.values = .latest
         table.unframed = .schema(table.schemas[0])
         table.add(raw: [0, 6, 97, 98, 99])
-        try table.expect(["{'a':0,'s':'abc'}"])
+        table.add(payload: [2, 2, 120])
+        table.add(raw: [4, 0])
+        try table.expect(["{'a':0,'s':'abc'}", "{'a':1,'s':'x'}", "{'a':2,'s':''}"])
+    }
+
+    @Test("the bytes stay if JSON text lacks an unknown field, or if a double rounds an integer") func rawValues()
+        throws
+    {
+        let table = TestTable()
+        try table.add(.protobuf, "syntax='proto3'; message M { E e=1; } message E {}")
+        table.add(payload: [0, 10, 2, 8, 1])
+        table.add(payload: [0, 10, 0])
+        try table.add(.json, "{'properties':{'n':{'type':'number'}}}")
+        for text in ["{'n':9007199254740993}", "{'n':1e30}"] { table.add(payload: TestTable.quoted(text)) }
+        let translator = try table.translate().0
+        let hasBytes: [Bool] = translator.rows.texts(.raw).map { $0 != "-" }
+        #expect(hasBytes == [true, false, true, false])
+        #expect(translator.errorCount == 0)
+    }
+
+    @Test("Protobuf's null differs from an unset value") func nullValue() throws {
+        let table = TestTable()
+        let schema = "syntax='proto3'; import 'google/protobuf/struct.proto'; message M { google.protobuf.Value v=1; }"
+        try table.add(.protobuf, schema, "{}")
+        table.add(payload: [0, 10, 2, 8, 0])
+        try table.expect(["{}", "{'v':'null'}"])
+    }
+
+    @Test("the memory of a cancelled row counts towards the limit") func cancelledMemory() throws {
+        let table = TestTable()
+        try table.add(.avro, avroRecord(["a": "{'type':'array','items':'null'}"]))
+        // A block of 1,024 elements, and no end.
+        for _ in 0..<2 { table.add(payload: [0x80, 0x10]) }
+        let stop = try table.translate(bytesMax: 4000).1
+        #expect(stop?.cause == RowTranslator.Cause.full)
     }
 
     @Test("Debezium's row is `after`, and `d` and tombstones delete") func debezium() throws {
@@ -126,14 +160,18 @@ struct RowTranslatorTests {
         table.add(payload: [2, 2, 2, 4, 2, UInt8(ascii: "u")])
         table.add(payload: [2, 4, 0, 2, UInt8(ascii: "d")])
         table.add(raw: nil)
-        table.add(payload: [0, 0, 2, UInt8(ascii: "t")])
+        table.add(raw: [0, 0, 0, 0, 1, 0, 0, 2, UInt8(ascii: "t")], key: nil)
         table.add(raw: nil, key: nil)
         try table.expect([
-            "{'id':2}", "{}", "{}", "{'_kafka_error':'the source table was truncated, but this table keeps its rows'}",
+            "{'id':2}", "{}", "{}",
+            "{'_kafka_error':'the source table was truncated, but the rows stay, because the topic has several partitions'}",
             "{'_kafka_error':'the record has no key, which upserts need'}",
         ])
         let deletes = try table.translate().0.deletes
         #expect(deletes == [1, 2])
         #expect(table.outline == "id:int")
+        table.hasOnePartition = true
+        let truncation = try table.translate().0.truncation
+        #expect(truncation == 3)
     }
 }

@@ -11,6 +11,7 @@ import Testing
 final class TestTable {
     var mode = RowTranslator.Mode.append
     var values = RowTranslator.Values.registry
+    var hasOnePartition = false
     var unframed = SchemaLookup.bytes
     private(set) var columns = TableColumns()
     private(set) var schemas: [AnySchema] = []
@@ -48,13 +49,13 @@ final class TestTable {
             builder.append(timestamp: 5, key: record.key, value: record.value, headers: record.headers)
         }
         let bytes = try builder.finish(scratch: scratch)
-        let entry = LogEntry.batch(try RecordBatchView(at: bytes ?? ByteSlice.empty))
+        let batch = try RecordBatchView(at: bytes ?? ByteSlice.empty)
         var added: Set<RowShape> = []
         while true {
             let translator = try RowTranslator(
                 columns: self.columns, mode: self.mode, values: self.values, bytesMax: bytesMax,
-                lookup: { self.lookUp($0) })
-            let stop = try translator.append(entry, partition: 3, from: start, scratch: scratch)
+                hasOnePartition: self.hasOnePartition, lookup: { self.lookUp($0) })
+            let stop = try translator.append(batch, partition: 3, from: start, scratch: scratch)
             guard case .needsColumns(let shape)? = stop?.cause else { return (translator, stop) }
             let isNew = added.insert(shape).inserted
             try #require(isNew)

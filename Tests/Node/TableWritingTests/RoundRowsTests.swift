@@ -123,6 +123,17 @@ import Translation
         #expect(found == [3, 6])
     }
 
+    @Test("a truncation deletes the earlier rows of its round") func truncation() throws {
+        let (rows, output) = try self.round(isKeyed: true, bytesMax: 1)
+        _ = try rows.take(self.chunk(self.batch("aba", at: 0)), at: 0)
+        try rows.flush()
+        rows.changes[0]?.truncate()
+        _ = try rows.take(self.chunk(self.batch("bcc", at: 3)), at: 0)
+        try rows.flush()
+        let replaced: [Int] = rows.changes[0]?.replaced[output.take()[0].file.key] ?? []
+        #expect(replaced == [0, 1, 2, 4])
+    }
+
     @Test("changed keys are found in an older file, also if the index has no room", arguments: [0, 1000])
     func olderFiles(indexBytes: Int) throws {
         let (first, output) = try self.round(isKeyed: true, bytesMax: 1)

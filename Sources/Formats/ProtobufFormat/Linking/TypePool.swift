@@ -14,6 +14,8 @@ final class TypePool {
     private var annotationsByField: [ObjectIdentifier: FieldAnnotations?] = [:]
     /// A short text can name a type or an option with a long full name many times.
     private var expansionBytesLeft = 16 << 20
+    /// The fields that `slots` has skipped so far.
+    private(set) var unknownFieldCount = 0
 
     /// The values that a message has for one field.
     struct Slot {
@@ -138,7 +140,10 @@ final class TypePool {
             while let next = try Self.next(&reader) {
                 try budget.spend()
                 // A value of another wire type counts as an unknown field.
-                guard let field = self.field(next.number, of: type), field.accepts(next.value) else { continue }
+                guard let field = self.field(next.number, of: type), field.accepts(next.value) else {
+                    self.unknownFieldCount += 1
+                    continue
+                }
                 if let oneof = field.oneof, let old = chosen.updateValue(field.number, forKey: oneof),
                     old != field.number
                 {

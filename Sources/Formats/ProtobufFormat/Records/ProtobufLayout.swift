@@ -72,10 +72,11 @@ package final class ProtobufLayout {
     /// The bytes of a string, a message or a group. Empty for a number.
     package static func content(of value: ProtobufField.Value) -> ByteSlice { value.content }
 
-    /// Writes the occurrences of a member as readable JSON.
+    /// Writes the occurrences of a member as readable JSON. Returns false if that leaves out unknown fields.
     package func write(_ values: [ProtobufField.Value], of member: ValueType.Member, into writer: inout JSONWriter)
-        throws(SchemaError)
+        throws(SchemaError) -> Bool
     {
+        let unknownCount = self.pool.unknownFieldCount
         var decoder = RecordDecoder(pool: self.pool, style: .readable, outputStart: writer.bytes.count)
         let field = self.rules[member.source].field
         let kind = self.types[member.type].kind
@@ -84,6 +85,7 @@ package final class ProtobufLayout {
         } else {
             try decoder.element(values, of: field, &writer)
         }
+        return self.pool.unknownFieldCount == unknownCount
     }
 
     private func member(_ field: LinkedField, of message: MessageType) throws(SchemaError) -> ValueType.Member {

@@ -113,6 +113,9 @@ extension ColumnNode {
                 case .map: 2...2
                 }
             node.children = try Self.read(from: &reader, count: childCount, depth: depth + 1)
+            guard node.form != .map || node.children[0].children.isEmpty else {
+                throw SchemaError(.invalidData, "a map has a nested key")
+            }
             nodes.append(node)
         }
         return nodes

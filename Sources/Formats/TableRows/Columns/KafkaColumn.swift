@@ -1,3 +1,6 @@
+import ApusCore
+import KafkaPrimitives
+import KafkaRecords
 package import Parquet
 
 /// The first columns of every table. The raw values are their field ids.
@@ -24,5 +27,67 @@ package enum KafkaColumn: Int32, CaseIterable, Sendable {
             let header = ColumnField(id: 9, name: "element", type: .structure([key, value]))
             return ColumnField(id: id, name: "_kafka_headers", type: .list(header))
         }
+    }
+}
+
+/// Sets the `KafkaColumn`s of the open row of one buffer.
+final class KafkaColumns {
+    private let partition: Column
+    private let offset: Column
+    private let epoch: Column
+    private let timestamp: Column
+    private let key: Column
+    private let headers: Column
+    private let error: Column
+    private let raw: Column
+
+    init(of rows: RowBuffer) {
+        func column(_ column: KafkaColumn) -> Column { rows.columns[Int(column.rawValue) - 1] }
+        self.partition = column(.partition)
+        self.offset = column(.offset)
+        self.epoch = column(.epoch)
+        self.timestamp = column(.timestamp)
+        self.key = column(.key)
+        self.headers = column(.headers)
+        self.error = column(.error)
+        self.raw = column(.raw)
+    }
+
+    /// Sets what every row has, and returns whether the row has an error.
+    func setPlace(of record: Record, _ partition: PartitionIndex, _ epoch: LeaderEpoch, error: String?) -> Bool {
+        self.partition.setInt(partition.rawValue)
+        self.offset.setLong(record.offset.rawValue)
+        self.epoch.setInt(epoch.rawValue)
+        self.headers.open()
+        let (microseconds, overflows) = record.timestamp.rawValue.multipliedReportingOverflow(by: 1000)
+        if !overflows, record.timestamp != Timestamp.none { self.timestamp.setLong(microseconds) }
+        guard error != nil || overflows else { return false }
+        self.error.setString(
+            error ?? "the record's timestamp \(record.timestamp.rawValue) is too large for milliseconds")
+        return true
+    }
+
+    func set(key: ByteSlice) throws { try self.key.set(key) }
+
+    /// Sets the headers, and `_kafka_raw` if `withValue`.
+    func setContent(of record: Record, withValue: Bool) throws {
+        if withValue { try self.raw.set(record.value) }
+        guard record.headers.count > 0 else { return }
+        let element = self.headers.children[0]
+        for header in record.headers {
+            self.headers.addElement()
+            element.open()
+            // The name of a header in a copied log may not be UTF-8. `name` repairs it.
+            do { try element.children[0].set(header.key) } catch { element.children[0].setString(header.name) }
+            try element.children[1].set(header.value)
+        }
+    }
+}
+
+extension Column {
+    fileprivate func set(_ bytes: ByteSlice?) throws {
+        guard let bytes else { return }
+        defer { withExtendedLifetime(bytes) {} }
+        try self.setBytes(UnsafeRawBufferPointer(start: bytes.pointer, count: bytes.count))
     }
 }

@@ -16,7 +16,11 @@ final class AvroRow {
     }
 
     func read(_ payload: ByteSlice, root: Step, _ tally: inout RowTally) throws {
-        let payload = self.isBareBytes ? Self.withLength(payload) : payload
+        if self.isBareBytes { return try self.whole(Self.withLength(payload), root: root, &tally) }
+        try self.whole(payload, root: root, &tally)
+    }
+
+    private func whole(_ payload: ByteSlice, root: Step, _ tally: inout RowTally) throws {
         defer { withExtendedLifetime(payload) {} }
         var reader = PayloadReader(UnsafeRawBufferPointer(start: payload.pointer, count: payload.count))
         try self.value(root, &reader, &tally)
@@ -46,10 +50,7 @@ final class AvroRow {
         case .enumeration:
             let index = try reader.index(below: step.type.symbols.count)
             try step.set(text: step.type.symbols[index], &tally)
-        case .text, .json:
-            var writer = JSONWriter()
-            try self.schema.write(step.member.type, from: &reader, into: &writer)
-            try step.set(json: writer.bytes, &tally)
+        case .text, .json: try self.json(step, &reader, &tally)
         case .optional, .union:
             let branch = step.children[try reader.index(below: step.children.count)]
             if case .null = branch.kind { return }
@@ -65,6 +66,13 @@ final class AvroRow {
                 }
             }
         }
+    }
+
+    @inline(never)
+    private func json(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
+        var writer = JSONWriter()
+        try self.schema.write(step.member.type, from: &reader, into: &writer)
+        if !writer.bytes.elementsEqual("null".utf8) { try step.set(json: writer.bytes, &tally) }
     }
 
     @inline(__always)

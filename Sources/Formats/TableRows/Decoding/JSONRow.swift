@@ -21,7 +21,7 @@ enum JSONRow {
             step.open()
             try reader.members { name, reader throws(RowFault) in
                 guard let field = step.named[ExactText(name)] else {
-                    tally.hasUndeclaredFields = true
+                    tally.needsRawValue = true
                     return try reader.skip()
                 }
                 guard field.column?.isSet != true else { throw RowFault.repeatedKey }
@@ -54,9 +54,12 @@ enum JSONRow {
         case .long: try step.set(long: Self.integer(&reader))
         case .string: try reader.stringBytes().withUnsafeBytes { try step.set(bytes: $0) }
         case .double:
-            guard let number = Double(try reader.number()), number.isFinite else {
+            let digits = try reader.number()
+            guard let number = Double(digits), number.isFinite else {
                 throw RowFault("the number is too large for a double")
             }
+            // A double rounds long integers, which are often ids.
+            if number.magnitude >= 0x1p53, Int128(digits) != nil { tally.needsRawValue = true }
             step.set(double: number)
         case .date where step.type.isText:
             guard let date = CivilDate(try reader.string()) else { throw RowFault("expected a date like 2026-11-21") }
@@ -70,7 +73,7 @@ enum JSONRow {
         case .time(let unit), .instant(let unit), .localInstant(let unit):
             try step.set(time: Self.integer(&reader), unit)
         case .decimal where isString:
-            guard let bytes = Base64.decode(try reader.stringBytes()) else {
+            guard let bytes = Base64.decode(try reader.stringBytes()), !bytes.isEmpty else {
                 throw RowFault("expected a decimal as a number or in Base64")
             }
             try bytes.withUnsafeBytes { try step.set(unscaled: $0) }

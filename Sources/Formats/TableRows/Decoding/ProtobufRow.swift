@@ -42,7 +42,8 @@ struct ProtobufRow {
         case .null, .date, .time, .localInstant, .union: preconditionFailure("Protobuf has no \(step.kind)")
         case .decimal, .text, .json:
             var writer = JSONWriter()
-            try self.layout.write(Array(values), of: step.member, into: &writer)
+            let isComplete = try self.layout.write(Array(values), of: step.member, into: &writer)
+            if !isComplete { tally.needsRawValue = true }
             try step.set(json: writer.bytes, &tally)
         case .list:
             step.open()
@@ -105,7 +106,7 @@ struct ProtobufRow {
                 guard let field = Self.field(next.number, among: step.children),
                     try rules[field.member.source].add(next.value, to: &field.occurrences, &self.budget)
                 else {
-                    tally.hasUndeclaredFields = true
+                    tally.needsRawValue = true
                     continue
                 }
                 guard let oneof = rules[field.member.source].oneof else { continue }

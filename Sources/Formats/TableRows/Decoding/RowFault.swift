@@ -44,8 +44,8 @@ struct RowFault: JSONFailure, CustomStringConvertible {
 struct RowTally {
     /// An estimate from above of the row's size in the columns.
     private(set) var bytes: Int
-    /// Whether the payload has fields that its schema does not declare.
-    var hasUndeclaredFields = false
+    /// Whether the columns lack a part of the value, such as a field that its schema does not declare.
+    var needsRawValue = false
 
     /// A row must fit into a file together with a full buffer.
     static let bytesMax = 40 << 20

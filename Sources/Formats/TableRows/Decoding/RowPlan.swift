@@ -20,6 +20,9 @@ final class RowPlan {
     /// Nil if every field has a column.
     private var overflow: Column?
 
+    /// What a record does to its table.
+    enum Change { case write, delete, truncate }
+
     private enum Reader {
         case avro(AvroRow)
         case protobuf(ProtobufLayout)
@@ -71,23 +74,23 @@ final class RowPlan {
         return nil
     }
 
-    /// Sets the columns of the open row, and returns whether the record deletes its key. Cancel the row after an error.
-    func read(_ payload: ByteSlice, _ tally: inout RowTally) throws -> Bool {
+    /// Sets the columns of the open row. Cancel the row after an error.
+    func read(_ payload: ByteSlice, _ tally: inout RowTally) throws -> Change {
         guard let envelope = self.envelope else {
             try self.decode(payload, &tally)
-            return false
+            return .write
         }
         let after = envelope.after.target
         after.wasOpened = false
         envelope.operation.letter = 0
         try self.decode(payload, &tally)
         switch Unicode.Scalar(envelope.operation.letter) {
-        case "d": return true
+        case "d": return .delete
         case "c", "u", "r":
             guard after.wasOpened || after.column?.isSet == true else { throw RowFault("the change has no 'after'") }
-            return false
-        case "t": throw RowFault("the source table was truncated, but this table keeps its rows")
-        default: throw RowFault("the change has an 'op' other than c, u, r and d")
+            return .write
+        case "t": return .truncate
+        default: throw RowFault("the change has an 'op' other than c, u, r, d and t")
         }
     }
 

@@ -161,7 +161,6 @@ final class Step {
 
     /// Sets a decimal, a text or JSON from one valid JSON value.
     func set(json: [UInt8], _ tally: inout RowTally) throws {
-        guard !json.elementsEqual("null".utf8) else { return }
         try tally.add(bytes: json.count)
         if case .decimal(let precision, let scale) = self.kind {
             guard case .number(let digits) = try ExactJSON(json, else: .invalidData),
