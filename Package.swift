@@ -663,7 +663,8 @@ let targets: [Target] =
                     "KafkaPrimitives", "KafkaProtocol", "KafkaRecords", "KafkaStoredMessages", "LogStorage",
                     "Networking", "SASL", "SimulatedStorage", "StateMachine", "StorageFormat", "Transactions",
                     "StoredObjects", "ClientMetrics", "Protobuf", "AvroFormat", "JSONSchemaFormat", "ProtobufFormat",
-                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry",
+                    "SchemaCatalog", "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "Iceberg", "Parquet",
+                    "TableRows",
                 ]),
             program("apus-fuzz-inputs", ["InputReaders", "KafkaPrimitives"]),
             target(

@@ -33,9 +33,9 @@ PROGRAM = ROOT / ".build" / "inputs" / "release" / "apus-fuzz-inputs"
 # The maximum size of an input in bytes.
 BYTES_MAX = 4096
 # The maximum size of a single allocation in MiB. An array in a message has at most as many elements as there are bytes left,
-# and each takes less than 1000 bytes. Decompressed records may take 64 MiB, and a record that is decoded with its schema
-# 8 MiB, in an array that doubles.
-MEMORY_MAX = {"records": 65, "logs": 65, "avro": 17, "proto": 17}
+# and each takes less than 1000 bytes. Decompressed records may take 64 MiB, and the row of a record in a table
+# 40 MiB, in memory that doubles.
+MEMORY_MAX = {"records": 65, "logs": 65, "avro": 81, "proto": 81}
 MEMORY_MAX_OTHERS = 4
 # The share of slow readers in the inputs of a run.
 SHARES = {"configurations": 0.03, "logs": 0.2}

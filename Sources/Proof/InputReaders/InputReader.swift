@@ -30,6 +30,7 @@ package struct InputReader: Sendable {
         InputReader(name: "requests", read: MessageReader.readRequest),
         InputReader(name: "responses", read: MessageReader.readResponse),
         InputReader(name: "stored", read: StoredMessageReader.read),
+        InputReader(name: "tables") { TableReader.read($0) },
         InputReader(name: "telemetry", read: ClientMetricsReader.readPush),
         InputReader(name: "tls", read: TLSReader.read),
     ]

@@ -45,6 +45,49 @@ enum RepairedChecksums {
         return copy
     }
 
+    /// A Parquet file in which each page has the checksum of its bytes, unless its field is too short for that.
+    static func ofParquet(_ file: [UInt8]) -> ByteSlice {
+        var copy = file
+        var reader = ByteReader(ByteSlice(file).dropping(4))
+        do {
+            while true {
+                // A header reads as varints. The sixth is the compressed size, and the eighth is the checksum.
+                for _ in 0..<5 { _ = try reader.readVarint() }
+                let size = Int(try reader.readVarint())
+                _ = try reader.readVarint()
+                let start = file.count - reader.remaining
+                _ = try reader.readVarint()
+                let end = file.count - reader.remaining
+                for _ in 0..<11 { _ = try reader.readVarint() }
+                let page = try reader.readSlice(count: size)
+                let checksum = Int32(bitPattern: page.withUnsafeBytes { CRC32.checksum(of: $0) })
+                var rest = UInt32(bitPattern: (checksum << 1) ^ (checksum >> 31))
+                for index in start..<end {
+                    copy[index] = (file[index] & 0x80) | UInt8(rest & 0x7F)
+                    rest >>= 7
+                }
+                // The footer begins with the version 1, and a page with its type 0.
+                guard file.dropFirst(file.count - reader.remaining).starts(with: [0x15, 0]) else { break }
+            }
+        } catch {
+            // What follows the damage stays as it is.
+        }
+        return ByteSlice(copy)
+    }
+
+    /// A manifest or a manifest list whose two sync markers end with the checksum of all other bytes.
+    static func ofManifest(_ file: [UInt8]) -> ByteSlice {
+        let copy = ByteSlice(file)
+        let last = file.count - 16
+        guard let first = file.indices.first(where: { file[$0...].starts(with: "apus-table-1".utf8) }),
+            first + 16 <= last
+        else { return copy }
+        let covered: [UInt8] = Array(file[..<first]) + Array(file[(first + 16)..<last])
+        let checksum = covered.withUnsafeBytes { CRC32C.checksum(of: $0) }
+        for marker in [first, last] { self.put(checksum, at: copy.storage.base + marker + 12) }
+        return copy
+    }
+
     private static func put(_ checksum: UInt32, at position: UnsafeMutableRawPointer) {
         position.storeBytes(of: checksum.bigEndian, as: UInt32.self)
     }

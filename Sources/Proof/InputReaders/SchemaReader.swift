@@ -18,13 +18,15 @@ enum SchemaReader {
         guard let schema = Self.parse(texts[0], format) else { return }
         Self.checkPrinting(of: schema)
         var budget = Budget.steps
-        if let other = Self.parse(texts[1], format) { _ = Result { try schema.conflicts(reading: other, &budget) } }
+        let other = Self.parse(texts[1], format)
+        if let other { _ = Result { try schema.conflicts(reading: other, &budget) } }
         var payloads = [parts.count == 5 ? parts[4] : []]
         let encoded = Result {
             try schema.parsed.encode(try ExactJSON(Array(texts[2].utf8), else: .invalidData), as: .first)
         }
         if case .success(let payload) = encoded { payloads.append(payload) }
         for payload in payloads { Self.read(payload, with: schema, condition: texts[3]) }
+        TableReader.translate(payloads, with: [other ?? schema, schema])
     }
 
     private static func parse(_ text: String, _ format: SchemaFormat) -> AnySchema? {
