@@ -406,6 +406,42 @@ def test_the_command_gives_up_with_its_code(cluster, provider, shell, owner, err
     assert shell.run("logout").stdout == "context work has no login\n"
 
 
+def test_a_device_uses_pkce_if_the_provider_demands_it(cluster, provider, monkeypatch):
+    answer, seen = provider.answer, {}
+
+    def strict(path, form, login):
+        seen.update(form)
+        if path == "/device_authorization" and form.get("code_challenge_method") != "S256":
+            return 400, {"error": "invalid_request"}
+        return answer(path, form, login)
+
+    monkeypatch.setattr(provider, "answer", strict)
+    code = call(cluster, "login/device", {})[1]["device_code"]
+    assert call(cluster, "login/token", {"device_code": code}, node=2)[1]["principal"] == "User:sso:ann"
+    assert 43 <= len(seen["code_verifier"]) <= 128
+    assert encode(hashlib.sha256(seen["code_verifier"].encode()).digest()) == seen["code_challenge"]
+
+
+def test_dialects_of_the_device_flow(cluster, provider, owner):
+    provider.device.update(verification_uri=None, verification_url=provider.url, verification_uri_complete="", interval="10",
+                           expires_in="900")
+    assert call(cluster, "login/device", {})[1] == {
+        "device_code": owner.code, "user_code": "AB", "verification_uri": provider.url, "verification_uri_complete": None,
+        "interval": 10, "expires_in": 900}
+    owner.failure = (200, {"error": "authorization_pending"})
+    assert call(cluster, "login/token", {"device_code": owner.code}) == (200, {"status": "pending"})
+    for failure, words in [((200, {"error": "access_denied"}), "access_denied"), ((403, {"error": "unauthorized_client"}), "digits")]:
+        owner.failure = failure
+        assert_refused(call(cluster, "login/token", {"device_code": owner.code}), 401, words)
+
+
+@pytest.mark.parametrize("line", ["acls add --topic unescaped --deny-principal", "roles add unescaped"])
+def test_an_unescaped_name_gets_a_warning(apus, cluster, line):
+    admin = Shell(apus, "-b", cluster.plain, "--command-config", cluster.client_file())
+    assert admin.run(line, "User:sso:eve@a.example").stderr.endswith("use User:sso:eve@a%2Eexample\n")
+    assert admin.run(line, "User:sso:eve@a%2Eexample").stderr == ""
+
+
 def test_an_expired_login_survives_a_renewal_that_fails_halfway(cluster, shell, owner):
     owner.claims = {"lifetime": 5}
     shell.run(login_command(cluster))

@@ -20,6 +20,8 @@ package final class IdentityProvider: Sendable {
 
     /// For each request.
     private static let timeout = Interval.seconds(10)
+    /// Begins a device code of the form `apus-pkce.VERIFIER.CODE`, which any broker can redeem.
+    private static let proofMark = "apus-pkce"
 
     package init(_ settings: SignOnSettings, clock: NodeClock) {
         self.settings = settings
@@ -54,30 +56,55 @@ package final class IdentityProvider: Sendable {
 
     /// The checked members of a device authorization response (RFC 8628, section 3.2).
     package func beginDeviceLogin() throws(SignOnError) -> JSONValue {
-        let form = ["client_id": self.settings.rules.clientID, "scope": self.settings.scope]
-        let response = try self.post(form, to: "device_authorization_endpoint")
+        let (response, prefix) = try self.authorizeDevice()
         guard let deviceCode = response["device_code"]?.string, let userCode = response["user_code"]?.string else {
             throw SignOnError(.unavailable, "The identity provider has sent no device code. Enable its device flow.")
         }
-        let page = try self.url("verification_uri", in: response)
+        // Google uses the name from a draft of the RFC.
+        let isDraft = response["verification_uri"]?.string == nil && response["verification_url"] != nil
+        let page = try self.url(isDraft ? "verification_url" : "verification_uri", in: response)
         var complete = JSONValue.null
-        if response["verification_uri_complete"]?.string != nil {
+        if response["verification_uri_complete"]?.string?.isEmpty == false {
             complete = .string(try self.url("verification_uri_complete", in: response))
         }
         func seconds(_ name: String, or usual: Int64) -> JSONValue {
-            let count: Int64 = response[name]?.integer ?? usual
+            let text: String = response[name]?.string ?? ""
+            let count: Int64 = response[name]?.integer ?? Int64(text) ?? usual
             return JSONValue.integer(min(max(count, 1), 3600))
         }
+        let code: String = prefix + deviceCode
         return JSONValue.object([
-            "device_code": .string(deviceCode), "user_code": .string(userCode), "verification_uri": .string(page),
+            "device_code": .string(code), "user_code": .string(userCode), "verification_uri": .string(page),
             "verification_uri_complete": complete, "expires_in": seconds("expires_in", or: 600),
             "interval": seconds("interval", or: 5),
         ])
     }
 
+    /// The provider's response, and the text to put before its device code.
+    private func authorizeDevice() throws(SignOnError) -> (response: JSONValue, prefix: String) {
+        var form = ["client_id": self.settings.rules.clientID, "scope": self.settings.scope]
+        do throws(SignOnError) {
+            let response = try self.post(form, to: "device_authorization_endpoint")
+            return (response, "")
+        } catch {
+            guard error.code == .refused else { throw error }
+        }
+        // RFC 8628 has no PKCE, but Keycloak demands it here too if the client must use it in browsers.
+        let key = ProofKey()
+        form["code_challenge"] = key.challenge
+        form["code_challenge_method"] = "S256"
+        let proven = try self.post(form, to: "device_authorization_endpoint")
+        return (proven, "\(Self.proofMark).\(key.verifier).")
+    }
+
     /// The user who approved a device. Throws `pending` or `slowDown` until then.
     package func redeem(deviceCode: String) throws(SignOnError) -> SignOnGrant {
-        let form = ["grant_type": "urn:ietf:params:oauth:grant-type:device_code", "device_code": deviceCode]
+        var form = ["grant_type": "urn:ietf:params:oauth:grant-type:device_code", "device_code": deviceCode]
+        let parts: [Substring] = deviceCode.split(separator: ".", maxSplits: 2, omittingEmptySubsequences: false)
+        if parts.count == 3, String(parts[0]) == Self.proofMark {
+            form["code_verifier"] = String(parts[1])
+            form["device_code"] = String(parts[2])
+        }
         return try self.redeem(form, nonce: nil)
     }
 
@@ -203,8 +230,15 @@ package final class IdentityProvider: Sendable {
         request.body = [ByteSlice(Array(Self.encoded(form).utf8))]
         let response = try self.send(request)
         let body = JSONValue(response.body.array)
-        guard response.status == 200 else { throw SignOnRules.failure(status: response.status, body: body) }
-        return body ?? JSONValue.null
+        let code: String = body?["error"]?.string ?? ""
+        if response.status == 200, code.isEmpty { return body ?? JSONValue.null }
+        // Some providers send their errors with the status 200.
+        let failure = SignOnRules.failure(status: response.status == 200 ? 400 : response.status, body: body)
+        guard takesHeader, self.settings.clientSecret != nil, code == "invalid_client" || code == "unauthorized_client"
+        else { throw failure }
+        // Glewlwyd does not decode the header. A second attempt without escapes cannot save a renewal there.
+        let advice = "Some providers need a client id and a secret of only letters and digits."
+        throw SignOnError(failure.code, "\(failure.message) \(advice)")
     }
 
     private func send(_ request: WebRequest) throws(SignOnError) -> WebResponse {

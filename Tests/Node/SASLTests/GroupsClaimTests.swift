@@ -14,6 +14,7 @@ import Testing
         #expect(try self.groups("a.b", #"{"a":{"b":["nested"]}}"#) == ["nested"])
         #expect(try self.groups("a.b", #"{"a":{"b":["nested"]},"a.b":["whole"]}"#) == ["whole"])
         #expect(try self.groups("g", #"{"g":[]}"#) == [])
+        #expect(try self.groups("urn:zitadel:p:roles", #"{"urn:zitadel:p:roles":{"b":{},"a":{}}}"#) == ["a", "b"])
         #expect(try self.groups("roles", #"{"_claim_names":{"groups":"s"}}"#) == nil)
     }
 
@@ -21,7 +22,7 @@ import Testing
         let many = (0...GroupsClaim.countMax).map { "\"g\($0)\"" }.joined(separator: ",")
         let texts: [String] = [
             #"{"_claim_names":{"groups":"s"}}"#, #"{"hasgroups":true}"#, #"{"groups":["a",1]}"#,
-            "{\"groups\":[\(many)]}",
+            "{\"groups\":[\(many)]}", #"{"groups":{"a":{}}}"#,
         ]
         for text in texts { #expect(throws: LoginFailure.self) { try self.groups("groups", text) } }
     }

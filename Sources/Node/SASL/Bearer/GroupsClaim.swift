@@ -25,7 +25,7 @@ package struct GroupsClaim: Hashable, Sendable {
             }
             return nil
         }
-        guard let names = value.strings else {
+        guard let names = self.names(in: value) else {
             throw self.failure("is neither a string nor a list of strings; configure the claim with the group names")
         }
         let distinct: Set<ExactText> = Set(names.filter { !$0.isEmpty }.map { ExactText($0) })
@@ -37,6 +37,13 @@ package struct GroupsClaim: Hashable, Sendable {
                 "has more than \(Self.countMax) groups, or their names are too long; have the provider send fewer")
         }
         return distinct.sorted().map(\.text)
+    }
+
+    /// Zitadel's roles are the keys of an object. Any other object means that the path is incomplete.
+    private func names(in value: JSONValue) -> [String]? {
+        guard self.path.hasPrefix("urn:zitadel:"), self.path.hasSuffix(":roles"), case .object(let members) = value
+        else { return value.strings }
+        return members.map { $0.name }
     }
 
     /// The whole path is tried as a name first, because some claims are named by a URL.

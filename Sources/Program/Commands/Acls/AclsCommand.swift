@@ -4,6 +4,7 @@ import CommandLineArguments
 import Configuration
 import KafkaAdmin
 import KafkaClient
+import SASL
 
 /// `apus acls`: like Kafka's `kafka-acls`, and explains which ACL applies.
 enum AclsCommand {
@@ -89,6 +90,7 @@ enum AclsCommand {
     private static func add(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let entries = try AclOptions(parsed).entries()
         try ClientSession.administer(parsed) { try await $0.createAccessControlEntries(entries) }
+        self.warnOfUnescapedNames(entries.map { $0.principal }, terminal)
         AdminOutput.show(.array(entries.map(self.json)), or: entries.map { "Added: \($0)" }, parsed, terminal)
         return 0
     }
@@ -126,6 +128,7 @@ enum AclsCommand {
             for member in try await admin.roleMembers() { known.set(member, origin: "") }
             return known
         }
+        self.warnOfUnescapedNames([parsed.operands[0]], terminal)
         let subject = Authorizer.Subject(principal: principal, host: host, groups: parsed.values("--member-of"))
         let decision = authorizer.explain(operation, by: subject, on: type, name, in: list)
         let outcome = decision.isAllowed ? "allowed" : "denied"
@@ -138,6 +141,14 @@ enum AclsCommand {
     }
 
     // MARK: - Output
+
+    /// A denial for such a name has no effect. It is accepted, because a cluster without sign-on may have the user.
+    static func warnOfUnescapedNames(_ principals: [String], _ terminal: Terminal) {
+        for principal in Set(principals).sorted() {
+            guard let escaped = SignOnName.correction(ofPrincipal: principal) else { continue }
+            terminal.complain("warning: \(principal.printable) matches no user of single sign-on; use \(escaped)")
+        }
+    }
 
     private static func table(_ entries: [AccessControlEntry]) -> String {
         var table = TextTable([
