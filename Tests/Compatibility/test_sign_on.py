@@ -273,6 +273,15 @@ def test_a_login_serves_only_its_context(site, laptop):
     assert laptop.stored is None
 
 
+@pytest.mark.parametrize("name", ["signing.key", "client.secret"])
+def test_the_text_of_a_variable_is_not_taken_as_a_secret(apus, site, tmp_path, name):
+    configs = (site.cluster.folder / "0/server.properties").read_text()
+    (tmp_path / "node").write_text(f"{configs}\napus.oidc.{name}=${{file:/etc/kafka/secrets.properties:key}}\n")
+    result = Shell(apus).run("server --check", tmp_path / "node", code=None)
+    assert result.returncode != 0
+    assert f"{name} has a variable that was not replaced" in result.stdout + result.stderr
+
+
 def test_a_login_that_cannot_begin_says_why(site, laptop):
     assert "apus context set" in laptop.error("login", site.urls["direct"])
     laptop.use(site)

@@ -35,6 +35,13 @@ package struct SignOnSettings: Sendable {
             throw Self.problem("client.id is missing: register Apus at the identity provider to get one")
         }
         guard let userClaim = text("apus.oidc.user.claim") else { throw Self.problem("user.claim is empty; use sub") }
+        // The text of a variable is long enough for a key, and anyone can guess it.
+        for name in ["signing.key", "client.secret"] {
+            let value: String = text("apus.oidc.\(name)") ?? ""
+            if let start = value.firstRange(of: "${"), value[start.upperBound...].contains(where: { $0 == "}" }) {
+                throw Self.problem("\(name) has a variable that was not replaced; add its provider to config.providers")
+            }
+        }
         if let secret, secret.utf8.count < Self.keyBytesMin {
             throw Self.problem("signing.key needs \(Self.keyBytesMin) bytes; create one with 'openssl rand -hex 32'")
         }

@@ -82,4 +82,14 @@ import Testing
         #expect(found == [nil, "Group:guests", "Role:r", nil])
         #expect(Set(subjects).count == 4)
     }
+
+    @Test("refuses a list or a stray space in the name of a member")
+    func mistypedMembers() {
+        func problem(_ name: String) -> String {
+            RoleMember(role: "r", member: Principal(type: "User", name: name)).problem ?? ""
+        }
+        for name in ["a,User:b", "a, Group:b", "a;User:b", "a User:b"] { #expect(problem(name).hasPrefix("several")) }
+        for name in [" a", "a ", "a\u{A0}"] { #expect(problem(name).hasSuffix("a space")) }
+        for name in ["CN=a,OU=b", "Domain Users", "sso:a"] { #expect(problem(name).isEmpty) }
+    }
 }

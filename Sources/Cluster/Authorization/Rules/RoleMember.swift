@@ -32,6 +32,17 @@ package struct RoleMember: Hashable, Comparable, Sendable, CustomStringConvertib
         guard (1...Self.memberBytesMax).contains(self.member.name.utf8.count),
             self.member.name != AccessControlEntry.wildcard
         else { return "the name of a member must have 1 to \(Self.memberBytesMax) bytes, and cannot be '*'" }
+        let name: String = self.member.name
+        if name.first?.isWhitespace == true || name.last?.isWhitespace == true {
+            return "the name of a member cannot begin or end with a space"
+        }
+        // A comma alone does not make a list: the names in certificates and directories have some.
+        let words: [Substring] = name.split(whereSeparator: { (character: Character) -> Bool in
+            character == "," || character == ";" || character.isWhitespace
+        })
+        for word in words.dropFirst() where word.hasPrefix("User:") || word.hasPrefix("Group:") {
+            return "several members are written as one; give each its own argument, line or list item"
+        }
         return nil
     }
 
