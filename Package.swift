@@ -546,7 +546,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "Configuration", "ConnectClient",
                     "Connectors", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient", "Lag", "ManagementAPI",
-                    "Networking", "Reporting", "Serving",
+                    "Networking", "RegularExpressions", "Reporting", "Serving",
                 ]),
             target(
                 "MirrorAPI",

@@ -80,6 +80,21 @@ def test_a_connector_is_created_shown_changed_and_deleted(run, worker):
     assert "--cluster: etl, other" in run("connectors delete db", code=2)
 
 
+def test_careless_configs_are_read_as_meant_or_refused(run, worker, tmp_path):
+    file, config = tmp_path / "db", CONFIG | {"host": "café"}
+    for encoding in ["utf-8", "utf-8-sig", "utf-16", "latin-1"]:
+        worker.configs.clear()
+        file.write_text("".join(f"{key}={value}\n" for key, value in config.items()), encoding=encoding)
+        run("connectors create db -f", file)
+        assert worker.configs == {"db": config}
+    for text in [FILE, "kind: Connector\nconfig:\n  topics: [orders]\n", f"// Orders\n{json.dumps(CONFIG)}"]:
+        assert ":2: expected NAME=VALUE" in run("connectors alter db -f -", input=text, code=1)
+    for wrong, says in {"apus.task.max=4": "is unknown", "tasks.max=1025": "at most 1024", "topics.regex=.*": "connect-etl-configs"}.items():
+        assert says in run("connectors alter db -f", file, "-c", wrong, code=1)
+    assert worker.configs == {"db": config}
+    run("connectors alter db -f", file, "-c", "topics.regex=shop.*", "-c", "tasks.max=1024")
+
+
 def test_roles_and_connectors_are_applied_exported_and_pruned(run, worker, tmp_path, monkeypatch):
     def steps(text, *words, code=0):
         plan = json.loads(run("apply - --set shop --json", *words, input=text, code=code))

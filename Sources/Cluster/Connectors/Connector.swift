@@ -127,6 +127,8 @@ package struct TaskBounds: Hashable, Sendable {
     /// The time in which the sink should be able to consume its backlog.
     package let lagTarget: Interval
 
+    /// Each task costs its worker a thread and a client.
+    static let countMax = 1024
     private static let minKey = "apus.tasks.min"
     private static let maxKey = "apus.tasks.max"
     private static let targetKey = "apus.lag.target.seconds"
@@ -141,8 +143,8 @@ package struct TaskBounds: Hashable, Sendable {
             }
             return parsed
         }
-        let most = try number(Self.maxKey, upTo: 1024)
-        let least = try number(Self.minKey, upTo: most ?? 1024)
+        let most = try number(Self.maxKey, upTo: Self.countMax)
+        let least = try number(Self.minKey, upTo: most ?? Self.countMax)
         let target = try number(Self.targetKey, upTo: 86_400)
         guard let most else {
             if least == nil, target == nil { return nil }
@@ -155,7 +157,7 @@ package struct TaskBounds: Hashable, Sendable {
 
 extension JSONValue {
     /// A positive `int` of a connector's config, which may be a number or a string.
-    fileprivate var configNumber: Int? {
+    var configNumber: Int? {
         let words = (self.string ?? self.text).split(whereSeparator: \.isWhitespace)
         guard words.count == 1, let number = Int32(words[0]), number > 0 else { return nil }
         return Int(number)

@@ -8,7 +8,7 @@ package struct ConnectorChange: Sendable {
     /// The keys that are added, changed or removed, in order.
     package private(set) var changed: [String] = []
     /// Why the change is refused, by key.
-    package private(set) var problems: [String: String] = [:]
+    package var problems: [String: String] = [:]
 
     /// Names the consumer group of a sink.
     package static let groupKey = "consumer.override.group.id"
@@ -45,6 +45,12 @@ package struct ConnectorChange: Sendable {
                 config.removeValue(forKey: key)
                 problems[key] = "is secret, and must be given again because \(cause.excerpt) changes"
             }
+        }
+        for key in changed where key.hasPrefix("apus.") && config[key] != nil && !TaskBounds.keys.contains(key) {
+            problems[key] = "is unknown; use one of \(TaskBounds.keys.joined(separator: ", "))"
+        }
+        if changed.contains("tasks.max"), let count = config["tasks.max"]?.configNumber, count > TaskBounds.countMax {
+            problems["tasks.max"] = "must be at most \(TaskBounds.countMax)"
         }
         do throws(InspectorError) {
             _ = try TaskBounds(config: config.asObject)

@@ -252,6 +252,13 @@ struct ClusterChecksTests {
             ])
     }
 
+    @Test("do not take the changes of connectors for restlessness")
+    func connectWorkers() {
+        var group = GroupsView.Group(id: "etl")
+        (group.isConnect, group.rebalances) = (true, 20)
+        #expect(ClusterChecks.results(of: GroupsView([group], isComplete: true)) == CheckResults())
+    }
+
     @Test("give each broker a probe partition over several zones, and each zone a prober")
     func probes() throws {
         let image = try view(zones: "aabbc", fenced: [2]).image

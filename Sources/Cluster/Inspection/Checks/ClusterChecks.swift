@@ -316,7 +316,7 @@ package struct ClusterChecks {
     package static func results(of view: GroupsView) -> CheckResults {
         // The members of a share group come and go without stopping the others.
         let restless = view.groups.filter {
-            !$0.isQueue && $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members
+            !$0.isQueue && !$0.isConnect && $0.rebalances >= Self.rebalancesMax && $0.rebalances > $0.members
         }
         var results = CheckResults(
             restless.map { group in

@@ -63,6 +63,8 @@ package struct GroupsView: Sendable {
         package var id: String
         /// Whether it is a share group.
         package var isQueue = false
+        /// Whether its members are workers of Kafka Connect, which rebalance for each change of a connector.
+        package var isConnect = false
         /// False for a streams group whose topics are missing or do not fit.
         package var isReady = true
         package var members = 0

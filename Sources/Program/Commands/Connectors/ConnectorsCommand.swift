@@ -211,6 +211,18 @@ enum ConnectorsCommand {
 
     // MARK: Configs
 
+    /// Refuses the lines of JSON and YAML, which Java's syntax would accept with another meaning.
+    private static func parseProperties(_ text: String, file: String) throws -> Properties {
+        let properties = try PropertyFile.parse(text, file: file)
+        for entry in properties.entries {
+            let isYAML: Bool = entry.key == "config" && entry.value.isEmpty
+            guard isYAML || ["{", "[", "\"", "-", "`"].contains(String(entry.key.prefix(1))) else { continue }
+            throw CommandFailure(
+                "\(entry.origin): expected NAME=VALUE; a JSON file must begin with '{', and YAML is for 'apus apply'")
+        }
+        return properties
+    }
+
     /// The configs of `--file` and `--config`. References such as `${dir:...}` are left for the workers.
     private static func config(_ parsed: ParsedCommand) throws -> [String: JSONValue] {
         var config: [String: JSONValue] = [:]
@@ -226,7 +238,7 @@ enum ConnectorsCommand {
                     throw CommandFailure("\(AdminInput.name(of: path)) is not valid JSON: \(error)")
                 }
             } else {
-                properties = try PropertyFile.parse(bytes, file: AdminInput.name(of: path))
+                properties = try Self.parseProperties(text, file: AdminInput.name(of: path))
             }
         }
         var names: [String?] = [config["name"]?.string]

@@ -32,6 +32,7 @@ extension GroupsView.Group {
     package init(_ summary: GroupSummary) {
         self.init(id: summary.id, positions: summary.positions.map { GroupsView.Position($0) })
         self.isQueue = summary.isQueue
+        self.isConnect = summary.protocolType == "connect"
         self.isReady = summary.state != "NotReady"
         (self.members, self.rebalances) = (summary.members, summary.rebalances)
         self.lastRebalance = summary.lastRebalance?.reason
