@@ -2,6 +2,8 @@
 
 import itertools
 import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import log, wait_until
@@ -172,3 +174,24 @@ def test_a_worker_that_does_not_serve_is_skipped_or_reported(cluster):
         second.is_starting = True
         assert gateway("GET", DB)[0] == 503
         assert gateway.overview()["workers_wanted"] is None
+
+
+def test_overlapping_patches_all_take_effect(gateway):
+    worker, store = gateway.worker, gateway.worker.store
+
+    def store_after_validation(name, config):
+        # A real worker serves other requests between merging a patch and storing it.
+        threading.Condition(worker.lock).wait(0.05)
+        return store(name, config)
+
+    worker.store = store_after_validation
+    with ThreadPoolExecutor(4) as pool:
+        assert list(pool.map(lambda key: gateway("PATCH", f"{DB}/config", {key: "1", "pin": PIN})[0], "abcd")) == [200] * 4
+    assert [worker.configs["db"].get(key) for key in "abcd"] == ["1"] * 4
+
+
+@pytest.mark.long
+def test_a_change_that_another_has_replaced_is_a_conflict(gateway):
+    store = gateway.worker.store
+    gateway.worker.store = lambda name, _: store(name, CONFIG | {"host": "b"})
+    assert gateway("PATCH", f"{DB}/config", {"tasks.max": 2})[0] == 409

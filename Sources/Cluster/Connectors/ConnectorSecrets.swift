@@ -105,7 +105,12 @@ package struct ConnectorSecrets: Sendable {
 
     /// A worker's message without secrets.
     package func shown(message: String) -> String {
-        self.referring.isEmpty ? self.texts.removed(from: message) : Self.withheld
+        // Without its plugin all values count as secret, which would make the worker's message unreadable.
+        if message.contains("Failed to find any class that implements Connector") {
+            let name: String = self.config["connector.class"]?.string ?? ""
+            return "the worker has no connector class '\(name.excerpt)'; install it, or see 'apus connectors plugins'"
+        }
+        return self.referring.isEmpty ? self.texts.removed(from: message) : Self.withheld
     }
 
     /// The offsets of a connector, with a mark in place of each text that may contain a secret.

@@ -14,6 +14,11 @@ struct SecretTexts: Sendable {
         "secret", "passw", "passphrase", "pwd", "jaas", "token", "credential", "privatekey", "apikey", "accesskey",
         "accountkey", "saskey", "keyfile", "keystorekey", "userinfo", "authorization", "signature",
     ]
+    /// The ends of names that only say where a secret comes from.
+    private static let plainEnds = [
+        "credentialssource", "credentialsprovider", "providerclass", "tokenurl", "tokenuri", "tokenendpoint",
+        "tokenendpointurl",
+    ]
 
     /// Adds a secret, and the forms in which a message may quote it: decoded, encoded, or single lines and words.
     mutating func add(_ secret: String) {
@@ -59,6 +64,7 @@ struct SecretTexts: Sendable {
     static func isSecret(name: String) -> Bool {
         let words = name.lowercased().split(whereSeparator: { !$0.isLetter })
         let letters: String = words.joined()
+        if Self.plainEnds.contains(where: { letters.hasSuffix($0) }) { return false }
         return words.last == "pass" || letters == "sig" || Self.secretWords.contains { letters.contains($0) }
     }
 

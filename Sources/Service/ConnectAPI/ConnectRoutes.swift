@@ -19,6 +19,8 @@ package struct ConnectRoutes: Sendable {
     private let transport: any ConnectTransport
     /// Apart from the node's turns, so that workers which hang delay no other route.
     private let turns = AccountTurns(runningMax: 4)
+    /// By cluster and connector. A worker confirms all patches that overlap, but may keep only one of them.
+    private let changeTurns = KeyedTurns<String>(runningMax: 1)
 
     /// Makes the response without secrets. It gets the request for the worker, which has no body yet, and the name of
     /// the connector, if the path has one.
@@ -293,8 +295,14 @@ package struct ConnectRoutes: Sendable {
                 let query = pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&")
                 let request = ConnectRequest(method.rawValue, "/\(parts.joined(separator: "/"))\(query)")
                 let name = parameters["{connector}"].map { call[$0] } ?? ""
-                let response = try await self.withSession(call[cluster], right, call) {
-                    try await serve($0, request, name)
+                let work: () async throws -> ConnectResponse = {
+                    try await self.withSession(call[cluster], right, call) { try await serve($0, request, name) }
+                }
+                let response: ConnectResponse
+                if right == .alterConfigs, !name.isEmpty {
+                    response = try await self.changeTurns.run(for: "\(call[cluster])/\(name)", work)
+                } else {
+                    response = try await work()
                 }
                 if response.body == .null, let reply = empty[response.status] {
                     try await call.send((), as: reply)

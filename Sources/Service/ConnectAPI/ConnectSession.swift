@@ -178,9 +178,17 @@ final class ConnectSession {
             return ConnectResponse(status: 200, body: try await self.shown(connector: current, named: name))
         }
         let secrets = try await self.secrets(of: change.config.asObject)
+        let old = ConnectorConfig(members: current?["config"])
+        var isReplaced = false
         let response = try await self.send(request, to: name, success: current == nil ? 201 : 200) { connector in
             let config = ConnectorConfig(members: connector?["config"])
-            return change.changed.allSatisfy { config[$0] == change.config[$0] }
+            let isDone: Bool = change.changed.allSatisfy { config[$0] == change.config[$0] }
+            // With the old config, the worker may only be slow.
+            isReplaced = !isDone && config != old
+            return isDone
+        }
+        if response.isSuccess, isReplaced {
+            throw APIError.conflict("another request has changed the connector; check its config, and try again")
         }
         if response.isSuccess {
             return ConnectResponse(

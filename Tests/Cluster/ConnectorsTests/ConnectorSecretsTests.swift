@@ -27,7 +27,7 @@ struct ConnectorSecretsTests {
             "url": "jdbc:oracle:thin:u/hunter2@h", "url": "x://${dir:/s:user}:hunter2@h",
             "dsn": "Server=h;Pwd={hunter2}",
             "headers": "Authorization: Bearer hunter2", "json": #"{"a": 1, "private_key": "hunter2"}"#,
-            "pin": "first\nhunter2",
+            "pin": "first\nhunter2", "oauth2.token.url": "https://h/t?client_secret=hunter2",
         ]
         for (key, value) in cases {
             let secrets = self.secrets([key: value])
@@ -42,6 +42,8 @@ struct ConnectorSecretsTests {
         let secrets = self.secrets([
             "pin": "${dir:/secrets:pin}", "url": "x://u:${dir:/s:password}@h", "table": "${topic}", "password": "",
             "server": "https://token.example:8443/a", "key.converter": "a.Converter",
+            "basic.auth.credentials.source": "USER_INFO", "s3.credentials.provider.class": "a.B",
+            "oauth2.token.url": "https://h/t",
         ])
         #expect(secrets.shown == secrets.config)
         #expect(secrets.referring == ["pin", "url"])
@@ -56,6 +58,14 @@ struct ConnectorSecretsTests {
         #expect(nested.hidden == ["transforms.a.pin", "value.converter.x"])
         let unknown = self.secrets(["connector.class": "a.Unknown", "topics": "t", "apus.tasks.max": "2", "host": "h"])
         #expect(unknown.hidden == ["host"])
+    }
+
+    @Test("a missing plugin is named, whatever the config hides", arguments: ["a", "${dir:/s:pin}"])
+    func missingPlugin(pin: String) {
+        let secrets = self.secrets(["connector.class": "a.Unknown", "pin": pin])
+        let trace = "a.ConnectException: Failed to find any class that implements Connector and which name matches"
+        let reason = "the worker has no connector class 'a.Unknown'; install it, or see 'apus connectors plugins'"
+        #expect(secrets.shown(trace: trace) == "a.ConnectException: \(reason)")
     }
 
     @Test("overlapping secrets leave no rest, and a message that is too costly to search is hidden")

@@ -3,51 +3,52 @@ package import Networking
 import Serving
 import Synchronization
 
-/// Runs a few requests of each account at a time, and the others in the order of their arrival. Thread-safe.
-///
 /// A broker has one queue of calls to the inspector and one of reads from the history. With turns, no account fills these.
-package final class AccountTurns: Sendable {
+package typealias AccountTurns = KeyedTurns<Account>
+
+/// Runs a few requests with each key at a time, and the others in the order of their arrival. Thread-safe.
+package final class KeyedTurns<Key: Hashable & Sendable>: Sendable {
     private struct Line {
         var runningCount = 0
         var waiting: [(id: Int, began: Instant?, request: CheckedContinuation<Bool, Never>)] = []
     }
 
-    private let lines = Mutex<[Account: Line]>([:])
+    private let lines = Mutex<[Key: Line]>([:])
     private let lastID = Atomic(0)
     private let runningMax: Int
 
     /// As many as an account can have in progress on a listener.
-    package static let waitingMax = 256
+    package static var waitingMax: Int { 256 }
 
     package init(runningMax: Int = 2) { self.runningMax = runningMax }
 
-    /// How many requests of the account wait for a turn.
-    package func waitingCount(of account: Account) -> Int { self.lines.withLock { $0[account]?.waiting.count ?? 0 } }
+    /// How many requests with the key wait for a turn.
+    package func waitingCount(of key: Key) -> Int { self.lines.withLock { $0[key]?.waiting.count ?? 0 } }
 
     /// - Parameter began: for a request that needs several turns. It passes the waiting requests that began later.
     /// - Throws: 429 if too many wait. A task that is cancelled leaves the line.
-    package func run<Value>(for account: Account, began: Instant? = nil, _ work: () async throws -> Value)
+    package func run<Value>(for key: Key, began: Instant? = nil, _ work: () async throws -> Value)
         async throws -> Value
     {
         let id = self.lastID.add(1, ordering: .relaxed).newValue
         let isAdmitted = await withTaskCancellationHandler {
-            await withCheckedContinuation { self.enter($0, id: id, for: account, began: began) }
+            await withCheckedContinuation { self.enter($0, id: id, for: key, began: began) }
         } onCancel: {
-            self.withdraw(id, of: account)
+            self.withdraw(id, of: key)
         }
         guard isAdmitted else {
             try Task.checkCancellation()
             throw APIError(status: 429, "too many requests of your account wait for their turn; send fewer at a time")
         }
-        defer { self.leave(account) }
+        defer { self.leave(key) }
         try Task.checkCancellation()
         return try await work()
     }
 
-    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for account: Account, began: Instant?) {
+    private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for key: Key, began: Instant?) {
         let isAdmitted = self.lines.withLock { lines -> Bool? in
             var line = lines.removeValue(forKey: account) ?? Line()
-            defer { lines[account] = line }
+            defer { lines[key] = line }
             if line.runningCount < self.runningMax {
                 line.runningCount += 1
                 return true
@@ -60,19 +61,19 @@ package final class AccountTurns: Sendable {
         if let isAdmitted { request.resume(returning: isAdmitted) }
     }
 
-    private func withdraw(_ id: Int, of account: Account) {
+    private func withdraw(_ id: Int, of key: Key) {
         let entry = self.lines.withLock { lines in
-            let index = lines[account]?.waiting.firstIndex { $0.id == id }
-            return index.flatMap { lines[account]?.waiting.remove(at: $0) }
+            let index = lines[key]?.waiting.firstIndex { $0.id == id }
+            return index.flatMap { lines[key]?.waiting.remove(at: $0) }
         }
         entry?.request.resume(returning: false)
     }
 
-    private func leave(_ account: Account) {
+    private func leave(_ key: Key) {
         let next = self.lines.withLock { lines -> CheckedContinuation<Bool, Never>? in
-            if lines[account]?.waiting.isEmpty == false { return lines[account]?.waiting.removeFirst().request }
-            lines[account]?.runningCount -= 1
-            if lines[account]?.runningCount == 0 { lines[account] = nil }
+            if lines[key]?.waiting.isEmpty == false { return lines[key]?.waiting.removeFirst().request }
+            lines[key]?.runningCount -= 1
+            if lines[key]?.runningCount == 0 { lines[key] = nil }
             return nil
         }
         next?.resume(returning: true)
