@@ -7,6 +7,7 @@ import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Networking
+import RegularExpressions
 
 /// The requests to the workers of one Connect cluster for one authorized call.
 final class ConnectSession {
@@ -165,7 +166,18 @@ final class ConnectSession {
         let current = try await self.connector(named: name)
         var stored: ConnectorSecrets?
         if let current { stored = try await self.secrets(of: current["config"]) }
-        return (ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name)), current)
+        var change = ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name))
+        // This prevents an accident. It is no barrier, because every plugin has the workers' login.
+        if change.changed.contains("topics.regex"), let pattern = change.config["topics.regex"]?.string {
+            let topic = "connect-\(self.cluster.name)-configs"
+            let copiesSecrets = try await self.call.compute { () -> Bool in
+                RegularExpression(pattern.trimmed)?.matches(topic) ?? false
+            }
+            if copiesSecrets {
+                change.problems["topics.regex"] = "matches \(topic), which has the secrets of all connectors; narrow it"
+            }
+        }
+        return (change, current)
     }
 
     /// Sends the request that makes a change, and returns the connector without secrets.
