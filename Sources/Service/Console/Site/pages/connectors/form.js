@@ -38,6 +38,14 @@ function fieldOf({ name, type, required, importance = "HIGH", default_value, doc
   };
 }
 
+/** A patch keeps what others have changed meanwhile. @param {string} path @param {Settings} old @param {Settings} body @returns {Call} */
+function update(path, old, body) {
+  const changed = Object.keys(body).filter((key) => body[key] !== old[key]);
+  // Only PUT removes a secret.
+  if (changed.some((key) => old[key] === null && body[key] === undefined)) return { method: "PUT", path, body };
+  return { method: "PATCH", path, body: Object.fromEntries(changed.map((key) => [key, body[key] ?? null])) };
+}
+
 /** @param {Validation} validation */
 function verdict({ configs }) {
   const errors = configs.flatMap(({ value }) => value?.errors.map((text) => h("p", `${value.name}: ${text}`)) ?? []);
@@ -85,7 +93,7 @@ async function formOf(cluster, type, config, name) {
     preview: { call: (values) => ({ method: "PUT", path: validation, body: configOf(values) }), render: verdict },
     call(values) {
       const body = configOf(values);
-      if (name) return { method: "PUT", path: pathOf(cluster, "connectors", name, "config"), body };
+      if (name) return update(pathOf(cluster, "connectors", name, "config"), config, body);
       // PUT would replace a connector of the same name.
       return post(pathOf(cluster, "connectors"), { name: body.name, config: body });
     },
