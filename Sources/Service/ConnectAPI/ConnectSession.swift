@@ -7,6 +7,7 @@ import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Networking
+import RegularExpressions
 
 /// The requests to the workers of one Connect cluster for one authorized call.
 final class ConnectSession {
@@ -165,7 +166,18 @@ final class ConnectSession {
         let current = try await self.connector(named: name)
         var stored: ConnectorSecrets?
         if let current { stored = try await self.secrets(of: current["config"]) }
-        return (ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name)), current)
+        var change = ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name))
+        // This prevents an accident. It is no barrier, because every plugin has the workers' login.
+        if change.changed.contains("topics.regex"), let pattern = change.config["topics.regex"]?.string {
+            let topic = "connect-\(self.cluster.name)-configs"
+            let copiesSecrets = try await self.call.compute { () -> Bool in
+                RegularExpression(pattern.trimmed)?.matches(topic) ?? false
+            }
+            if copiesSecrets {
+                change.problems["topics.regex"] = "matches \(topic), which has the secrets of all connectors; narrow it"
+            }
+        }
+        return (change, current)
     }
 
     /// Sends the request that makes a change, and returns the connector without secrets.
@@ -178,9 +190,17 @@ final class ConnectSession {
             return ConnectResponse(status: 200, body: try await self.shown(connector: current, named: name))
         }
         let secrets = try await self.secrets(of: change.config.asObject)
+        let old = ConnectorConfig(members: current?["config"])
+        var isReplaced = false
         let response = try await self.send(request, to: name, success: current == nil ? 201 : 200) { connector in
             let config = ConnectorConfig(members: connector?["config"])
-            return change.changed.allSatisfy { config[$0] == change.config[$0] }
+            let isDone: Bool = change.changed.allSatisfy { config[$0] == change.config[$0] }
+            // With the old config, the worker may only be slow.
+            isReplaced = !isDone && config != old
+            return isDone
+        }
+        if response.isSuccess, isReplaced {
+            throw APIError.conflict("another request has changed the connector; check its config, and try again")
         }
         if response.isSuccess {
             return ConnectResponse(
