@@ -251,7 +251,9 @@ let targets: [Target] =
                     "ApusCore", "ClusterMetadata", "KafkaPrimitives", "SchemaLanguage",
                     "StateMachine",
                 ], exclude: ["Schemas"]),
-            target("Inspection", ["ApusCore", "ClusterMetadata", "TimeZones", "Liveness"], exclude: ["Schemas"]),
+            target(
+                "Inspection", ["ApusCore", "Authorization", "ClusterMetadata", "TimeZones", "Liveness"],
+                exclude: ["Schemas"]),
             target("Connectors", ["ApusCore", "Inspection"]),
             target(
                 "Mirroring",
@@ -779,7 +781,7 @@ let targets: [Target] =
             tests("Tiering", ["ApusCore", "Configuration", "Replication", "KafkaPrimitives", "StoredObjects"]),
             tests("Connectors", ["ApusCore", "Inspection"]),
             tests("Alerts", ["ApusCore", "Inspection", "KafkaPrimitives", "StateMachine", "TestSupport"]),
-            tests("Inspection", ["ApusCore", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
+            tests("Inspection", ["ApusCore", "Authorization", "ClusterMetadata", "KafkaStoredMessages", "TimeZones"]),
         ])
     + room(
         "Node",

@@ -149,7 +149,17 @@ def test_a_delegation_token_does_not_escape_the_denial_of_a_group(cluster):
         with logged_in(cluster, 0, groups) as connection:
             return connection.ask("CreateDelegationToken", 2, Renewers=[], MaxLifetimeMs=-1)["ErrorCode"]
 
-    change(cluster, "acls add --deny-principal Group:contractors --topic salaries")
+    with logged_in(cluster, 0, ["contractors"]) as connection:
+        earlier = connection.ask("CreateDelegationToken", 2, Renewers=[], MaxLifetimeMs=-1)["Hmac"]
+
+        def ask(verb, **period):
+            return connection.ask(f"{verb}DelegationToken", 2, Hmac=earlier, **period)["ErrorCode"]
+
+        assert ask("Renew", RenewPeriodMs=-1) == 0
+        change(cluster, "acls add --deny-principal Group:contractors --topic salaries")
+        assert ask("Renew", RenewPeriodMs=-1) == KafkaError.DELEGATION_TOKEN_AUTHORIZATION_FAILED
+        assert ask("Expire", ExpiryTimePeriodMs=10**9) == KafkaError.DELEGATION_TOKEN_AUTHORIZATION_FAILED
+        assert ask("Expire", ExpiryTimePeriodMs=-1) == 0
     assert [create(["employees"]), create(["contractors"])] == [0, KafkaError.DELEGATION_TOKEN_AUTHORIZATION_FAILED]
     await_audit(cluster, "User:olga", "would escape a denial for Group:contractors")
 

@@ -181,7 +181,7 @@ def basic(user, password):
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
-def call(cluster, path, body=None, login=None, node=0, listener=WEB, certificate=None):
+def call(cluster, path, body=None, login=None, node=0, listener=WEB, certificate=None, method="GET"):
     connection = http.client.HTTPConnection("127.0.0.1", cluster.port + listener + node, timeout=60)
     if listener != WEB:
         context = ssl.create_default_context(cafile=cluster.authority)
@@ -190,7 +190,7 @@ def call(cluster, path, body=None, login=None, node=0, listener=WEB, certificate
             context.load_cert_chain(cluster.folder / f"{certificate}.pem", cluster.folder / f"{certificate}.key")
         connection = http.client.HTTPSConnection(connection.host, connection.port, timeout=60, context=context)
     with contextlib.closing(connection):
-        connection.request("GET" if body is None else "POST", f"/apus/v1/{path}", None if body is None else json.dumps(body),
+        connection.request(method if body is None else "POST", f"/apus/v1/{path}", None if body is None else json.dumps(body),
                            {"Content-Type": "application/json"} | ({"Authorization": login} if login else {}))
         response = connection.getresponse()
         return response.status, json.loads(response.read() or "null")
@@ -440,6 +440,38 @@ def test_an_unescaped_name_gets_a_warning(apus, cluster, line):
     admin = Shell(apus, "-b", cluster.plain, "--command-config", cluster.client_file())
     assert admin.run(line, "User:sso:eve@a.example").stderr.endswith("use User:sso:eve@a%2Eexample\n")
     assert admin.run(line, "User:sso:eve@a%2Eexample").stderr == ""
+
+
+@pytest.mark.parametrize("is_renewing", [False, True])
+def test_logging_out_of_the_console_revokes_the_latest_token(cluster, provider, monkeypatch, is_renewing):
+    person, node, answer = provider.add(), int(is_renewing), provider.answer
+    replaced, logged_out, revoked = threading.Event(), threading.Event(), []
+
+    def slow(path, form, login):
+        if form.get("token", "").startswith(person.code):
+            revoked.append(form["token"])
+        response = answer(path, form, login)
+        if form.get("refresh_token", "").startswith(person.code):
+            replaced.set()
+            logged_out.wait(30)
+        return response
+
+    monkeypatch.setattr(provider, "answer", slow)
+    token = sign_on(cluster, person, node)[1]["token"]
+    assert not is_renewing or replaced.wait(30)
+    latest = person.refresh_token
+    assert call(cluster, "session", login=f"Bearer {token}", node=node, method="DELETE")[0] == 204
+    logged_out.set()
+    wait_until(lambda: revoked == [latest], 30, "the token is revoked")
+
+
+@pytest.mark.parametrize(("line", "words"), [
+    ("authorizer.class.name=", "may do everything"), ("super.users=User:admin;Group:ops", "Group:ops matches no client"),
+    ("super.users=User:admin;User:sso:a.b", "use User:sso:a%2Eb")])
+def test_misleading_configs_get_a_warning(apus, cluster, line, words):
+    check = ["server --check", cluster.folder / "0/server.properties"]
+    assert words not in Shell(apus).run(*check, code=None).stdout
+    assert words in Shell(apus).run(*check, "--override", line, code=None).stdout
 
 
 def test_an_expired_login_survives_a_renewal_that_fails_halfway(cluster, shell, owner):

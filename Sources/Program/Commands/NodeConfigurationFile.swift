@@ -1,6 +1,7 @@
 package import CommandLineArguments
 package import Configuration
 import Glibc
+import Inspection
 
 /// Reads the `server.properties` of a node for commands.
 package enum NodeConfigurationFile {
@@ -24,10 +25,28 @@ package enum NodeConfigurationFile {
                 layers.hostName = self.hostName
                 configuration = try BrokerConfiguration(layers)
             }
-            for warning in configuration.warnings { terminal.complain("warning: \(warning)") }
+            for warning in configuration.warnings + self.accessWarnings(of: configuration) {
+                terminal.complain("warning: \(warning)")
+            }
             return configuration
         } catch {
             throw CommandFailure(lines: "\(error)")
+        }
+    }
+
+    /// Valid configs that give people more or fewer rights than they seem to.
+    static func accessWarnings(of configuration: BrokerConfiguration) -> [String] {
+        let hasSignOn: Bool = configuration.settings.string("apus.oidc.issuer")?.isEmpty == false
+        guard let authorizer = configuration.authorizer else {
+            guard hasSignOn else { return [] }
+            return ["every person whom apus.oidc.issuer admits may do everything; set authorizer.class.name"]
+        }
+        return authorizer.superUsers.compactMap { (user: String) -> String? in
+            let advice: String? =
+                user.hasPrefix("User:")
+                ? PrincipalCheck.advice(for: user, hasSignOn: hasSignOn)
+                : "use User:NAME, or give a group a role with the preset operator"
+            return advice.map { "super.users: \(user) matches no client; \($0)" }
         }
     }
 

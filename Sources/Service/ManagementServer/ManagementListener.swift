@@ -140,6 +140,7 @@ final class ManagementListener: Sendable {
         case "DELETE":
             if let session = user.session {
                 self.logins.endSession(session)
+                self.signOn?.loggedOut(session)
                 self.requests.abort(of: session)
             }
             exchange.respond(204)

@@ -23,6 +23,14 @@ final class SignOnRequests: Sendable {
     private let renewalThreads = RemoteCallThreads(name: "sign-on-renew")
     /// The address of each call in progress.
     private let callers = Mutex<[String]>([])
+    /// The sessions with a timer or a renewal in progress.
+    private let renewals = Mutex<[SecretDigest: Renewal]>([:])
+
+    private enum Renewal: Sendable {
+        case waiting(SignOnGrant)
+        /// The provider may be replacing the refresh token.
+        case running
+    }
 
     /// Anyone can make a call, and each becomes a request to the provider.
     private static let callCountMax = 128
@@ -138,28 +146,57 @@ final class SignOnRequests: Sendable {
 
     // MARK: Renewals
 
-    /// Only the timer holds the refresh token, so a session never has two renewals in progress.
+    /// Only the end of a renewal sets the next timer, so a session never has two renewals in progress.
     private func scheduleRenewal(of session: SecretDigest, _ grant: SignOnGrant) {
         let interval = self.provider.settings.refreshInterval
         guard let delay = grant.renewalDelay(every: interval, now: self.loop.clock.wall) else { return }
+        self.renewals.withLock { $0[session] = Renewal.waiting(grant) }
         _ = self.loop.schedule(after: delay) {
-            guard self.logins.hasSession(session) else { return }
+            guard self.takeRenewal(of: session) != nil, self.logins.hasSession(session) else { return }
             let isAccepted = self.renewalThreads.submit {
                 let result = self.provider.renew(grant)
                 self.loop.execute { self.renewed(session, result.grant, failure: result.failure) }
             }
-            if !isAccepted { self.scheduleRenewal(of: session, grant) }
+            guard isAccepted else { return self.scheduleRenewal(of: session, grant) }
+            self.renewals.withLock { $0[session] = Renewal.running }
         }
     }
 
     private func renewed(_ session: SecretDigest, _ grant: SignOnGrant, failure: SignOnError?) {
-        if let failure, let omitted = self.lines.admit(now: self.loop.now) {
-            var fields: LogFields = ["user": LogValue(grant.user), "reason": LogValue(failure.details)]
-            fields.add(omitted: omitted, as: "lines_left_out")
-            self.log.warn("the identity provider has not renewed a session", fields)
-        }
+        // Only a logout removes a running renewal.
+        guard self.takeRenewal(of: session) != nil else { return self.revoke(grant) }
+        if let failure { self.noteFailure(of: "renewal", grant, reason: failure.details) }
         guard grant.lasts(after: failure, now: self.loop.clock.wall) else { return self.logins.endSession(session) }
         self.logins.updateSession(session, to: WebLogin(grant))
         self.scheduleRenewal(of: session, grant)
+    }
+
+    /// Revokes the session's refresh token, after the renewal in progress if there is one. A session that only times out
+    /// is not revoked, because a provider may then end the user's other logins too.
+    func loggedOut(_ session: SecretDigest) {
+        if case .some(.waiting(let grant)) = self.takeRenewal(of: session) { self.revoke(grant) }
+    }
+
+    private func takeRenewal(of session: SecretDigest) -> Renewal? {
+        self.renewals.withLock { $0.removeValue(forKey: session) }
+    }
+
+    /// One attempt is enough, because no copy of the token remains.
+    private func revoke(_ grant: SignOnGrant) {
+        let isAccepted = self.renewalThreads.submit {
+            let outcome = SignOnCall.revoke(grant).perform(at: self.provider, clock: self.loop.clock)
+            guard case .fail(let error) = outcome else { return }
+            self.loop.execute { self.noteFailure(of: "revocation", grant, reason: error.details) }
+        }
+        if !isAccepted { self.noteFailure(of: "revocation", grant, reason: "too many requests are waiting") }
+    }
+
+    private func noteFailure(of request: String, _ grant: SignOnGrant, reason: String) {
+        guard let omitted = self.lines.admit(now: self.loop.now) else { return }
+        var fields: LogFields = [
+            "request": LogValue(request), "user": LogValue(grant.user), "reason": LogValue(reason),
+        ]
+        fields.add(omitted: omitted, as: "lines_left_out")
+        self.log.warn("a request to the identity provider has failed", fields)
     }
 }

@@ -12,7 +12,7 @@ package struct ClusterChecks {
         ProbeCheck.name, "broker", "quorum", "partitions", "isr", "disk", "compaction", "descriptors", "connections",
         "memory",
         "event-loops", "transaction", "certificate", "clock", "group", FailoverCheck.name, LossCheck.name,
-        QueueCheck.name, GivenUpCheck.name, DeadLetterCheck.name, "release",
+        QueueCheck.name, GivenUpCheck.name, DeadLetterCheck.name, "release", PrincipalCheck.name,
     ]
 
     /// The checks that see a node which is down, or its effects.
@@ -64,6 +64,7 @@ package struct ClusterChecks {
         }
         results.observations += self.clocks + FailoverCheck.observations(in: image) + [self.zoneRisk].compactMap(\.self)
         if let release = self.earlierRelease { results.observations.append(release) }
+        if let names = PrincipalCheck.observation(in: image) { results.observations.append(names) }
         results.add(self.controllers)
         self.blameDisks(in: &results.observations)
         Self.joinVolumes(in: &results.observations)

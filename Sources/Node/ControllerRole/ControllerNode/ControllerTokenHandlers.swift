@@ -37,10 +37,7 @@ struct ControllerTokenHandlers {
         if owner != requester, let error = request.denial(.user, owner.description) {
             return request.respond(message.refused(with: error, requester: requester))
         }
-        if let denier = request.caller.denierAmongGroups {
-            request.caller.noteChange(
-                of: "delegation-token:none", through: "\(request.apiKey)",
-                failure: "denied, because a token has no groups and would escape a denial for \(denier.excerpt)")
+        if Self.escapesDenial(request) {
             return request.respond(message.refused(with: .delegationTokenAuthorizationFailed, requester: requester))
         }
         guard message.renewers.allSatisfy({ $0.principalType == Principal.userType }) else {
@@ -59,6 +56,9 @@ struct ControllerTokenHandlers {
         guard request.mayUseTokenAPIs else {
             return try request.refuse(RenewDelegationTokenRequest.self, with: .delegationTokenRequestNotAllowed)
         }
+        if Self.escapesDenial(request) {
+            return try request.refuse(RenewDelegationTokenRequest.self, with: .delegationTokenAuthorizationFailed)
+        }
         var subject = Self.unknown
         try self.handlers.run(
             request, RenewDelegationTokenRequest.self, subjects: { _ in [subject] }
@@ -72,6 +72,10 @@ struct ControllerTokenHandlers {
         guard request.mayUseTokenAPIs else {
             return try request.refuse(ExpireDelegationTokenRequest.self, with: .delegationTokenRequestNotAllowed)
         }
+        // A positive period can also extend a token.
+        if try request.decode(ExpireDelegationTokenRequest.self).expiryTimePeriodMs > 0, Self.escapesDenial(request) {
+            return try request.refuse(ExpireDelegationTokenRequest.self, with: .delegationTokenAuthorizationFailed)
+        }
         var subject = Self.unknown
         try self.handlers.run(
             request, ExpireDelegationTokenRequest.self, subjects: { _ in [subject] }
@@ -79,6 +83,15 @@ struct ControllerTokenHandlers {
             let id = self.id(of: message.hmac, in: controller.image, &subject)
             return controller.expireDelegationToken(id, message, by: request.caller.principal, context: context)
         }
+    }
+
+    /// Whether a token would free the caller from the denial of a group. Logs the refusal if so.
+    private static func escapesDenial(_ request: Request) -> Bool {
+        guard let denier = request.caller.denierAmongGroups else { return false }
+        request.caller.noteChange(
+            of: "delegation-token:none", through: "\(request.apiKey)",
+            failure: "denied, because a token has no groups and would escape a denial for \(denier.excerpt)")
+        return true
     }
 
     // MARK: - The resource in the log

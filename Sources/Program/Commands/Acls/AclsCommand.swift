@@ -2,9 +2,9 @@ import ApusCore
 import Authorization
 import CommandLineArguments
 import Configuration
+import Inspection
 import KafkaAdmin
 import KafkaClient
-import SASL
 
 /// `apus acls`: like Kafka's `kafka-acls`, and explains which ACL applies.
 enum AclsCommand {
@@ -90,7 +90,7 @@ enum AclsCommand {
     private static func add(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let entries = try AclOptions(parsed).entries()
         try ClientSession.administer(parsed) { try await $0.createAccessControlEntries(entries) }
-        self.warnOfUnescapedNames(entries.map { $0.principal }, terminal)
+        self.warnOfUnmatchedNames(entries.map { $0.principal }, terminal)
         AdminOutput.show(.array(entries.map(self.json)), or: entries.map { "Added: \($0)" }, parsed, terminal)
         return 0
     }
@@ -128,8 +128,9 @@ enum AclsCommand {
             for member in try await admin.roleMembers() { known.set(member, origin: "") }
             return known
         }
-        self.warnOfUnescapedNames([parsed.operands[0]], terminal)
-        let subject = Authorizer.Subject(principal: principal, host: host, groups: parsed.values("--member-of"))
+        let groups: [String] = parsed.values("--member-of")
+        self.warnOfUnmatchedNames([parsed.operands[0]] + groups.map { "Group:\($0)" }, terminal)
+        let subject = Authorizer.Subject(principal: principal, host: host, groups: groups)
         let decision = authorizer.explain(operation, by: subject, on: type, name, in: list)
         let outcome = decision.isAllowed ? "allowed" : "denied"
         let json = JSONValue.object([
@@ -142,11 +143,11 @@ enum AclsCommand {
 
     // MARK: - Output
 
-    /// A denial for such a name has no effect. It is accepted, because a cluster without sign-on may have the user.
-    static func warnOfUnescapedNames(_ principals: [String], _ terminal: Terminal) {
+    /// A denial for such a name has no effect. It is accepted, because the cluster may be one of Kafka with other names.
+    static func warnOfUnmatchedNames(_ principals: [String], _ terminal: Terminal) {
         for principal in Set(principals).sorted() {
-            guard let escaped = SignOnName.correction(ofPrincipal: principal) else { continue }
-            terminal.complain("warning: \(principal.printable) matches no user of single sign-on; use \(escaped)")
+            guard let advice = PrincipalCheck.advice(for: principal) else { continue }
+            terminal.complain("warning: \(principal.printable) matches no client; \(advice)")
         }
     }
 

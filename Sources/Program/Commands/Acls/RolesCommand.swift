@@ -81,7 +81,7 @@ enum RolesCommand {
             if !entries.isEmpty, let refusal = try await admin.presetRefusal() { throw CommandFailure(refusal) }
             try await admin.changeRole(role, adding: members, granting: entries)
         }
-        AclsCommand.warnOfUnescapedNames(members.map { $0.description }, terminal)
+        AclsCommand.warnOfUnmatchedNames(members.map { $0.description }, terminal)
         var lines = members.map { "Added \($0.description.printable) to role '\(role)'." }
         lines += entries.map { "Added: \($0)" }
         AdminOutput.show(self.json(role, members), or: lines, parsed, terminal)

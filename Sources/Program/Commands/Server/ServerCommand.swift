@@ -84,6 +84,7 @@ enum ServerCheck {
             problems += NodeCheck.problems(of: configuration) + scan.problems.map { "log.dirs: \($0)" }
             warnings += scan.warnings.map { "log.dirs: \($0)" } + NodeCheck.storeWarnings(of: configuration)
             warnings += FailoverConfiguration(configuration.layers).exceptions
+            warnings += NodeConfigurationFile.accessWarnings(of: configuration)
             if let image {
                 do {
                     try image.check(configuration)
