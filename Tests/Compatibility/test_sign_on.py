@@ -254,6 +254,7 @@ def test_logging_out_revokes_copies_too(site, laptop):
         assert "is not revoked" in laptop.error("logout", code=3)
     assert laptop.stored is None
     assert laptop.run("logout").stdout == "context work has no login\n"
+    assert "run 'apus login'" in laptop.error("topics list")
 
     def is_revoked():
         laptop.file.write_text(copy)

@@ -36,9 +36,10 @@ struct ConnectionTrouble: Equatable, CustomStringConvertible {
     /// The listener offers these SASL mechanisms to a client without a login.
     init(requiredLogin mechanisms: [String], file: String? = nil) {
         self.isFinal = true
+        let signOn: String = file == nil ? ", or run 'apus login' if the cluster has single sign-on" : ""
         self.description =
             "the listener requires a SASL login with \(mechanisms.joined(separator: " or ")); set security.protocol, "
-            + "sasl.mechanism and sasl.jaas.config in \(file ?? "--command-config")"
+            + "sasl.mechanism and sasl.jaas.config in \(file ?? "--command-config")\(signOn)"
     }
 
     /// - Parameter text: the reason that OpenSSL gives.

@@ -71,15 +71,6 @@ package enum SignOnName {
     /// Different claims get different names. No name has a dot, which would make it a sub-account.
     package static func name(of claim: String) -> String { Self.prefix + claim.percentEncoded(keeping: "_-@") }
 
-    /// The escaped form of a `User:sso:` principal; nil if it is escaped already, or of another kind.
-    package static func correction(ofPrincipal principal: String) -> String? {
-        let start = "User:\(Self.prefix)"
-        guard principal.utf8.starts(with: start.utf8) else { return nil }
-        let claim = String(decoding: principal.utf8.dropFirst(start.utf8.count), as: UTF8.self)
-        let escaped: String = claim.percentEncoded(keeping: "_-@%")
-        return escaped == claim ? nil : start + escaped
-    }
-
     /// Whether `name` could be such a user, or a sub-account of one.
     package static func isReserved(_ name: String) -> Bool { name.utf8.starts(with: Self.prefix.utf8) }
 }
