@@ -47,7 +47,7 @@ package final class KeyedTurns<Key: Hashable & Sendable>: Sendable {
 
     private func enter(_ request: CheckedContinuation<Bool, Never>, id: Int, for key: Key, began: Instant?) {
         let isAdmitted = self.lines.withLock { lines -> Bool? in
-            var line = lines.removeValue(forKey: account) ?? Line()
+            var line = lines.removeValue(forKey: key) ?? Line()
             defer { lines[key] = line }
             if line.runningCount < self.runningMax {
                 line.runningCount += 1
