@@ -12,7 +12,7 @@ RESOLVED = "resolved-s3cret"
 WORKER = "worker:8083"
 DEFINITIONS = [
     {"name": name, "type": kind, "required": name in ("name", "connector.class", "host"), "default_value": default,
-     "importance": "HIGH", "documentation": f"The {name}.", "group": group, "width": "NONE", "display_name": name,
+     "importance": "HIGH", "documentation": f"The <code>{name}</code>.<br/>Not <{name}>.", "group": group, "width": "NONE", "display_name": name,
      "dependents": [], "order": order}
     for order, (group, name, kind, default) in enumerate([
         ("Common", "name", "STRING", None), ("Common", "connector.class", "STRING", None), ("Common", "tasks.max", "INT", "1"),
@@ -126,6 +126,8 @@ class FakeWorker(http.server.ThreadingHTTPServer):
         match words:
             case ["GET", ""]:
                 return 200, {"version": "4.3.1"}
+            case ["GET", "health"]:
+                return 200, {"status": "healthy", "message": "Ready."}
             case ["GET", "connector-plugins"]:
                 return 200, [{"class": PLUGIN, "type": "sink", "version": "1"}]
             case [method, "connector-plugins", plugin, "config", *_] if plugin == PLUGIN:

@@ -25,7 +25,7 @@ NUMBERS = itertools.count()
 # Each request, by the right that it needs.
 REQUESTS = {
     "DESCRIBE": [("GET", path) for path in (
-        "", "connectors", "connectors?expand=status", f"{DB}/status", f"{DB}/tasks/0/status", f"{DB}/topics",
+        "", "health", "connectors", "connectors?expand=status", f"{DB}/status", f"{DB}/tasks/0/status", f"{DB}/topics",
         "connector-plugins", f"connector-plugins/{PLUGIN}/config")],
     "DESCRIBE_CONFIGS": [("GET", path) for path in (
         "connectors?expand=info", "connectors?expand=info&expand=status", DB, f"{DB}/config", f"{DB}/tasks", f"{DB}/offsets")],
@@ -195,3 +195,17 @@ def test_a_change_that_another_has_replaced_is_a_conflict(gateway):
     store = gateway.worker.store
     gateway.worker.store = lambda name, _: store(name, CONFIG | {"host": "b"})
     assert gateway("PATCH", f"{DB}/config", {"tasks.max": 2})[0] == 409
+
+
+def test_the_topics_of_the_workers_are_refused(gateway):
+    own = f"connect-{gateway.name}"
+    for key, value, says in [
+        ("topics", f"orders, {own}-configs", "names"), ("errors.deadletterqueue.topic.name", f"{own}-offsets", "names"),
+        ("topics.regex", "(?!_).*+", "matches"), ("topics.regex", r".*\Q-status", "matches"),
+        ("topics.regex", r"\p{javaLowerCase}.*", "simplify"), ("topics.regex", "[a[c]].*", "simplify"),
+    ]:
+        status, result = gateway("PUT", f"{DB}/config", CONFIG | {key: value})
+        assert status == 400 and says in result["message"], value
+    assert gateway.worker.changes == []
+    for pattern in ("(?!connect-).*", "connect|configs", "[a-z][0-9]+"):
+        assert gateway("PUT", f"{DB}/config", CONFIG | {"topics.regex": pattern})[0] == 200

@@ -1,6 +1,7 @@
 """The inspector restarts, scales and reports the connectors of a fake worker."""
 
 import re
+import threading
 import urllib.request
 import uuid
 
@@ -8,6 +9,7 @@ import pytest
 from browser import call
 from cluster import PATIENCE, free_port, wait_until
 from fake_connect import PLUGIN, FakeWorker
+from managed import Client, managed_cluster
 from messages import Connection
 from single_node import Node, serving
 from wire import lead_or_none
@@ -110,3 +112,44 @@ def test_an_inspector_without_allowed_urls_says_so_and_resolves_nothing(node, wo
     wait_until(lambda: lead_or_none(node.port), 20, "the node serves")
     node.finds("Connect cluster shop", "lacks apus.connect.allowed.urls")
     assert not node.finds("connector shop/db", "SQLException")["recovering"]
+
+
+@pytest.fixture(scope="module")
+def api(apus, request):
+    with managed_cluster(apus, request, [ALLOWED, "apus.inspection.enable=true", "apus.inspection.interval.ms=300"]) as cluster:
+        yield Client(cluster)
+
+
+@pytest.mark.http
+def test_a_change_during_a_step_of_scaling_is_kept(api, worker):
+    store, began, ended = worker.store, threading.Event(), threading.Event()
+
+    def store_first_slowly(name, config):
+        if not began.is_set():
+            began.set()
+            threading.Condition(worker.lock).wait(1)
+            ended.set()
+        return store(name, config)
+
+    worker.store = store_first_slowly
+    worker.configs["db"] = CONFIG | {"apus.tasks.min": "3", "apus.tasks.max": "4"}
+    api("PUT", "connect/shop", {"urls": [worker.url]})
+    wait_until(began.is_set, 20, "the step begins", 0.02)
+    assert api.request("PATCH", "/connect/shop/connectors/db/config", {"host": "b", "pin": PIN})[0] == 200
+    wait_until(ended.is_set, 20, "the step ends")
+    with worker.lock:
+        assert (worker.configs["db"]["host"], worker.configs["db"]["tasks.max"]) == ("b", "3")
+    api("DELETE", "connect/shop")
+
+
+@pytest.mark.http
+def test_the_failed_connector_of_a_tenant_is_foreign_to_operators(api, worker):
+    def foreign():
+        return [one["foreign"] for one in api.request("GET", "findings")[1].get("data", []) if one["subject"] == "connector etl/db"]
+
+    worker.traces["db"] = TRACE
+    api("PUT", "connect/etl", {"urls": [worker.url]})
+    wait_until(lambda: foreign() == [False], 20, "the finding is the operators'")
+    api("POST", "acls", {"acls": [{"principal": "User:alice", "operation": "ALTER_CONFIGS", "resource_type": "GROUP", "resource_name": "etl"}]})
+    wait_until(lambda: foreign() == [True], 20, "the finding is the tenant's")
+    api("DELETE", "connect/etl")

@@ -148,3 +148,19 @@ def test_a_failure_shows_its_cause_as_text_and_without_the_secret(worker, consol
     console.click("Restart")
     expect(console.dialog.locator(".curl")).to_contain_text("restart?includeTasks=true&onlyFailed=true")
     console.complete("accepted")
+
+
+def test_an_edit_keeps_the_changes_of_others_and_can_remove_a_secret(worker, console):
+    config = CONFIG | {"name": "db", "tasks.max": "1"}
+    worker.configs["db"] = dict(config)
+    console.open("connector", cluster="shop", name="db")
+    console.click("Edit")
+    fill(console, {"apus.tasks.max": "4"})
+    expect(console.dialog).to_contain_text("The host. Not <host>.")
+    worker.configs["db"] = config | {"tasks.max": "3"}
+    console.complete("Saved", preview="The config is valid")
+    assert worker.configs["db"] == config | {"tasks.max": "3", "apus.tasks.max": "4"}
+
+    console.click("Edit")
+    console.complete("Saved", preview="The config is valid", other="pin")
+    assert "pin" not in worker.configs["db"]

@@ -50,7 +50,7 @@ def test_the_rule_of_a_tenant_does_not_alarm_the_operator(shared):
                20, "the report has only the operator's")
     wait_until(lambda: (metric(shared, "apus_tenant_findings "), metric(shared, 'apus_findings_by_check.*"lag"')) == (1, 1), 20,
                "the metrics count them apart")
-    wait_until(lambda: (result := shell(shared).run("inspect", code=None)).returncode == 0 and "other accounts have 1 finding" in result.stdout,
+    wait_until(lambda: (result := shell(shared).run("inspect", code=None)).returncode == 0 and "Other accounts have 1 finding" in result.stdout,
                20, "the cluster has no critical finding", 0.5)
 
 

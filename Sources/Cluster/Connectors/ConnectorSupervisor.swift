@@ -35,6 +35,10 @@ package struct ConnectorSupervisor: Sendable {
     private let cluster: String
     private let pace: Pace
     private var watches: [String: Watch] = [:]
+    /// Until when a user's change of a connector may be under way.
+    private var holds: [String: Instant] = [:]
+    /// The connectors whose step from the last poll has not completed.
+    private var scaling: Set<String> = []
 
     package static let check = "connector"
     /// Limits the histories and findings of one cluster.
@@ -52,6 +56,7 @@ package struct ConnectorSupervisor: Sendable {
 
     package mutating func pollFailed(_ reason: String) {
         self.failure = reason
+        self.scaling = []
         for name in self.watches.keys.sorted() {
             self.watches[name]?.runningSince = nil
             self.watches[name]?.scaler.forgetSamples()
@@ -65,6 +70,8 @@ package struct ConnectorSupervisor: Sendable {
     ) -> OnPoll {
         self.failure = nil
         self.connectors = connectors
+        self.scaling = []
+        self.holds = self.holds.filter { now < $0.value }
         let earlier = exchange(&self.watches, with: [:])
         var result = OnPoll()
         result.histories = histories.mapValues { _ in ConnectorHistory() }
@@ -85,7 +92,10 @@ package struct ConnectorSupervisor: Sendable {
                 result.requests.append(.restart(connector.name))
             } else if mayAct, let bounds = connector.bounds, let tasks = connector.tasksMax {
                 let group = connector.state == .running ? groups?.group(of: connector) : nil
-                if let step = watch.scaler.take(tasks: tasks, bounds, group: group, now: now) {
+                if let step = watch.scaler.take(tasks: tasks, bounds, group: group, now: now),
+                    self.holds[connector.name] == nil
+                {
+                    self.scaling.insert(connector.name)
                     history.scaledAt = time
                     history.scaling = "tasks.max from \(tasks) to \(step.tasks), because \(step.reason)"
                     result.requests.append(.scale(connector.name, tasks: step.tasks, reason: step.reason))
@@ -101,8 +111,18 @@ package struct ConnectorSupervisor: Sendable {
     /// - Parameter failure: nil if a worker has accepted the request.
     package mutating func completed(_ request: Request, failure: String?, now: Instant) {
         guard case .scale(let name, _, _) = request else { return }
+        self.scaling.remove(name)
         let isRepeated = self.watches[name]?.refusal != nil
         self.watches[name]?.refusal = failure.map { (reason: $0, time: now, isRepeated: isRepeated) }
+    }
+
+    /// Leaves a connector's config to a user, for longer than a worker takes for a change. Of two changes that overlap,
+    /// a worker confirms both, but may keep only one.
+    ///
+    /// - Returns: false while a step is under way. The user must then wait, and ask again.
+    package mutating func holdScaling(of name: String, now: Instant) -> Bool {
+        if self.watches[name] != nil { self.holds[name] = now + self.pace.minutes(3) }
+        return !self.scaling.contains(name)
     }
 
     private func watch(_ connector: Connector, after earlier: Watch?, _ history: inout ConnectorHistory, now: Instant)
@@ -139,7 +159,10 @@ extension ConnectorSupervisor {
     ///   - group: of the workers. Its ACLs decide who sees the findings.
     ///   - open: the open findings. Those of this cluster keep their state while the connectors are unknown.
     ///   - obstacle: why the inspector does not poll.
-    package func results(group: String, open: some Sequence<FindingKey>, obstacle: String? = nil) -> CheckResults {
+    ///   - tenant: owns the findings about connectors. Those about workers are for the operators, who run them.
+    package func results(group: String, open: some Sequence<FindingKey>, obstacle: String? = nil, tenant: String? = nil)
+        -> CheckResults
+    {
         let subject = "Connect cluster \(self.cluster)"
         let prefix = "connector \(self.cluster)/"
         var results = CheckResults()
@@ -155,6 +178,7 @@ extension ConnectorSupervisor {
                         cause: "Only the first \(Self.connectorsMax) by name are restarted, scaled and checked.",
                         remedy: "Move connectors to another Connect cluster."))
             }
+            for index in results.observations.indices { results.observations[index].tenant = tenant }
         } else {
             let own = open.filter { $0.subject.text == subject || $0.subject.text.utf8.starts(with: prefix.utf8) }
             results.unknownKeys = Set(own.filter { $0.check == Self.check })

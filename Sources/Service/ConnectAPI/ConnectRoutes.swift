@@ -207,6 +207,7 @@ package struct ConnectRoutes: Sendable {
         }
         return [
             self.route(.get, "", "getConnectVersion", .describe, "Show the version of a worker.") { _ in forward },
+            self.route(.get, "/health", "getConnectHealth", .describe, "Check a worker.") { _ in forward },
             self.route(
                 .get, "/connector-plugins", "listConnectorPlugins", .describe, "List the plugins.",
                 flags: ["connectorsOnly"]
@@ -343,7 +344,8 @@ package struct ConnectRoutes: Sendable {
             guard !cluster.urls.isEmpty else {
                 throw APIError.notFound("there is no Connect cluster '\(name)'; start one with 'apus connect up'")
             }
-            return try await work(ConnectSession(call, cluster: cluster, transport: self.transport))
+            return try await work(
+                ConnectSession(call, cluster: cluster, transport: self.transport, inspector: self.inspector))
         }
     }
 

@@ -3,17 +3,18 @@ import Authorization
 import Configuration
 import ConnectClient
 import Connectors
+import Inspector
 import KafkaAdmin
 import KafkaClient
 import ManagementAPI
 import Networking
-import RegularExpressions
 
 /// The requests to the workers of one Connect cluster for one authorized call.
 final class ConnectSession {
     let call: Call
     let cluster: ConnectCluster
     private let transport: any ConnectTransport
+    private let inspector: InspectorService?
     /// They last only for this call, because a worker may restart with other plugins.
     private var definitions: [ConnectorSecrets.Plugin: [JSONValue]] = [:]
     private var askedPlugins: Set<ConnectorSecrets.Plugin> = []
@@ -26,10 +27,11 @@ final class ConnectSession {
     /// Each costs a request. The values of further plugins are hidden.
     private static let pluginCountMax = 500
 
-    init(_ call: Call, cluster: ConnectCluster, transport: any ConnectTransport) {
+    init(_ call: Call, cluster: ConnectCluster, transport: any ConnectTransport, inspector: InspectorService?) {
         self.call = call
         self.cluster = cluster
         self.transport = transport
+        self.inspector = inspector
     }
 
     var maySeeConfigs: Bool { self.call.allows(.describeConfigs, on: .group, self.cluster.group) }
@@ -167,16 +169,9 @@ final class ConnectSession {
         var stored: ConnectorSecrets?
         if let current { stored = try await self.secrets(of: current["config"]) }
         var change = ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name))
-        // This prevents an accident. It is no barrier, because every plugin has the workers' login.
-        if change.changed.contains("topics.regex"), let pattern = change.config["topics.regex"]?.string {
-            let topic = "connect-\(self.cluster.name)-configs"
-            let copiesSecrets = try await self.call.compute { () -> Bool in
-                RegularExpression(pattern.trimmed)?.matches(topic) ?? false
-            }
-            if copiesSecrets {
-                change.problems["topics.regex"] = "matches \(topic), which has the secrets of all connectors; narrow it"
-            }
-        }
+        let topics = WorkerTopics(cluster: self.cluster.name)
+        let problems = try await self.call.compute { [change] in topics.problems(of: change) }
+        change.problems.merge(problems) { first, _ in first }
         return (change, current)
     }
 
@@ -234,11 +229,22 @@ final class ConnectSession {
         return try await self.call.compute { secrets.shown(validation: response.body, problems: change.problems) }
     }
 
+    /// Waits for a step of the scaler that is under way, and prevents the next one.
+    private func holdScaling(of name: String) async throws {
+        guard let inspector = self.inspector else { return }
+        for _ in 0..<Self.rebalanceRetriesMax {
+            if await inspector.holdScaling(of: name, in: self.cluster.name) { return }
+            try await self.call.admin.cluster.sleep(for: Self.pause)
+        }
+        throw APIError.conflict("the connector's tasks are being scaled; try again")
+    }
+
     /// Sends a change, and reads the connector until `isDone`. A change may take effect after an error, and the next
     /// request must not be compared with the old config.
     private func send(_ request: ConnectRequest, to name: String, success: Int, until isDone: (JSONValue?) -> Bool)
         async throws -> ConnectResponse
     {
+        try await self.holdScaling(of: name)
         var response: ConnectResponse?
         var reason = ""
         do { response = try await self.send(request) } catch let failure as ConnectFailure { reason = failure.reason }

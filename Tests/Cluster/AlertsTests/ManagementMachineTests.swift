@@ -11,6 +11,7 @@ private struct Harness {
     private(set) var machine = ManagementMachine()
     var receivers = [Receiver(name: "ops", format: .webhook, isDefault: true)]
     var time: Timestamp = 0
+    var tenant: String?
     private var log: [EncodedRecord] = []
 
     static let owner = AlertRule.Owner(principal: "User:a", host: [127, 0, 0, 1])
@@ -39,6 +40,7 @@ private struct Harness {
                 check: rule == nil ? "disk" : "lag", subject: subject, severity: severity, value: "", cause: "",
                 remedy: "")
             seen.rule = rule
+            seen.tenant = self.tenant
             seen.group = rule.map { _ in subject }
             return seen
         }
@@ -84,6 +86,16 @@ private struct Harness {
 
 @Suite("The inspector's machine")
 struct ManagementMachineTests {
+    @Test("sends a tenant's finding without a rule only to the tenant's receivers")
+    func tenantsCheck() {
+        var harness = Harness()
+        harness.receivers += ["a.chat", "ab"].map { Receiver(name: $0, format: .webhook, isDefault: false) }
+        harness.tenant = "User:a"
+        harness.inspect(["s"], times: 2)
+        let counts: [Int] = ["ops", "a.chat", "ab"].map { harness.deliver($0).count }
+        #expect(counts == [0, 1, 0])
+    }
+
     @Test("sends each transition once and in order, and after a failover the same message")
     func failover() throws {
         var harness = Harness()

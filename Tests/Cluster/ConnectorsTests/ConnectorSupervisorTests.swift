@@ -76,6 +76,19 @@ private struct Model {
 }
 
 struct ConnectorSupervisorTests {
+    @Test("No step begins while a user may be changing the config")
+    func hold() {
+        var model = Model()
+        model.poll()
+        let mayChange = model.supervisor.holdScaling(of: "s", now: Instant(nanoseconds: 0))
+        #expect(mayChange)
+        model.config["apus.tasks.min"] = "2"
+        model.pass(minutes: 2)
+        #expect(model.steps.isEmpty)
+        model.pass(minutes: 2)
+        #expect(model.steps == [2])
+    }
+
     @Test("Restarts back off up to 30 minutes, also across a failover")
     func backOff() {
         var model = Model(firstTask: "FAILED")

@@ -127,10 +127,14 @@ extension ManagementMachine {
     private func uninformed(of finding: Finding, _ receivers: [Receiver], at now: Timestamp) -> [String] {
         let rule = finding.observation.rule.flatMap { self.rules[$0] }
         let usesDefaults = finding.observation.rule == nil || rule?.usesDefaultReceivers == true
-        let names = receivers.filter { usesDefaults ? $0.isDefault : rule?.receivers.contains($0.name) == true }.map(
-            \.name
-        )
-        .filter { finding.announced != finding.severity || !finding.receivers.contains($0) }
+        func isAddressed(_ receiver: Receiver) -> Bool {
+            if finding.observation.rule == nil, let tenant = finding.observation.tenant {
+                return Account(of: "User:\(receiver.name)") == Account(of: tenant)
+            }
+            return usesDefaults ? receiver.isDefault : rule?.receivers.contains(receiver.name) == true
+        }
+        let names = receivers.filter(isAddressed).map(\.name)
+            .filter { finding.announced != finding.severity || !finding.receivers.contains($0) }
         return names.isEmpty || self.isSilenced(finding, at: now) ? [] : names
     }
 

@@ -48,7 +48,9 @@ enum InspectCommand {
         lines.append(counts + (time ?? (open == 0 ? " The first inspection has not ended yet." : "")))
         let foreign = result.rows.count { $0.flag("foreign") && $0.text("state") == "firing" }
         if foreign > 0 {
-            lines.append("The rules of other accounts have \(Wording.count(foreign, "finding")); see apus alerts list.")
+            lines.append(
+                "Other accounts have \(Wording.count(foreign, "finding")); see apus alerts list and apus connectors list."
+            )
         }
         let others = (result["not_inspected"]?.array ?? []).map(\.text)
         if !others.isEmpty { lines.append("These brokers are not inspected: \(others.joined(separator: ", ")).") }

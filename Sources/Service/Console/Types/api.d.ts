@@ -574,7 +574,7 @@ declare namespace API {
     group: string | null;
     /** Its problem has ended, and it is resolved if that lasts. */
     recovering: boolean;
-    /** It is from the rule of another account, which is not an operator. */
+    /** It is from a rule or connector of another account, which is not an operator. */
     foreign: boolean;
   }
 

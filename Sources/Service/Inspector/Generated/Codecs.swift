@@ -81,6 +81,10 @@ extension InspectorCall: StoredValue {
         case "connectors":
             guard let value = json.value("value") as String? else { return nil }
             self = .connectors(cluster: value)
+        case "hold-scaling":
+            guard let value = json.value("value") as String? else { return nil }
+            guard let connector = json.value("connector") as String? else { return nil }
+            self = .holdScaling(cluster: value, connector: connector)
         default: return nil
         }
     }
@@ -126,6 +130,12 @@ extension InspectorCall: StoredValue {
             .object([
                 "call": .string("connectors"),
                 "value": value.json,
+            ])
+        case let .holdScaling(cluster: value, connector: connector):
+            .object([
+                "call": .string("hold-scaling"),
+                "value": value.json,
+                "connector": connector.json,
             ])
         }
     }

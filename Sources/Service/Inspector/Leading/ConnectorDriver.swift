@@ -66,12 +66,23 @@ final class ConnectorDriver: @unchecked Sendable {
         for cluster in clusters where self.busy.insert(cluster.name).inserted { self.poll(cluster) }
     }
 
+    /// False while a step of scaling is under way.
+    func holdScaling(of connector: String, in cluster: String) -> Bool {
+        let now = self.parts.loop.now
+        return self.supervisors[cluster]?.holdScaling(of: connector, now: now) ?? true
+    }
+
     /// What an inspection sees.
     func results(after machine: ManagementMachine) -> CheckResults {
         var results = CheckResults()
+        let rights = OwnersRights(
+            self.parts.image, authorizer: self.parts.authorizer, configuration: self.parts.configuration)
         for cluster in self.clusters {
             let supervisor = self.supervisor(of: cluster)
-            results.add(supervisor.results(group: cluster.group, open: machine.open.keys, obstacle: self.obstacle))
+            results.add(
+                supervisor.results(
+                    group: cluster.group, open: machine.open.keys, obstacle: self.obstacle,
+                    tenant: rights.tenant(of: cluster)))
         }
         return results
     }

@@ -30,6 +30,21 @@ final class OwnersRights: RuleContext {
         self.allows(.alterConfigs, owner, .cluster, ResourceType.clusterName)
     }
 
+    /// The account that owns the findings about a cluster's connectors; nil if only operators may change them.
+    func tenant(of cluster: ConnectCluster) -> String? {
+        let list = self.image.accessControl
+        let accounts = list.accounts(granted: .alterConfigs, on: .group, cluster.group)
+            .subtracting(list.accounts(granted: .alterConfigs, on: .cluster, ResourceType.clusterName))
+        // Super users need no ACL, and are operators from any host.
+        let editors: [String] = accounts.map { $0.name.text }.filter {
+            !self.isOperator(AlertRule.Owner(principal: $0, host: [0, 0, 0, 0]))
+        }
+        guard !editors.isEmpty else { return nil }
+        let named: String = Account(of: "User:\(cluster.name)").name.text
+        let users: [String] = editors.filter { $0.hasPrefix("User:") && $0 != AccessControlEntry.everyPrincipal }
+        return users.contains(named) ? named : users.min() ?? named
+    }
+
     private func allows(_ operation: AccessOperation, _ owner: AlertRule.Owner, _ type: ResourceType, _ name: String)
         -> Bool
     {

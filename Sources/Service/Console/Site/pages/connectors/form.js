@@ -33,7 +33,8 @@ function fieldOf({ name, type, required, importance = "HIGH", default_value, doc
     type: isSecret ? "password" : /[\r\n]/.test(value ?? "") ? "lines" : "text",
     value: value ?? "",
     placeholder: value === null ? "Hidden. Type it again if you change more than the tasks." : default_value ?? "",
-    hint: documentation,
+    // Plugins write HTML, but also placeholders such as <topic>.
+    hint: documentation?.replace(/<\/?(a|b|i|em|strong|code)( [^<>]*)?>/g, "").replace(/<\/?(p|br|ul|ol|li|pre) ?\/?>/g, " "),
     when: (values) => Boolean(required || importance === "HIGH" || name in config || values.all || values[`$${name}`]),
   };
 }
