@@ -25,7 +25,8 @@ extension SeedPlan {
         self.hasTenants = true
         self.turnOnInspection()
         self.shape = self.shape.withTenants
-        if Bool.random(using: &random) { self.shape = self.shape.withConnectors }
+        self.hasConnectors = Bool.random(using: &random)
+        if self.hasConnectors { self.shape = self.shape.withConnectors }
         // That workload expects no ACLs but its own.
         self.accessPause = nil
     }

@@ -67,6 +67,8 @@ package struct SeedPlan: Sendable {
     package var hasCeilings = false
     /// Whether an account uses up what it can of the service.
     package var hasTenants = false
+    /// Whether the inspector supervises a model of Kafka Connect.
+    package var hasConnectors = false
     /// Whether an operator stops one node after the other. It takes the place of the one who changes voters at random.
     package var rolls = false
     /// Whether its topics and faults are made for unclean elections.

@@ -98,7 +98,7 @@ package final class SimulationRun {
         if scenario.hasTenants {
             self.workloads += [TenantAlertWorkload(self.context, groupCount: 1), TenantTrafficWorkload(self.context)]
         }
-        if scenario.shape.hasConnectors { self.workloads.append(ConnectorWorkload(self.context)) }
+        if scenario.hasConnectors { self.workloads.append(ConnectorWorkload(self.context)) }
         // These two wait for the traffic of others to end, so a report names the others first.
         if scenario.hasCeilings { self.workloads.append(ThroughputWorkload(self.context)) }
         if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }

@@ -156,10 +156,6 @@ package final class ConnectorWorkload: Workload, @unchecked Sendable {
 }
 
 extension ClusterShape {
-    private static let connectKey = "apus.connect.allowed.urls"
-
-    var hasConnectors: Bool { self.properties[Self.connectKey] != nil }
-
     /// The same cluster, whose inspector may reach the model of Connect.
-    package var withConnectors: ClusterShape { self.with(Self.connectKey, ConnectorWorkload.url) }
+    package var withConnectors: ClusterShape { self.with("apus.connect.allowed.urls", ConnectorWorkload.url) }
 }
