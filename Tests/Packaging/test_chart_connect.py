@@ -112,6 +112,10 @@ def test_the_pods_name_a_missing_jar_and_a_password_with_a_line_break(release, i
     release.install(*workers(openPort=False))
     causes = ["add it, or set openPort", "without a line break"]
     release.wait_for(lambda: all(cause in release.runner.output("kafka-connect") for cause in causes), "the pods say why they stop")
+    release.secret("next", {"port": "hidden+port="})
+    release.upgrade(*workers(openPort=False, secretName="next"))
+    release.wait_for(lambda: "connect-acme.etl-status" in release.runner.output("kafka-connect"), "the next Job finishes")
+    assert "apus.connect.cluster.acme.etl.password" in release.apus("configs", "describe", "--broker-defaults")
     assert "hidden" not in release.runner.output("kafka-connect")
 
 

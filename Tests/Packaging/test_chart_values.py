@@ -263,6 +263,14 @@ def test_the_image_of_workers_gets_no_secret_of_the_nodes(render):
     assert found == {("etl", "login"), ("etl", "port"), ("tls", "ca.crt")}
 
 
+def test_the_image_of_workers_cannot_write_what_the_job_sends_as_admin(render):
+    [spec] = [item["spec"]["template"]["spec"] for name, item in render(SECURE + connect()).items() if name.startswith("Job/kafka-connect")]
+    steps = {entry["name"]: entry for entry in spec["initContainers"]}
+    assert all(mount.get("readOnly") for mount in steps["passwords"]["volumeMounts"])
+    assert "apus.connect.cluster.etl.password=$(PASSWORD)" in steps["register"]["args"]
+    assert steps["register"]["env"] == [{"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "etl", "key": "port"}}}]
+
+
 @pytest.mark.parametrize("values, restarted", [
     ("replicas: 2, maxReplicas: 9", []), ("topicPrefixes: [a]", ["Job"]), ("config: {a: b}", ["Deployment"])])
 def test_a_change_of_workers_restarts_only_what_it_must(render, values, restarted):

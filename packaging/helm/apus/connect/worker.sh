@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# worker.sh run [JAVA_OPTION...] | probe | alive HOST:PORT | registration: for the containers that have Kafka's image.
+# worker.sh run [JAVA_OPTION...] | probe | alive HOST:PORT | check_passwords: for the containers that have Kafka's image.
 # Each start writes the files with passwords again, into memory. The config provider of connectors cannot read them.
 set -euo pipefail
 shopt -s nullglob
@@ -75,12 +75,10 @@ alive() {
     bash "$0" probe || ! timeout 3 bash -c ": </dev/tcp/${1/://}"
 }
 
-# Keeps the password off the command line of `apus configs set`.
-registration() {
+# The Job must not replace the passwords of running workers with ones that new workers refuse.
+check_passwords() {
     if [[ -e $secret/login ]]; then read_password login; fi
-    password=""
     if [[ -e $secret/port ]]; then read_password port; fi
-    echo "apus.connect.cluster.$CONNECT_NAME.password=$password" >$private/registration
 }
 
 "$@"

@@ -126,7 +126,7 @@ env:
 {{- $create := list "topics" "create" "--if-not-exists" "--config=cleanup.policy=compact" }}
 {{- $topic := print "--topic=connect-" .id }}
 {{- $steps := list
-  (list "register" (list "configs" "set" "--broker-defaults" "--add-config-file=/run/apus/registration" (print $key ".urls=" .url)
+  (list "register" (list "configs" "set" "--broker-defaults" (print $key ".urls=" .url) (print $key ".password=" (not .openPort | ternary "$(PASSWORD)" ""))
     (print $key ".group=" .id) (print $key ".sink.group.prefix=" .id ".sink.") (print $key ".tasks.per.worker=" (.tasksPerWorker | default 8))))
   (list "configs" (concat $create (list "--partitions=1" (print $topic "-configs"))))
   (list "offsets" (concat $create (list "--partitions=5" (print $topic "-offsets"))))
@@ -136,7 +136,7 @@ env:
 {{- $steps = append $steps (list "access" (list "apply" "/etc/apus/worker/access.yaml" (print "--set=helm-connect-" .id) "--prune" "--yes")) }}
 {{- end }}
 {{- $own := include "apus.workerVolumes" . }}
-{{- $mounts := append (include "apus.mounts" $own | fromJsonArray) (dict "name" "private" "mountPath" "/run/apus") }}
+{{- $mounts := include "apus.mounts" $own | fromJsonArray }}
 {{- $resources := include "apus.resources" (.root.Values.apply).resources -}}
 metadata:
   labels: {{ include "apus.toolPodLabels" (dict "root" .root "name" (print .name ".setup")) }}
@@ -145,13 +145,12 @@ spec:
   {{- include "apus.podSettings" .root | nindent 2 }}
   automountServiceAccountToken: false
   restartPolicy: OnFailure
-  volumes: {{ concat (fromJsonArray $own) (include "apus.clientVolumes" .root | fromJsonArray)
-    (list (dict "name" "private" "emptyDir" (dict "medium" "Memory"))) | toJson }}
+  volumes: {{ concat (fromJsonArray $own) (include "apus.clientVolumes" .root | fromJsonArray) | toJson }}
   initContainers:
-    # The image of the workers never gets the password of admin.
+    # The image of the workers gets neither the password of admin nor a way to write what admin sends.
     - name: passwords
       {{- include "apus.workerContainer" . | nindent 6 }}
-      args: [registration]
+      args: [check_passwords]
       resources: {{ $resources }}
       volumeMounts: {{ toJson $mounts }}
     {{- include "apus.awaitBrokers" .root | nindent 4 }}
@@ -162,6 +161,9 @@ spec:
     - name: {{ first $step }}
       {{- include "apus.containerSettings" $.root | nindent 6 }}
       terminationMessagePolicy: FallbackToLogsOnError
+      {{- if and (eq (first $step) "register") (not $.openPort) }}
+      env: [{name: PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote $.secretName }}, key: port}}}]
+      {{- end }}
       args: {{ concat (last $step) (list "--bootstrap-server" (include "apus.bootstrap" $.root) "--command-config" "/etc/apus/client/client.properties") | toJson }}
       resources: {{ $resources }}
       volumeMounts: {{ concat $mounts (include "apus.clientMounts" $.root | fromJsonArray) | toJson }}
