@@ -29,7 +29,8 @@ enum ConnectCommand {
     private static let absence =
         "this broker hosts no connectors; it must be one of Apus with apus.connect.allowed.urls"
     private static let name = OperandDeclaration("NAME", "The name of the Connect cluster, and of its group.")
-    private static let options = [WorkerFolder.option, ClientSession.timeoutOption] + ClientSession.options
+    private static let options =
+        [WorkerFolder.option, ClientSession.timeoutOption, ClientSession.jsonOption] + ClientSession.options
 
     private static let upOptions: [OptionDeclaration] = [
         OptionDeclaration("--workers", value: "COUNT", "The number of workers that always run; default: 1."),
@@ -103,6 +104,15 @@ enum ConnectCommand {
             terminal.complain("\(error)")
             throw CommandFailure(
                 "No worker runs. Try again, or end the registration with 'apus connect down \(folder.name) --forget'.")
+        }
+        guard !parsed.has("--json") else {
+            let json = JSONValue.object([
+                "name": .string(folder.name), "workers": .integer(Int64(setup.ports.count)),
+                "principal": AdminOutput.json(text: login.principal), "secrets": .string(folder.secrets),
+                "logs": .string(folder.logs),
+            ])
+            terminal.line(json.text)
+            return 0
         }
         terminal.line("Connect cluster '\(folder.name)' runs \(AdminOutput.counted(setup.ports.count, "worker")).")
         terminal.line("API:     /connect/\(folder.name) on the brokers' management listeners")
@@ -185,14 +195,28 @@ enum ConnectCommand {
 
     private static func down(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let folder = try WorkerFolder(parsed)
-        if let supervisor = folder.supervisor {
+        let (isJSON, forgets) = (parsed.has("--json"), parsed.has("--forget"))
+        let supervisor = folder.supervisor
+        if let supervisor {
             self.stop(supervisor)
-            terminal.line("Stopped the workers of '\(folder.name)'.")
-        } else if !parsed.has("--forget") {
+            if !isJSON { terminal.line("Stopped the workers of '\(folder.name)'.") }
+        } else if !forgets {
             _ = try self.plan(of: folder)
-            terminal.line("The workers of '\(folder.name)' are not running.")
+            if !isJSON { terminal.line("The workers of '\(folder.name)' are not running.") }
         }
-        guard parsed.has("--forget") else { return 0 }
+        if forgets { try self.forget(folder, parsed) }
+        if isJSON {
+            let json = JSONValue.object([
+                "name": .string(folder.name), "stopped": .boolean(supervisor != nil), "forgotten": .boolean(forgets),
+            ])
+            terminal.line(json.text)
+        } else if forgets {
+            terminal.line("The brokers have forgotten '\(folder.name)'. Its topics, user and ACLs remain.")
+        }
+        return 0
+    }
+
+    private static func forget(_ folder: WorkerFolder, _ parsed: ParsedCommand) throws {
         let expected = try folder.plan()?.clusterID
         try ClientSession.administer(parsed) { admin in
             let actual = try await admin.describeCluster().clusterID
@@ -202,8 +226,6 @@ enum ConnectCommand {
             }
             _ = try await RouteCall(admin: admin, absence: Self.absence).json("DELETE", "/connect/\(folder.name)")
         }
-        terminal.line("The brokers have forgotten '\(folder.name)'. Its topics, user and ACLs remain.")
-        return 0
     }
 
     private static func run(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
