@@ -45,6 +45,19 @@ def wait_until(condition, seconds, what, pause=0.02):
         time.sleep(pause)
 
 
+@contextlib.contextmanager
+def in_background(work):
+    """Runs `work(stop)` on a thread. The end of the block sets the event `stop`, and raises the thread's exception."""
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        future = pool.submit(work, stop)
+        try:
+            yield
+        finally:
+            stop.set()
+            future.result()
+
+
 def create_topic(admin, topic):
     """Creates a topic with a new name, and waits until every broker knows it."""
     wait_until(lambda: is_created(admin, topic), 20, f"{topic.topic} is created")

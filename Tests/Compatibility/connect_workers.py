@@ -42,8 +42,9 @@ class Workers:
             *([] if HAS_PASSWORD else ["--open-port"]), *options, code=code, seconds=90)
 
     def down(self, *options):
-        self.shell.run(f"connect down {self.name}", "--dir", self.folder.parent, *options, seconds=60)
+        done = self.shell.run(f"connect down {self.name}", "--dir", self.folder.parent, *options, seconds=60)
         assert self.pids() == []
+        return done
 
     @contextlib.contextmanager
     def running(self, *options):

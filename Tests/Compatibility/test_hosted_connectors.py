@@ -7,10 +7,9 @@ import os
 import re
 import signal
 import subprocess
-import threading
 
 import pytest
-from cluster import log
+from cluster import in_background, log
 from command_line import Shell
 from connect_workers import BROKER_CONFIGS, HAS_PASSWORD, Workers, install_plugins
 from managed import Client, managed_cluster
@@ -190,7 +189,7 @@ def test_connectors_continue_after_down_and_after_a_killed_supervisor(apus, brok
         once.shell.run("topics create -t acme.once")
         once.configure("sink", {"connector.class": "Numbers$Sink", "topics": "acme.once", "file": str(file)})
         count_to(100)
-        once.down()
+        assert json.loads(once.down("--json").stdout) == {"name": "once", "stopped": True, "forgotten": False}
         with subprocess.Popen([apus, "connect", "run", "once", "--dir", tmp_path]) as supervisor:
             try:
                 once.wait(lambda: once.connector("source").get("state") == "running", "the source runs again")
@@ -199,31 +198,22 @@ def test_connectors_continue_after_down_and_after_a_killed_supervisor(apus, brok
             finally:
                 supervisor.kill()
         once.wait(lambda: once.pids() == [], "the workers end with their supervisor")
-        once.up(*options)
+        assert json.loads(once.up(*options, "--json").stdout)["principal"] == "User:once.connect"
         count_to(300)
         stored = once.shell.run("consume -t acme.once --from-beginning -e --isolation-level read_committed").stdout
         assert stored.split() == [str(number) for number in range(300)]
 
 
-@contextlib.contextmanager
 def growing(file):
     """Appends numbered lines. The brackets keep a line that a killed sink has cut off from counting as another one."""
-    must_end = threading.Event()
-
-    def append():
+    def append(stop):
         number = 0
         with file.open("a", buffering=1) as stream:
-            while not must_end.wait(0.01):
+            while not stop.wait(0.01):
                 stream.write(f"<{number}>\n")
                 number += 1
 
-    thread = threading.Thread(target=append)
-    thread.start()
-    try:
-        yield
-    finally:
-        must_end.set()
-        thread.join()
+    return in_background(append)
 
 
 @with_workers

@@ -2,12 +2,10 @@
 
 import base64
 import concurrent.futures
-import contextlib
-import threading
 
 import pytest
 from browser import Console, chromium, expect
-from cluster import Cluster, free_port, wait_until
+from cluster import Cluster, free_port, in_background, wait_until
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from messages import Connection
@@ -47,24 +45,15 @@ class Queue:
         with self.rejecting():
             self.await_letters(count)
 
-    @contextlib.contextmanager
     def rejecting(self):
-        stop = threading.Event()
-
-        def work():
+        def work(stop):
             with ShareConsumer({**self.settings, "group.id": self.group, "share.acknowledgement.mode": "explicit"}) as consumer:
                 consumer.subscribe([self.topic])
                 while not stop.is_set():
                     for job in consumer.poll(0.1):
                         consumer.acknowledge(job, AcknowledgeType.REJECT)
 
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            worker = pool.submit(work)
-            try:
-                yield
-            finally:
-                stop.set()
-                worker.result()
+        return in_background(work)
 
     def letters(self):
         return self.shell.json(f"groups dead-letters -g {self.group}")["data"]

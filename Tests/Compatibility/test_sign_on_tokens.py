@@ -228,13 +228,13 @@ def test_a_code_begins_one_session(cluster, provider):
     assert_refused(sign_on(cluster, person, nonce=""), 400, "nonce")
     assert who(cluster, sign_on(cluster, person)[1]["token"]) == ("User:sso:ann%2Elee@a%2Eexample", groups)
     assert_refused(sign_on(cluster, person), 401, "invalid_grant")
-    assert who(cluster, provider.id_token(person)) == 401
+    assert who(cluster, provider.id_token(provider.add())) == 401
 
 
 @pytest.mark.parametrize("claims, words", [
     ({"iss": "other"}, "another issuer"), ({"aud": "other"}, "another client"), ({"azp": "other"}, "another client"),
     ({"nonce": "other"}, "nonce"), ({"lifetime": -1}, "expired"), ({"exp": 1e300}, "valid sub, iat or exp"),
-    ({"sub": "a" * 256}, "255 bytes"), ({"_claim_names": {"groups": "src1"}}, "too many groups"),
+    ({"subject": "a" * 256}, "255 bytes"), ({"_claim_names": {"groups": "src1"}}, "too many groups"),
     ({"groups": [str(index) for index in range(501)]}, "500 groups")])
 def test_bad_claims_are_refused(cluster, provider, claims, words):
     assert_refused(sign_on(cluster, provider.add(**claims)), 401, words)

@@ -5,11 +5,10 @@ import itertools
 import re
 import select
 import ssl
-import threading
 import time
 
 import pytest
-from cluster import PROGRAM, Cluster, alter_broker, create_topic, free_port, log, wait_until
+from cluster import PROGRAM, Cluster, alter_broker, create_topic, free_port, in_background, log, wait_until
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from records import assigned, consume, produce
@@ -82,13 +81,13 @@ def fetch_fields(topic, partition, offset):
 @contextlib.contextmanager
 def busy(settings, topic, partitions):
     """Writes and reads a topic for the duration of the block. Afterwards, each record must have arrived once."""
-    producer, sent, seen, stop = Producer(settings | {"enable.idempotence": True}), [], [], threading.Event()
+    producer, sent, seen = Producer(settings | {"enable.idempotence": True}), [], []
 
     def read():
         seen.extend(int(message.key()) for message in consumer.consume(1000, 0.01) if not message.error() and message.key())
         return len(seen) >= len(sent)
 
-    def work():
+    def work(stop):
         while not stop.is_set():
             for partition in partitions:
                 producer.produce(topic, bytes(5000), key=str(len(sent)), partition=partition)
@@ -97,14 +96,9 @@ def busy(settings, topic, partitions):
             read()
 
     with assigned(settings, topic, partitions, 0) as consumer:
-        thread = threading.Thread(target=work)
-        thread.start()
-        try:
+        with in_background(work):
             wait_until(lambda: len(seen) >= 300, 20, f"the clients of {topic} work")
             yield
-        finally:
-            stop.set()
-            thread.join()
         wait_until(read, 30, f"all records of {topic} are read", pause=0)
     assert sorted(seen) == sent
 
