@@ -24,7 +24,10 @@ import Testing
             let pace = Pace(interval: .seconds(60))
             let view = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 0, minInsyncReplicas: 2)
             let seen = ClusterChecks(view, pace: pace).results.observations.first { $0.check == "principals" }
-            return seen?.consequences.count ?? 0
+            let lines: [String] = seen?.consequences ?? []
+            let namesQuota: Bool = lines.contains { $0.hasPrefix("User:Group:ops") }
+            #expect(!namesQuota)
+            return lines.count
         }
         let entry = AccessControlEntry(
             resourceType: .topic, resourceName: "t", patternType: .literal, principal: "group:ops", host: "*",

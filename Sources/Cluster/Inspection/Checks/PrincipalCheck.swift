@@ -40,19 +40,26 @@ package enum PrincipalCheck {
         for (_, entry) in image.accessControl.entries { named.insert(ExactText(entry.principal)) }
         for principal in named { check(principal.text, in: "an ACL") }
         for (member, _) in image.accessControl.members { check(member.member.description, in: "role \(member.role)") }
+        var quotaUsers: Set<ExactText> = []
         for (entity, _) in image.clientQuotas {
             for part in entity.parts where part.type == ClientQuotaEntity.userType {
-                if let user = part.name { check("User:\(user)", in: "a quota") }
+                guard let user = part.name else { continue }
+                if Self.advice(for: "User:\(user)", hasSignOn: hasSignOn) != nil { quotaUsers.insert(ExactText(user)) }
             }
         }
         for (key, _) in image.scramCredentials where hasSignOn && self.isSignOnUser(key.user) {
             lines.append("User:\(key.user.excerpt) has a password: single sign-on reserves this name")
         }
-        let distinct: [String] = Set(lines).sorted()
-        if distinct.isEmpty { return nil }
+        var distinct: [String] = Set(lines).sorted()
+        let count: Int = distinct.count + quotaUsers.count
+        if count == 0 { return nil }
+        // Describe on the cluster shows findings, ACLs, roles and users, but quotas need DescribeConfigs.
+        if !quotaUsers.isEmpty {
+            distinct.append("\(Wording.count(quotaUsers.count, "name")) in quotas: see 'apus quotas list'")
+        }
         var seen = Observation(
             check: self.name, subject: "cluster", severity: .warning,
-            value: "\(Wording.count(distinct.count, "name")) can match no client",
+            value: "\(Wording.count(count, "name")) can match no client",
             cause: "An ACL, membership, quota or password for such a name has no effect, not even a denial.",
             remedy: "Add it with the right name, and remove the wrong one. Quotas apply only to users.")
         seen.consequences = distinct.prefix(self.shownMax).map { Wording.clipped($0, to: Observation.subjectBytesMax) }
