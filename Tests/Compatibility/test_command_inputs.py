@@ -97,6 +97,16 @@ def test_a_command_config_sets_a_consumer_but_not_its_group(secured, tmp_path):
     assert "application" not in run(secured, "groups", "list")
 
 
+def test_a_file_of_configs_may_refer_to_other_files(secured, tmp_path):
+    run(secured, "topics", "create", "-t", "referring")
+    (tmp_path / "size").write_text("471100")
+    (tmp_path / "configs").write_text(
+        "config.providers=dir\nconfig.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
+        f"max.message.bytes=${{dir:{tmp_path}:size}}\n")
+    done = run(secured, "configs", "set", "--topic", "referring", "--add-config-file", tmp_path / "configs")
+    assert "Set max.message.bytes=471100 for" in done
+
+
 def test_a_line_without_its_key_ends_the_input(secured):
     keyed = ["produce", "-t", "keyed", "--property", "parse.key=true"]
     assert "line 2 and the following" in run(secured, *keyed, lines="a\t1\r\nnone\nb\t2\n", code=1)

@@ -267,8 +267,14 @@ def test_the_image_of_workers_cannot_write_what_the_job_sends_as_admin(render):
     [spec] = [item["spec"]["template"]["spec"] for name, item in render(SECURE + connect()).items() if name.startswith("Job/kafka-connect")]
     steps = {entry["name"]: entry for entry in spec["initContainers"]}
     assert all(mount.get("readOnly") for mount in steps["passwords"]["volumeMounts"])
-    assert "apus.connect.cluster.etl.password=$(PASSWORD)" in steps["register"]["args"]
-    assert steps["register"]["env"] == [{"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "etl", "key": "port"}}}]
+    assert "--add-config-file=/etc/apus/worker/password.properties" in steps["register"]["args"]
+    assert "secretKeyRef" not in json.dumps(steps["register"])
+
+
+@pytest.mark.parametrize("values, password", [("", "${dir:/etc/apus/passwords:port}"), ("openPort: true", "")])
+def test_the_job_reads_the_password_of_the_port_from_its_secret(render, values, password):
+    file = render(connect(values))["ConfigMap/kafka-connect-etl"]["data"]["password.properties"]
+    assert f"apus.connect.cluster.etl.password={password}" in file.splitlines()
 
 
 @pytest.mark.parametrize("values, restarted", [

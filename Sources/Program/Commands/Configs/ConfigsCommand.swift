@@ -133,7 +133,9 @@ enum ConfigsCommand {
     private static func set(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         var texts = parsed.operands + (parsed.value("--add-config").map { ConfigText.entries(in: $0) } ?? [])
         if let file = parsed.value("--add-config-file") {
-            texts += try Properties(file: file).values.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+            // The providers belong to the file, whose variables are resolved here.
+            let values = try Properties(file: file).values.filter { $0.key != "config.providers" }
+            texts += values.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         }
         let operation: SettingChange.Operation =
             parsed.has("--append") ? .append : parsed.has("--subtract") ? .subtract : .set

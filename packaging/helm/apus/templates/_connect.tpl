@@ -126,7 +126,7 @@ env:
 {{- $create := list "topics" "create" "--if-not-exists" "--config=cleanup.policy=compact" }}
 {{- $topic := print "--topic=connect-" .id }}
 {{- $steps := list
-  (list "register" (list "configs" "set" "--broker-defaults" (print $key ".urls=" .url) (print $key ".password=" (not .openPort | ternary "$(PASSWORD)" ""))
+  (list "register" (list "configs" "set" "--broker-defaults" "--add-config-file=/etc/apus/worker/password.properties" (print $key ".urls=" .url)
     (print $key ".group=" .id) (print $key ".sink.group.prefix=" .id ".sink.") (print $key ".tasks.per.worker=" (.tasksPerWorker | default 8))))
   (list "configs" (concat $create (list "--partitions=1" (print $topic "-configs"))))
   (list "offsets" (concat $create (list "--partitions=5" (print $topic "-offsets"))))
@@ -161,9 +161,6 @@ spec:
     - name: {{ first $step }}
       {{- include "apus.containerSettings" $.root | nindent 6 }}
       terminationMessagePolicy: FallbackToLogsOnError
-      {{- if and (eq (first $step) "register") (not $.openPort) }}
-      env: [{name: PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote $.secretName }}, key: port}}}]
-      {{- end }}
       args: {{ concat (last $step) (list "--bootstrap-server" (include "apus.bootstrap" $.root) "--command-config" "/etc/apus/client/client.properties") | toJson }}
       resources: {{ $resources }}
       volumeMounts: {{ concat $mounts (include "apus.clientMounts" $.root | fromJsonArray) | toJson }}

@@ -45,6 +45,11 @@ kind: ConfigMap
 data:
   {{- toYaml $files | nindent 2 }}
   access.yaml: {{ toJson $access }}
+  # The Job resolves the reference, so that no process has the password as an argument.
+  password.properties: |
+    config.providers=dir
+    config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+    apus.connect.cluster.{{ .id }}.password={{ if not .openPort }}${dir:/etc/apus/passwords:port}{{ end }}
 ---
 # This Job is not a hook, because --wait would wait for the workers first. A Job cannot change, so other contents get another name.
 apiVersion: batch/v1
