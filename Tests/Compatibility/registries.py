@@ -93,7 +93,7 @@ def compact(value):
     return json.dumps(value, separators=(",", ":"))
 
 
-def avro(name, **fields):
+def avro(name, /, **fields):
     """A record, as the registry prints it. A field is a type, or a tuple of a type and a default."""
     members = [{"name": key} | ({"type": kind[0], "default": kind[1]} if isinstance(kind, tuple) else {"type": kind})
                for key, kind in fields.items()]
