@@ -4,6 +4,7 @@ import contextlib
 import datetime
 import io
 import json
+import os
 
 import fastavro
 from cluster import PROGRAM, create_topic, wait_until
@@ -136,7 +137,8 @@ class DirectoryStore:
         path.mkdir(exist_ok=True)
 
     def listing(self):
-        return {str(path.relative_to(self.path)) for path in self.path.rglob("*") if path.is_file()}
+        # Unlike rglob, os.walk skips a folder that the brokers delete meanwhile.
+        return {os.path.relpath(f"{folder}/{name}", self.path) for folder, _, names in os.walk(self.path) for name in names}
 
     @contextlib.contextmanager
     def down(self):
