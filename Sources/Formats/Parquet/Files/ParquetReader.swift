@@ -22,7 +22,7 @@ package struct ParquetReader: Sendable {
 
     /// Reads the footer of a whole file. Throws `damaged`.
     ///
-    /// A footer has no checksum, so its sizes and counts are checked against each other and against the pages.
+    /// Only its schema has a checksum. Its sizes and counts are checked against each other and against the pages.
     package init(_ file: ByteSlice) throws(ParquetError) {
         let damage = ParquetError.damage(in: "its footer")
         let end = file.count - 8
@@ -57,6 +57,7 @@ package struct ParquetReader: Sendable {
         }
         guard position == start, footer[3]?.integer == rowCount else { throw damage }
         self.fields = try FileSchema.fields(of: schema)
+        guard footer[5] == ParquetFile.checksumEntry(of: self.fields) else { throw damage }
         self.rowCount = rowCount
         self.groups = groups
     }

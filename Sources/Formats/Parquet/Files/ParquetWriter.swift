@@ -22,6 +22,13 @@ package struct ParquetFile: Sendable {
         let page = Thrift.fields([1: .i32(levelCount), 2: .i32(0), 3: .i32(3), 4: .i32(3)])
         return .fields([1: .i32(0), 2: .i32(size), 3: .i32(compressed.count), 4: .i32(Int(checksum)), 5: page])
     }
+
+    /// The footer's `key_value_metadata`. A damaged schema can still fit the pages, and would then give other rows.
+    static func checksumEntry(of fields: [ColumnField]) -> Thrift {
+        let schema = Thrift.fields([2: .list(FileSchema.elements(of: fields))]).encoded
+        let checksum = schema.withUnsafeBytes { CRC32.checksum(of: $0) }
+        return .list([.fields([1: .text("apus.schema.checksum"), 2: .text(String(checksum))])])
+    }
 }
 
 /// Builds one file in memory. The caller limits its size with `byteCount`.
@@ -126,10 +133,10 @@ package final class ParquetWriter {
         let schema = FileSchema.elements(of: self.fields)
         // Readers ignore the bounds of a column unless it has the order of its type.
         let orders: [Thrift] = schema.filter { $0[1] != nil }.map { _ in Thrift.choice(1) }
-        // FileMetaData: 1 version, 2 schema, 3 num_rows, 4 row_groups, 6 created_by, 7 column_orders.
+        // FileMetaData: 1 version, 2 schema, 3 num_rows, 4 row_groups, 5 key_value_metadata, 6 created_by, 7 column_orders.
         return Thrift.fields([
             1: .i32(1), 2: .list(schema), 3: .i64(self.rowCount), 4: .list(self.groups),
-            6: .text("apus-parquet version 1.0.0"), 7: .list(orders),
+            5: ParquetFile.checksumEntry(of: self.fields), 6: .text("apus-parquet version 1.0.0"), 7: .list(orders),
         ]).encoded
     }
 
