@@ -59,6 +59,8 @@ declare namespace API {
     "session": Session;
     "subjects": SubjectPage;
     "subjects/{subject}/versions/{version}/outline": SchemaOutline;
+    "tables": TablePage;
+    "tables/{topic}": Table;
     "throughput": Throughput;
     "tokens": TokenList;
     "topics": TopicPage;
@@ -1702,6 +1704,42 @@ declare namespace API {
     changelogs: string[];
   }
 
+  interface Table {
+    topic: string;
+    /** The name in the catalog at /iceberg. */
+    name: string;
+    mode: "off" | "append" | "upsert" | "debezium";
+    /** It is behind if its lag exceeds twice apus.table.lag.ms. */
+    state: "starting" | "current" | "behind" | "waiting" | "off";
+    /** Why the table waits. */
+    cause: string | null;
+    /** A part of its config that has no effect. */
+    remark: string | null;
+    /** Null if the table is off, or a leader has not reported. */
+    lag_records: Int64 | null;
+    lag_seconds: number | null;
+    rows: Int64;
+    bytes: Int64;
+    files: number;
+    snapshots: number;
+    /** Null if this broker knows no commit. The sizes are then 0. */
+    committed_at: Time | null;
+    /** Its folder in the object store. */
+    location: string | null;
+    /** Offsets that were deleted before they became rows. */
+    skipped_records: Int64;
+    /** Offsets that the topic has lost after they became rows. */
+    diverged_records: Int64;
+  }
+
+  interface TablePage {
+    data: Table[];
+    /** The number of items on all pages. */
+    total: number;
+    offset: number;
+    limit: number;
+  }
+
   interface Throughput {
     edition: "basic" | "standard" | "professional" | null;
     produce: ThroughputLimit;
@@ -1825,7 +1863,7 @@ declare namespace API {
     bytes_out: Int64;
     /** Sent to consumers and followers in other zones. */
     bytes_across_zones: Int64;
-    /** Of one replica. */
+    /** Of one replica, and of the topic's table. */
     stored_byte_hours: Int64;
   }
 
@@ -1851,7 +1889,7 @@ declare namespace API {
     bytes_out: Int64;
     /** Sent to consumers and followers in other zones. */
     bytes_across_zones: Int64;
-    /** Of one replica. */
+    /** Of one replica, and of the topic's table. */
     stored_byte_hours: Int64;
   }
 

@@ -34,7 +34,10 @@ function fieldOf({ name, type, required, importance = "HIGH", default_value, doc
     value: value ?? "",
     placeholder: value === null ? "Hidden. Type it again if you change more than the tasks." : default_value ?? "",
     // Plugins write HTML, but also placeholders such as <topic>.
-    hint: documentation?.replace(/<\/?(a|b|i|em|strong|code)( [^<>]*)?>/g, "").replace(/<\/?(p|br|ul|ol|li|pre) ?\/?>/g, " "),
+    hint: documentation?.replace(/<\/?(a|b|i|em|strong|code)( [^<>]*)?>/g, "").replace(
+      /<\/?(p|br|ul|ol|li|pre) ?\/?>/g,
+      " ",
+    ),
     when: (values) => Boolean(required || importance === "HIGH" || name in config || values.all || values[`$${name}`]),
   };
 }
