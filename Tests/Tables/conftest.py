@@ -22,6 +22,15 @@ os.environ.update(
 pytest.register_assert_rewrite("lake", "readers", "records")
 
 from lake import running_lake, running_node
+from readers import clickhouse
+
+
+@pytest.fixture(scope="session", autouse=True)
+def dropped_catalogs():
+    """ClickHouse takes minutes to exit while it has the catalogs of clusters that have stopped."""
+    yield
+    for name in str(clickhouse().query("SHOW DATABASES LIKE 'apus%'", "TSV")).split():
+        clickhouse().query(f"DROP DATABASE {name}")
 
 
 @pytest.fixture(scope="session", params=["directory", "minio"])
