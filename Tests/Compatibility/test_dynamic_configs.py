@@ -86,7 +86,7 @@ OWN_VALUES = {
 def own_answers():
     for name, (low, high) in OWN_BOUNDS.items():
         for value in (low - 1, low, high, high + 1):
-            yield "default", name, str(value), 0 if low <= value <= high else INVALID_REQUEST
+            yield "default", name.replace("*", "one"), str(value), 0 if low <= value <= high else INVALID_REQUEST
     for name, values in OWN_VALUES.items():
         for value, code in zip(values, (0, INVALID_REQUEST), strict=True):
             if value is not None:
