@@ -32,6 +32,13 @@ struct Levels {
                 result.definitions = [UInt8](repeating: node.definition, count: self.count)
                 return result
             }
+            // If the parent is never null, an owner is the index of its level.
+            if parent.count == self.count {
+                let definition = node.definition
+                result.definitions = self.definitions
+                for owner in owners { result.definitions[Int(owner)] = definition }
+                return result
+            }
         }
         result.definitions.reserveCapacity(max(self.count, owners.count))
         var owner: Int32 = 0
@@ -79,7 +86,7 @@ struct Levels {
             var bits: UInt64 = 0
             for index in 0..<min(8, values.count - start) {
                 let value = UInt64(values[start + index])
-                bits |= value << (index * width)
+                bits |= value &<< UInt64(index * width)
             }
             writer.writeInteger(bits.byteSwapped)
             writer.count -= 8 - width

@@ -22,7 +22,7 @@ package struct ParquetReader: Sendable {
 
     /// Reads the footer of a whole file. Throws `damaged`.
     ///
-    /// Only its schema has a checksum. Its sizes and counts are checked against each other and against the pages.
+    /// In a footer, only the schema has a checksum. Sizes and counts are checked against each other and against the pages.
     package init(_ file: ByteSlice) throws(ParquetError) {
         let damage = ParquetError.damage(in: "its footer")
         let end = file.count - 8
