@@ -45,7 +45,7 @@ enum RepairedChecksums {
         return copy
     }
 
-    /// A Parquet file in which each page has the checksum of its bytes, unless its field is too short for that.
+    /// A Parquet file with the checksums of its schema and of each page whose field is long enough for it.
     static func ofParquet(_ file: [UInt8]) -> ByteSlice {
         var copy = file
         var reader = ByteReader(ByteSlice(file).dropping(4))
@@ -72,7 +72,37 @@ enum RepairedChecksums {
         } catch {
             // What follows the damage stays as it is.
         }
-        return ByteSlice(copy)
+        return ByteSlice(self.withSchemaChecksum(copy))
+    }
+
+    private static func withSchemaChecksum(_ file: [UInt8]) -> [UInt8] {
+        let end = file.count - 8
+        guard end >= 0 else { return file }
+        let size: UInt32 = file.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: end, as: UInt32.self) }
+        guard size >= 3, Int(size) <= end else { return file }
+        let start = end - Int(size)
+        func position(after bytes: [UInt8]) -> Int? {
+            let found: Int? = ((start + 3)..<end).first { file[$0..<end].starts(with: bytes) }
+            return found.map { $0 + bytes.count }
+        }
+        // The schema follows the version, and ends before the first field of 64 bits. The checksum is a length and digits.
+        guard let rowCount = position(after: [0, 0x16]),
+            let length = position(after: Array("apus.schema.checksum\u{18}".utf8)), length + Int(file[length]) < end
+        else { return file }
+        var schema: [UInt8] = [0x29]
+        schema += file[(start + 3)..<(rowCount - 1)]
+        schema.append(0)
+        let checksum = schema.withUnsafeBytes { CRC32.checksum(of: $0) }
+        let digits = Array(String(checksum).utf8)
+        let rest: Int = length + 1 + Int(file[length])
+        var copy = Array(file[..<length])
+        copy.append(UInt8(digits.count))
+        copy += digits
+        copy += file[rest..<end]
+        let newSize: [UInt8] = withUnsafeBytes(of: UInt32(copy.count - start)) { Array($0) }
+        copy += newSize
+        copy += file.suffix(4)
+        return copy
     }
 
     /// A manifest or a manifest list whose two sync markers end with the checksum of all other bytes.
