@@ -88,7 +88,7 @@ package final class RowTranslator {
 
     /// - Parameters:
     ///   - bytesMax: the last row can pass it by up to 40 MiB.
-    ///   - hasOnePartition: only then a truncation has an order with all records of the topic.
+    ///   - hasOnePartition: whether truncations apply. Records of different partitions have no order.
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
     package init(
         columns: TableColumns, mode: Mode, values: Values, bytesMax: Int, hasOnePartition: Bool = false,
@@ -147,7 +147,6 @@ package final class RowTranslator {
         }
         let plainBytes = 2 * size + Int(self.columns.lastColumnID) * RowTally.valueBytes
         var tally = RowTally(bytes: plainBytes)
-        var reason: String?
         self.rows.beginRow()
         do {
             guard size <= Self.recordBytesMax else {
@@ -165,12 +164,12 @@ package final class RowTranslator {
         } catch {
             self.rows.cancelRow()
             self.rows.beginRow()
-            reason = RowFault.of(error).description
-            tally.needsRawValue = true
+            tally.reason = RowFault.of(error).description
             self.cancelledBytes += tally.bytes - plainBytes
         }
-        self.estimatedBytes += tally.bytes + (reason?.utf8.count ?? 0)
-        if self.kafka.setPlace(of: record, partition, epoch, error: reason) { self.errorCount += 1 }
+        if tally.reason != nil { tally.needsRawValue = true }
+        self.estimatedBytes += tally.bytes + (tally.reason?.utf8.count ?? 0)
+        if self.kafka.setPlace(of: record, partition, epoch, error: tally.reason) { self.errorCount += 1 }
         do {
             if let key = record.key, key.count <= Self.recordBytesMax { try self.kafka.set(key: key) }
             if size <= Self.recordBytesMax { try self.kafka.setContent(of: record, withValue: tally.needsRawValue) }
@@ -191,7 +190,10 @@ package final class RowTranslator {
         }
         guard self.hasOnePartition else {
             throw RowFault(
-                "the source table was truncated, but the rows stay, because the topic has several partitions")
+                """
+                the source table was truncated, but its rows stay here, because the topic has several partitions; \
+                produce tombstones for their keys, or take a snapshot into a new topic
+                """)
         }
         self.truncation = self.rows.rowCount
     }

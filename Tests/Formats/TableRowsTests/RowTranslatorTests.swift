@@ -128,10 +128,12 @@ struct RowTranslatorTests {
         table.add(payload: [0, 10, 2, 8, 1])
         table.add(payload: [0, 10, 0])
         try table.add(.json, "{'properties':{'n':{'type':'number'}}}")
-        for text in ["{'n':9007199254740993}", "{'n':1e30}"] { table.add(payload: TestTable.quoted(text)) }
+        for text in ["{'n':9007199254740993}", "{'n':1e30}", "{'n':\(Int128.max)1}"] {
+            table.add(payload: TestTable.quoted(text))
+        }
         let translator = try table.translate().0
         let hasBytes: [Bool] = translator.rows.texts(.raw).map { $0 != "-" }
-        #expect(hasBytes == [true, false, true, false])
+        #expect(hasBytes == [true, false, true, false, true])
         #expect(translator.errorCount == 0)
     }
 
@@ -152,6 +154,26 @@ struct RowTranslatorTests {
         #expect(stop?.cause == RowTranslator.Cause.full)
     }
 
+    @Test("Debezium's placeholder becomes null with a reason, and the other columns stay") func placeholders() throws {
+        let table = TestTable()
+        table.mode = .debezium
+        let row = avroRecord(
+            [
+                "id": "'int'", "s": "'string'", "t": "{'type':'array','items':'string'}",
+                "n": "{'type':'array','items':'long'}",
+            ], named: "V")
+        let text = "__debezium_unavailable_value"
+        let similar = "{'id':1,'s':'\(text)s','t':['a','\(text)'],'n':[95]}"
+        let unchanged = "{'id':2,'s':'\(text)','t':['\(text)'],'n':\(Array(text.utf8))}"
+        let changes: [String] = [similar, unchanged].map { "{'after':\($0),'op':'u'}" }
+        try table.add(.avro, avroRecord(["after": row, "op": "'string'"]), changes[0], changes[1], changes[0])
+        try table.expect([similar, "{'id':2}", similar], with: [])
+        let translator = try table.translate().0
+        let reason = translator.rows.texts(.error)[1]
+        #expect(reason.hasPrefix("null replaces the unchanged values that Debezium did not send: s, t, n;"))
+        #expect(translator.errorCount == 1)
+    }
+
     @Test("Debezium's row is `after`, and `d` and tombstones delete") func debezium() throws {
         let table = TestTable()
         table.mode = .debezium
@@ -164,7 +186,10 @@ struct RowTranslatorTests {
         table.add(raw: nil, key: nil)
         try table.expect([
             "{'id':2}", "{}", "{}",
-            "{'_kafka_error':'the source table was truncated, but the rows stay, because the topic has several partitions'}",
+            """
+            {'_kafka_error':'the source table was truncated, but its rows stay here, because the topic has several \
+            partitions; produce tombstones for their keys, or take a snapshot into a new topic'}
+            """,
             "{'_kafka_error':'the record has no key, which upserts need'}",
         ])
         let deletes = try table.translate().0.deletes

@@ -118,6 +118,18 @@ package final class Column {
         elements.owners.append(Int32(self.own.count - 1))
     }
 
+    /// Removes what is set in the current parent.
+    package func setNull() {
+        if self.isSet { self.truncate(parentCount: self.parent.count - 1) }
+    }
+
+    /// The values of a primitive column in the open row, as in `PlainValues`. The memory is valid until the buffer changes.
+    package var encodedInOpenRow: UnsafeRawBufferPointer {
+        precondition(self.children.isEmpty)
+        let start = self.values.position(of: self.own.countBeforeOpenRow)
+        return UnsafeRawBufferPointer(rebasing: self.values.encoded[start...])
+    }
+
     /// The value of a primitive column outside of lists and maps; nil for null.
     package func value(row: Int) -> ColumnValue? {
         self.index(of: row, in: self.own).map { self.values.value(at: $0) }

@@ -32,6 +32,14 @@ final class Occurrences {
         return self.owners.last == Int32(parent.count - 1) && parent.isCurrent
     }
 
+    var countBeforeOpenRow: Int {
+        guard let parent = self.parent else { return self.count - (self.isRowOpen ? 1 : 0) }
+        let firstOwner = parent.countBeforeOpenRow
+        var count = self.count
+        while count > 0, Int(self.owners[count - 1]) >= firstOwner { count -= 1 }
+        return count
+    }
+
     /// The occurrences within these occurrences of the parent.
     func range(within parents: Range<Int>) -> Range<Int> {
         if !self.isRepeated, self.count == self.parent?.count { return parents }

@@ -134,7 +134,7 @@ final class PlainValues {
         return value
     }
 
-    private func position(of index: Int) -> Int {
+    func position(of index: Int) -> Int {
         if self.width > 0 { return index * self.width }
         return index == self.starts.count ? self.writer.count : self.starts[index]
     }

@@ -70,7 +70,8 @@ package final class RowBuffer {
         for column in self.columns { column.truncate(parentCount: self.root.count) }
     }
 
-    /// Removes all rows. A column keeps its memory only if they used much of it, or each could keep that of a full buffer.
+    /// Removes all rows. A column frees memory that was mostly unused. Otherwise every column could grow to the size of
+    /// a full buffer.
     package func removeAll() {
         self.root.removeAll()
         self.root.isRowOpen = false

@@ -63,7 +63,7 @@ final class KafkaColumns {
         if !overflows, record.timestamp != Timestamp.none { self.timestamp.setLong(microseconds) }
         guard error != nil || overflows else { return false }
         self.error.setString(
-            error ?? "the record's timestamp \(record.timestamp.rawValue) is too large for milliseconds")
+            error ?? "the record's timestamp \(record.timestamp.rawValue) does not fit into 64 bits as microseconds")
         return true
     }
 

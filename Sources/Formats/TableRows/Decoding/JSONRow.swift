@@ -59,7 +59,9 @@ enum JSONRow {
                 throw RowFault("the number is too large for a double")
             }
             // A double rounds long integers, which are often ids.
-            if number.magnitude >= 0x1p53, Int128(digits) != nil { tally.needsRawValue = true }
+            if number.magnitude >= 0x1p53, !digits.utf8.contains(where: { ".eE".utf8.contains($0) }) {
+                tally.needsRawValue = true
+            }
             step.set(double: number)
         case .date where step.type.isText:
             guard let date = CivilDate(try reader.string()) else { throw RowFault("expected a date like 2026-11-21") }

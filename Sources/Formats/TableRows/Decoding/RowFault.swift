@@ -46,6 +46,8 @@ struct RowTally {
     private(set) var bytes: Int
     /// Whether the columns lack a part of the value, such as a field that its schema does not declare.
     var needsRawValue = false
+    /// The text of `_kafka_error`.
+    var reason: String?
 
     /// A row must fit into a file together with a full buffer.
     static let bytesMax = 40 << 20

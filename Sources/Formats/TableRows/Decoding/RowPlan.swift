@@ -19,6 +19,7 @@ final class RowPlan {
     private let envelope: (operation: Step, after: Step)?
     /// Nil if every field has a column.
     private var overflow: Column?
+    private var unchanged: UnchangedValues?
 
     /// What a record does to its table.
     enum Change { case write, delete, truncate }
@@ -67,6 +68,7 @@ final class RowPlan {
         let shape = RowShape(nodes: steps.map(\.node))
         guard let nodes = columns.assignment(of: shape) else { return shape }
         for (step, node) in zip(steps, nodes) { step.bind(to: node, in: rows) }
+        if self.envelope != nil { self.unchanged = UnchangedValues(among: steps.compactMap { $0.target.column }) }
         if !nodes.allSatisfy(\.hasAllIDs) {
             self.overflow = rows.column(id: columns.overflowID)
             precondition(self.overflow != nil)
@@ -88,6 +90,7 @@ final class RowPlan {
         case "d": return .delete
         case "c", "u", "r":
             guard after.wasOpened || after.column?.isSet == true else { throw RowFault("the change has no 'after'") }
+            tally.reason = self.unchanged?.clear()
             return .write
         case "t": return .truncate
         default: throw RowFault("the change has an 'op' other than c, u, r, d and t")
