@@ -22,6 +22,8 @@ final class TopicSchemas {
     var freshness = Freshness.unknown
     /// Whether a mirror may still copy a schema that is missing.
     var awaitsCopies = false
+    /// Whether all writers of the topic may read the subjects with this `resource`.
+    var isOpenToWriters: (String) -> Bool = { _ in false }
     private let subject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
@@ -52,18 +54,38 @@ final class TopicSchemas {
         }
         if let key = self.key(of: name) { return self.parse(key) }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
-        guard latest != nil else { return .bytes }
+        guard latest != nil else { return self.findUnderRecordName(name) }
         return .refused("the schema with \(name) is not registered under the subject \(self.subject)")
     }
 
-    private func key(of name: SchemaFrame.Name) -> SchemaKey? {
-        let candidates: [SchemaKey] =
-            switch name {
-            case .id(let id):
-                self.registry.key(ofID: id, near: self.subject, preferring: self.isTrusted).map { [$0] } ?? []
-            case .guid(let guid): self.registry.keys(withGUID: guid)
+    /// A subject of RecordNameStrategy belongs to no topic, and a writer can send any id. The columns show the schema,
+    /// so every writer must be allowed to read it.
+    private func findUnderRecordName(_ name: SchemaFrame.Name) -> SchemaLookup {
+        func isOpen(_ subject: Subject) -> Bool { self.isOpenToWriters(subject.resource) }
+        var result = SchemaLookup.bytes
+        for key in self.candidates(for: name) {
+            if case .id = name, self.registry.alternative(to: key, near: self.subject, among: isOpen) != nil {
+                return .refused("several contexts have a schema with \(name); send GUIDs, or use TopicNameStrategy")
             }
-        return candidates.first { key in
+            for use in self.registry.uses(of: key) where use.subject.topic == nil && use.subject.recordTopic == nil {
+                if isOpen(use.subject) { return self.parse(key) }
+                result = .refused(
+                    "not all writers of the topic may read the schema with \(name); allow them Describe on its subject")
+            }
+        }
+        return result
+    }
+
+    private func candidates(for name: SchemaFrame.Name) -> [SchemaKey] {
+        switch name {
+        case .id(let id):
+            self.registry.key(ofID: id, near: self.subject, preferring: self.isTrusted).map { [$0] } ?? []
+        case .guid(let guid): self.registry.keys(withGUID: guid)
+        }
+    }
+
+    private func key(of name: SchemaFrame.Name) -> SchemaKey? {
+        self.candidates(for: name).first { key in
             self.registry.isOfTopic(key, near: self.subject)
                 && self.registry.decidingVersion(of: key, near: self.subject, among: self.isTrusted) != nil
         }

@@ -22,6 +22,7 @@ import Testing
         let schemas = TopicSchemas(topic: "orders", usesLatest: false, registry: registry, catalog: SchemaCatalog()) {
             $0 == Account(of: "writer")
         }
+        schemas.isOpenToWriters = { $0 != "staff.Salary" }
         schemas.freshness = freshness
         schemas.awaitsCopies = awaitsCopies
         let names: [SchemaFrame.Name?] = [.id(1), .id(2), nil]
@@ -41,6 +42,11 @@ import Testing
         #expect(try self.verdicts("orders-value", .current) == "schema pending refused")
         #expect(try self.verdicts("orders-value", .confirmed) == "schema refused refused")
         #expect(try self.verdicts("orders-value", .confirmed, awaitsCopies: true) == "schema pending refused")
+    }
+
+    @Test("the subject of a record's name counts if all writers may read it") func recordNames() throws {
+        #expect(try self.verdicts("shop.Order", .confirmed) == "schema bytes bytes")
+        #expect(try self.verdicts("staff.Salary", owner: "writer", .confirmed) == "refused bytes bytes")
     }
 
     @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {

@@ -147,6 +147,11 @@ package final class AccessControl: Sendable {
         self.authorizer?.isWriter(account, of: topic, in: self.metadata.current.image.accessControl) ?? true
     }
 
+    /// Whether every writer of a topic may describe the topic `other`, by the current ACLs.
+    package func writers(of topic: String, mayDescribe other: String) -> Bool {
+        self.authorizer?.writers(of: topic, mayDescribe: other, in: self.metadata.current.image.accessControl) ?? true
+    }
+
     /// False until the first metadata is available. Only super users can be authorized until then.
     func canDecide(about caller: CallerIdentity) -> Bool {
         self.authorizer == nil || caller.isSuperUser || self.metadata.current.endOffset > 0
