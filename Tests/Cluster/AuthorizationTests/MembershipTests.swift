@@ -34,6 +34,16 @@ import Testing
         return "\(decision.isAllowed ? "allowed" : "denied") by \(decision.principal ?? "default")"
     }
 
+    @Test("The writers of a topic may describe another only if each of them may") func writers() throws {
+        func decide(_ entries: [AccessControlEntry]) throws -> Bool {
+            self.authorizer.writers(of: "t", mayDescribe: "other", in: try self.list(entries, members: []))
+        }
+        let own = [self.entry(.allow, "Role:ops"), self.entry(.allow, "Role:ops", "other")]
+        #expect(try decide(own))
+        #expect(try !decide([own[1]]))
+        #expect(try !decide(own + [self.entry(.allow, "User:bob")]))
+    }
+
     @Test("Groups and roles allow only their members") func members() throws {
         let entries = ["Group:caf\u{E9}", "Role:ops", "Group:*", "User:dev"].map { self.entry(.allow, $0) }
         let list = try self.list(entries, members: ["ops:User:ann", "ops:Group:night"])
