@@ -9,7 +9,7 @@ package struct CatalogError: Error, Equatable, Sendable {
 
     private static let types: [Int: String] = [
         401: "NotAuthorizedException", 403: "ForbiddenException", 404: "NotFoundException",
-        406: "UnsupportedOperationException", 429: "SlowDownException", 503: "ServiceUnavailableException",
+        503: "ServiceUnavailableException",
     ]
     private static let s3Codes: [Int: String] = [
         403: "AccessDenied", 404: "NoSuchKey", 416: "InvalidRange", 503: "ServiceUnavailable",
@@ -17,8 +17,10 @@ package struct CatalogError: Error, Equatable, Sendable {
 
     /// - Parameter type: the name of Iceberg's exception, unless the status implies it.
     package init(_ status: Int, type: String? = nil, _ message: String) {
-        self.status = status
-        self.type = type ?? Self.types[status] ?? "BadRequestException"
+        // None of the three protocols has 429.
+        let sent: Int = status == 429 ? 503 : status
+        self.status = sent
+        self.type = type ?? Self.types[sent] ?? "BadRequestException"
         self.message = message
     }
 
@@ -28,14 +30,15 @@ package struct CatalogError: Error, Equatable, Sendable {
         let body: String
         headers["Content-Type"] = "application/json"
         if exchange.head.path.hasPrefix(CatalogLogins.filesPath) {
-            // S3 does not use these two statuses.
+            // S3 does not use 401.
             if status == 401 { status = 403 }
-            if status == 429 { status = 503 }
             let text = self.message.percentEncoded(where: { $0.value < 0x20 || "<>&".unicodeScalars.contains($0) })
             headers["Content-Type"] = "application/xml"
             body = "<Error><Code>\(Self.s3Codes[status] ?? "InvalidRequest")</Code><Message>\(text)</Message></Error>"
         } else if exchange.head.path == CatalogLogins.tokenPath {
             let code = status == 401 || status == 403 ? "invalid_client" : "invalid_request"
+            // OAuth does not use 403.
+            if status == 403 { status = 400 }
             body = JSONValue.object(["error": .string(code), "error_description": .string(self.message)]).text
         } else {
             let error = JSONValue.object([

@@ -127,7 +127,7 @@ struct CatalogLogins: Sendable {
         completion: @escaping @Sendable (Result<JSONValue, Refusal>) -> Void
     ) {
         guard max(received.count, exchange.head.contentLength ?? 0) <= Self.formBytesMax else {
-            return completion(.failure(Refusal(413, "The body must not exceed \(Self.formBytesMax) bytes.")))
+            return completion(.failure(Refusal(400, "The body must not exceed \(Self.formBytesMax) bytes.")))
         }
         exchange.read { result in
             switch result {

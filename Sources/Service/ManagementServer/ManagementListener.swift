@@ -116,9 +116,8 @@ final class ManagementListener: Sendable {
             }
         }
         guard head.method == "GET" || head.method == "HEAD" else {
-            let status = head.path.hasPrefix(CatalogLogins.filesPath) ? 403 : 406
             return self.refuse(
-                exchange, Refusal(status, "Tables are read-only. Produce to the topic, or change its configs."))
+                exchange, Refusal(403, "Tables are read-only. Produce to the topic, or change its configs."))
         }
         self.catalog.authenticate(exchange) { result in
             switch result {

@@ -69,7 +69,7 @@ struct TableRouteTests {
                 GET /iceberg/v1/namespaces -> 200 namespaces=[[topics]]
                 GET /iceberg/v1/namespaces?parent=topics -> 200 namespaces=[]
                 GET /iceberg/v1/namespaces/x/tables -> 404 error.type=NoSuchNamespaceException
-                DELETE \(Self.tables)/other -> 406
+                DELETE \(Self.tables)/other -> 403
                 unknown: GET /iceberg/v1/config -> 401 error.type=NotAuthorizedException
                 POST /iceberg/v1/oauth/tokens grant_type=client_credentials&client_id=bob&client_secret=x
                     -> 401 error=invalid_client
