@@ -28,12 +28,7 @@ private struct TurningSite {
     var mirror: MirrorTopic? { self.test.image.mirrorTopic(named: "t") }
 
     mutating func register(_ broker: NodeID, level: Int16) throws -> ErrorCode {
-        var feature = BrokerRegistrationRequest.Feature()
-        feature.name = MirrorFeature.name
-        feature.maxSupportedVersion = level
-        var request = TestController.registration(broker)
-        request.features.append(feature)
-        return try self.test.run { $0.registerBroker(request, context: $1) }.response.errorCode
+        try self.test.enroll(broker, with: [MirrorFeature.name], level: level)
     }
 
     /// Also checks that a refusal writes nothing.

@@ -76,15 +76,4 @@ extension TestController {
         request.resources = [target]
         return try self.run { $0.alterConfigs(request, context: $1) }.response.responses.first?.errorCode
     }
-
-    fileprivate mutating func enroll(_ broker: NodeID, with features: [String]) throws -> ErrorCode {
-        var request = Self.registration(broker)
-        for name in features {
-            var feature = BrokerRegistrationRequest.Feature()
-            feature.name = name
-            feature.maxSupportedVersion = 1
-            request.features.append(feature)
-        }
-        return try self.run { $0.registerBroker(request, context: $1) }.response.errorCode
-    }
 }

@@ -111,6 +111,18 @@ struct TestController {
         KafkaUUID(high: 0xd1, low: 1000 + UInt64(broker.rawValue))
     }
 
+    /// Registers a broker that also has these features.
+    mutating func enroll(_ broker: NodeID, with features: [String], level: Int16 = 1) throws -> ErrorCode {
+        var request = Self.registration(broker)
+        for name in features {
+            var feature = BrokerRegistrationRequest.Feature()
+            feature.name = name
+            feature.maxSupportedVersion = level
+            request.features.append(feature)
+        }
+        return try self.run { $0.registerBroker(request, context: $1) }.response.errorCode
+    }
+
     static func registration(
         _ broker: NodeID, incarnation: UInt64 = 1, rack: String? = nil, previousEpoch: BrokerEpoch = -1
     ) -> BrokerRegistrationRequest {

@@ -7,17 +7,6 @@ import StateMachine
 import Testing
 
 extension TestController {
-    fileprivate mutating func join(_ broker: NodeID, knowing features: [String]) throws -> ErrorCode {
-        var request = Self.registration(broker)
-        for name in features {
-            var feature = BrokerRegistrationRequest.Feature()
-            feature.name = name
-            feature.maxSupportedVersion = 1
-            request.features.append(feature)
-        }
-        return try self.run { $0.registerBroker(request, context: $1) }.response.errorCode
-    }
-
     fileprivate mutating func accepts(_ topic: String, _ configs: [String: String]) throws -> Bool {
         var resource = AlterConfigsRequest.AlterConfigsResource()
         resource.resourceType = 2
@@ -58,18 +47,18 @@ struct TableConfigTests {
         #expect(codes == [.invalidConfig])
         var answers: [Bool] = []
         for features in [[CloudFeature.name], [TableFeature.name], Self.features] {
-            _ = try test.join(1, knowing: features)
+            _ = try test.enroll(1, with: features)
             answers.append(try test.accepts("a.b", ["apus.table": "append"]))
         }
         #expect(answers == [false, false, true])
-        let code = try test.join(2, knowing: [CloudFeature.name])
+        let code = try test.enroll(2, with: [CloudFeature.name])
         #expect(code == .unsupportedVersion)
     }
 
     @Test("Internal topics, case twins, another mode and configs that the mode would ignore are refused")
     func refusals() throws {
         var test = try Self.cluster()
-        _ = try test.join(1, knowing: Self.features)
+        _ = try test.enroll(1, with: Self.features)
         let steps: [(String, [String: String], Bool)] = [
             ("__own", ["apus.table": "append"], false),
             ("a.b", ["apus.table": "upsert", "apus.table.partition.by": "region"], false),
@@ -89,7 +78,7 @@ struct TableConfigTests {
     @Test("The tables of one request count for the client's share and as case twins")
     func share() throws {
         var test = try Self.cluster()
-        _ = try test.join(1, knowing: Self.features)
+        _ = try test.enroll(1, with: Self.features)
         _ = try test.accepts("a.b", ["apus.table": "append"])
         var creation = CreateTopicsRequest()
         for name in ["x", "X", "y", "z"] {
