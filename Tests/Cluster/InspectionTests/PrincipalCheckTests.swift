@@ -19,7 +19,7 @@ import Testing
     @Test("reports ACLs, members, quotas and passwords, once roles or sign-on are in use")
     func places() throws {
         var image = MetadataImage()
-        func reported(after record: MetadataRecord) throws -> Int {
+        func reported(after record: MetadataRecord) throws -> [String] {
             try image.apply(record, at: image.lastOffset + 1, epoch: 1)
             let pace = Pace(interval: .seconds(60))
             let view = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 0, minInsyncReplicas: 2)
@@ -27,7 +27,7 @@ import Testing
             let lines: [String] = seen?.consequences ?? []
             let namesQuota: Bool = lines.contains { $0.hasPrefix("User:Group:ops") }
             #expect(!namesQuota)
-            return lines.count
+            return lines
         }
         let entry = AccessControlEntry(
             resourceType: .topic, resourceName: "t", patternType: .literal, principal: "group:ops", host: "*",
@@ -42,7 +42,12 @@ import Testing
             .registerBroker(broker.record), .clientQuota(quota.record(key: "producer_byte_rate", value: 1)),
             .userScramCredential(password.record(key: ScramCredential.Key(user: "sso:bob", mechanism: 1))),
         ]
-        let counts: [Int] = try records.map { try reported(after: $0) }
+        let counts: [Int] = try records.map { try reported(after: $0).count }
         #expect(counts == [0, 1, 2, 3, 4])
+        for role in ["a", "b", "c"] {
+            let lines = try reported(after: .config(RoleMember(role: role, member: member.member).record(origin: "")))
+            #expect(lines.count == 5)
+            #expect(lines.first == "1 name in quotas: see 'apus quotas list'")
+        }
     }
 }

@@ -54,8 +54,9 @@ package enum PrincipalCheck {
         let count: Int = distinct.count + quotaUsers.count
         if count == 0 { return nil }
         // Describe on the cluster shows findings, ACLs, roles and users, but quotas need DescribeConfigs.
+        // Their line comes first, so that it is always shown.
         if !quotaUsers.isEmpty {
-            distinct.append("\(Wording.count(quotaUsers.count, "name")) in quotas: see 'apus quotas list'")
+            distinct.insert("\(Wording.count(quotaUsers.count, "name")) in quotas: see 'apus quotas list'", at: 0)
         }
         var seen = Observation(
             check: self.name, subject: "cluster", severity: .warning,
