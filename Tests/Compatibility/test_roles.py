@@ -235,7 +235,7 @@ def test_a_subject_that_would_not_count_for_its_topic_is_refused(cluster):
     change(cluster, "roles add acme Group:acme --preset developer --prefix acme.",
            "acls add --allow-principal Role:acme --operation write --topic :.acme: --resource-pattern-type prefixed")
     admin.await_leader()
-    for subject in (":.acme:acme.a-value", ":.acme:acme.a-shop.Order"):
+    for subject in (":.acme:acme.a-value", ":.acme:acme.a-shop.Order", ":.acme:shop.Order", ":.acme:granted.later-value"):
         status, error = tenant.request("POST", f"/subjects/{subject}/versions", number)
         assert status == 403 and "only through a group" in error["message"], error
     tenant.register("acme.b-value", {"schema": '"string"'})

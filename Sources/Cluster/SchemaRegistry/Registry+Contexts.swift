@@ -25,9 +25,8 @@ extension Registry {
     package func alternative(to key: SchemaKey, near hint: Subject, among isUsable: (Subject) -> Bool) -> SchemaKey? {
         guard !self.has(id: key.id, under: hint) else { return nil }
         let fingerprint = self[key]?.fingerprint
-        let others =
-            self.isOfTopic(key, near: hint)
-            ? self.topicSubjects(with: key.id, near: hint) : self.recordNameSubjects(with: key.id, near: hint)
+        var others = self.topicSubjects(with: key.id, near: hint)
+        if !self.isOfTopic(key, near: hint) { others += self.recordNameSubjects(with: key.id, near: hint) }
         let other = others.first { self[SchemaKey(key.id, in: $0.context)]?.fingerprint != fingerprint && isUsable($0) }
         return other.map { SchemaKey(key.id, in: $0.context) }
     }

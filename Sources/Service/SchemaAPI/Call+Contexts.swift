@@ -23,18 +23,21 @@ extension Call {
         return self.node.authorizer?.isWriter(creator, of: topic, in: self.node.image.accessControl) ?? true
     }
 
-    /// Refuses a new subject in a context if the caller may write to its topic only through a group. The groups of a creator
-    /// are not stored, so `mayMean` would skip the subject, and readers would get the default context's schemas for its ids.
+    /// Refuses a new subject in a context unless it counts for its topic without the caller's groups, which may get Write
+    /// at any time. A creator's groups are not stored, so `mayMean` would skip the subject, and readers would get the default
+    /// context's schemas for its ids.
     func requireKnownWriter(toCreate subject: Subject) throws(APIError) {
         guard subject.context != Subject.defaultContext, !self.caller.groups.isEmpty, !self.isOperator,
-            let topic = subject.topic ?? subject.recordTopic, self.allows(.write, on: .topic, topic.text),
-            let authorizer = self.node.authorizer,
-            !authorizer.isWriter(self.caller.account, of: topic.text, in: self.node.image.accessControl)
+            let authorizer = self.node.authorizer
         else { return }
+        var remedy = "name the subject after its topic, use a login without groups"
+        if let topic = subject.topic ?? subject.recordTopic {
+            if authorizer.isWriter(self.caller.account, of: topic.text, in: self.node.image.accessControl) { return }
+            remedy = "grant Write on '\(topic.text.excerpt)' to the user, add the user to a role with it"
+        }
         throw APIError.denied(
-            "\(self.caller.principal) may write to the topic '\(topic.text.excerpt)' only through a group, so its "
-                + "subject in a context would not count for the topic; grant Write to the user, add the user to a role "
-                + "with Write, or have an operator register the first version")
+            "a subject in a context would not count for a topic that \(self.caller.principal) writes only through a "
+                + "group; \(remedy), or have an operator register the first version")
     }
 
     /// A warning if a record's id may just as well mean another schema than `key`.
@@ -42,7 +45,11 @@ extension Call {
         -> String?
     {
         guard case .id = name else { return nil }
-        let other = registry.alternative(to: key, near: hint) { self.mayMean($0, topic: hint.resource, in: registry) }
+        let other = registry.alternative(to: key, near: hint) { (subject: Subject) -> Bool in
+            if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
+            // The creator may have joined such a group since, or its own Write may have moved to one.
+            return self.allows(.describe, on: subject) && self.node.image.accessControl.hasGroupWriter(hint.resource)
+        }
         guard let other else { return nil }
         return
             "\(name) is read in the context '\(key.context.text.excerpt)', but may mean another schema of the context "

@@ -47,6 +47,14 @@ import Testing
         #expect(!self.authorizer.isWriter(Account(of: "night"), of: "t", in: list))
     }
 
+    @Test("Finds the topics that a group writes") func groupWriters() throws {
+        let grants: [(String, String)] = [("Group:g", "a"), ("Role:team", "b"), ("Role:own", "c"), ("Group:ops", "*")]
+        let entries: [AccessControlEntry] = grants.map { self.entry(.allow, $0.0, $0.1) }
+        let list = try self.list(entries, members: ["team:Group:g", "own:User:ann"])
+        let found: [String] = ["a", "b", "c", "d"].filter { list.hasGroupWriter($0) }
+        #expect(found == ["a", "b"])
+    }
+
     @Test("A denial for the user, a group or a role wins") func denialWins() throws {
         let principals = ["User:ann", "Group:g0", "Role:own", "Role:inherited"]
         for count in [1, 200] {

@@ -61,6 +61,18 @@ extension AccessControlList {
         return self.holdings[principal] != nil || self.rolesByMember[principal] != nil
     }
 
+    /// Whether an ACL grants Write on a topic to a group or to its role. Those that may write all topics do not count.
+    package func hasGroupWriter(_ topic: String) -> Bool {
+        let ofAll: [String] = self.principals(granted: .write, on: .topic, AccessControlEntry.wildcard)
+        for text in self.principals(granted: .write, on: .topic, topic) where !ofAll.contains(text) {
+            guard let granted = Principal(text) else { continue }
+            let isRole: Bool = granted.type == Principal.roleType
+            let writers: [Principal] = isRole ? self.members(ofRole: granted.name) : [granted]
+            if writers.contains(where: { $0.type == Principal.groupType }) { return true }
+        }
+        return false
+    }
+
     /// A group or role with a denial that would not apply to the subject without its groups; nil if there is none.
     package func denier(amongGroupsOf subject: Authorizer.Subject) -> String? {
         let alone = Authorizer.Subject(principal: subject.principal, host: subject.host)
