@@ -46,6 +46,10 @@ struct ObjectDirectoryTests {
         func listed(_ request: ObjectRequest) throws -> [String] { try store.perform(request).get().entries.map(\.key) }
         #expect(try listed(.list(prefix: "", after: nil)) == ["a/b-c", "a/b/c", "a/d/e", "b"])
         #expect(try listed(.list(prefix: "a/b", after: "a/b-c")) == ["a/b/c"])
+        #expect(try listed(.list(prefix: "a/b", after: nil, countMin: 1)) == ["a/b-c", "a/b/c"])
+        _ = try store.perform(.put(key: "b2", parts: [])).get()
+        let first = try store.perform(.list(prefix: "b", after: nil, countMin: 1)).get()
+        #expect(first.entries == [ObjectEntry(key: "b", size: 3)])
         func bytes(_ range: Range<Int>) throws -> [UInt8] {
             try store.perform(.get(key: "b", range: range)).get().bytes.array
         }

@@ -58,7 +58,8 @@ package final class ObjectDirectory: Sendable {
             switch request {
             case .put(_, let parts): try self.put(key, parts)
             case .get(_, let range): response = try self.get(key, range: range).map { ObjectResponse(bytes: $0) }
-            case .list(_, let after, _): response?.entries = try self.list(prefix: key, after: after ?? "")
+            case .list(_, let after, let countMin):
+                response?.entries = try self.list(prefix: key, after: after ?? "", countMin: countMin)
             case .folders: response?.entries = try self.folders(prefix: key)
             case .delete(let keys): try self.delete(keys)
             }
@@ -224,7 +225,13 @@ package final class ObjectDirectory: Sendable {
 
     /// A directory is not read in the order of its names, so one scan can miss both a key that is deleted and the higher
     /// key that was put before. The scan is repeated until two agree, and a key of any scan counts.
-    private func list(prefix: String, after: String) throws(FileSystemError) -> [ObjectEntry] {
+    private func list(prefix: String, after: String, countMin: Int) throws(FileSystemError) -> [ObjectEntry] {
+        // A key that equals the prefix comes first, so the size of one object needs no scan.
+        if countMin == 1, prefix > after, ObjectKey.isValid(prefix),
+            let file = try self.files.attributes(self.path(prefix)), file.isRegularFile
+        {
+            return [ObjectEntry(key: prefix, size: Int(file.size))]
+        }
         var found: Set<String> = []
         var previous: [String]?
         for _ in 0..<Self.scanCountMax {
