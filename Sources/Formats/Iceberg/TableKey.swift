@@ -48,16 +48,13 @@ package struct TableKey: Hashable, Comparable, Sendable, LosslessStringConvertib
     }
 
     package var description: String {
-        let folder = self.kind.isParquet ? Self.folder(of: self.table) + "data/" : Self.metadataFolder(of: self.table)
+        let folder = Self.folder(of: self.table) + (self.kind.isParquet ? "data/" : "metadata/")
         let name = "\(self.number.padded(to: 10))-\(self.generation.padded(to: 10))-\(self.id.hyphenated)"
         return "\(folder)\(name).\(self.kind.rawValue)"
     }
 
     /// The prefix of all keys of a table.
     package static func folder(of table: KafkaUUID) -> String { "\(Self.root)\(table.hyphenated)/" }
-
-    /// The prefix of metadata files, manifest lists and manifests.
-    package static func metadataFolder(of table: KafkaUUID) -> String { Self.folder(of: table) + "metadata/" }
 
     /// The table in whose folder a key or prefix lies.
     package static func table(ofKey key: String) -> KafkaUUID? {

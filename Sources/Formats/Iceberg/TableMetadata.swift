@@ -102,19 +102,15 @@ package struct TableMetadata: Hashable, Sendable {
     /// Removes the oldest snapshots until both limits hold, but never the current one. Unused schemas are removed too.
     ///
     /// - Parameter bytesMax: for `encoded`.
-    /// - Returns: the removed snapshots, oldest first.
-    @discardableResult
-    package mutating func expire(keeping count: Int, bytesMax: Int = .max) -> [TableSnapshot] {
+    package mutating func expire(keeping count: Int, bytesMax: Int = .max) {
         var size = bytesMax == .max ? 0 : self.encoded.count
-        var expired: [TableSnapshot] = []
         while true {
             let used = Set(self.snapshots.map(\.schemaID) + [self.schema.id])
             for schema in self.schemas where !used.contains(schema.id) { size -= schema.json.text.utf8.count + 1 }
             self.schemas.removeAll { !used.contains($0.id) }
-            guard self.snapshots.count > 1, self.snapshots.count > count || size > bytesMax else { return expired }
+            guard self.snapshots.count > 1, self.snapshots.count > count || size > bytesMax else { return }
             let snapshot = self.snapshots.removeFirst()
             for json in [snapshot.json(in: self.location), snapshot.logEntry] { size -= json.text.utf8.count + 1 }
-            expired.append(snapshot)
         }
     }
 

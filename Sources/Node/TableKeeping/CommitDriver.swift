@@ -20,6 +20,7 @@ final class CommitDriver: Sendable {
     private let tier: RemoteTier
     private let shards: CoordinatorShards<TableLog>
     private let pool: BlockingPool
+    private let memoryBytes: Int
     private let scope: CancellationScope
     private let state = Mutex(State())
     /// One job of the pool uses it at a time.
@@ -39,11 +40,14 @@ final class CommitDriver: Sendable {
     private static let replyCountMax = 1024
     private static let appendPause = Interval.milliseconds(500)
 
-    init(epoch: LeaderEpoch, tier: RemoteTier, shards: CoordinatorShards<TableLog>, pool: BlockingPool) {
+    init(
+        epoch: LeaderEpoch, tier: RemoteTier, shards: CoordinatorShards<TableLog>, pool: BlockingPool, memoryBytes: Int
+    ) {
         self.epoch = epoch
         self.tier = tier
         self.shards = shards
         self.pool = pool
+        self.memoryBytes = memoryBytes
         self.scope = CancellationScope(within: tier.lifetime)
     }
 
@@ -93,7 +97,7 @@ final class CommitDriver: Sendable {
         return TableContext(
             image: self.tier.image, now: self.tier.loop.now, time: self.tier.loop.clock.wall, location: location,
             deleteDelay: configuration.settings.interval("apus.table.delete.delay.ms"),
-            strayDelay: configuration.log.strayDeleteDelay)
+            strayDelay: configuration.log.strayDeleteDelay, memoryBytes: self.memoryBytes)
     }
 
     private func run() {

@@ -29,6 +29,7 @@ package final class TableService: NodeComponent {
     private let calls: NodeCalls
     private let creation: AutoTopicCreation
     private let pool: BlockingPool
+    private let memoryBytes: Int
     private let scope: CancellationScope
     private let shared: Mutex<Shared>
 
@@ -55,10 +56,12 @@ package final class TableService: NodeComponent {
     /// An election takes less time, and is not reported as a wait.
     private static let patience = Interval.seconds(3)
 
-    /// - Parameter pool: runs the coordinator.
+    /// - Parameters:
+    ///   - pool: runs the coordinator.
+    ///   - memoryBytes: for what the coordinator knows about the files of all tables.
     package init(
         tier: RemoteTier, coordinators: BrokerCoordinators, metadata: PublishedMetadata, calls: NodeCalls,
-        creation: AutoTopicCreation, pool: BlockingPool, seed: UInt64
+        creation: AutoTopicCreation, pool: BlockingPool, memoryBytes: Int, seed: UInt64
     ) {
         self.store = tier.store
         self.tier = tier
@@ -67,6 +70,7 @@ package final class TableService: NodeComponent {
         self.calls = calls
         self.creation = creation
         self.pool = pool
+        self.memoryBytes = memoryBytes
         self.scope = CancellationScope(within: tier.lifetime)
         self.shared = Mutex(Shared(random: SeededRandom(seed: seed)))
         calls.serve(.tableRequest) { [weak self] payload, reply in self?.serve(request: payload, reply) }
@@ -253,7 +257,8 @@ package final class TableService: NodeComponent {
                 self.replaceDriver(with: nil)
             } else if let log, log.cursor.epoch != self.driver?.epoch {
                 let driver = CommitDriver(
-                    epoch: log.cursor.epoch, tier: self.tier, shards: self.shards, pool: self.pool)
+                    epoch: log.cursor.epoch, tier: self.tier, shards: self.shards, pool: self.pool,
+                    memoryBytes: self.memoryBytes)
                 self.replaceDriver(with: driver)
                 driver.start(log, seed: self.shared.withLock { $0.random.next() })
             }

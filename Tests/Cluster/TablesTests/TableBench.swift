@@ -16,9 +16,10 @@ final class TableBench {
     var records: [TableRecord] = []
     /// After this many steps, all others hang.
     var stepsLeft = Int.max
+    var fileBytes: Int64 = 100
     var context = TableContext(
         image: MetadataImage(), now: Instant(nanoseconds: 0), time: 1_000_000, location: .directory,
-        deleteDelay: .seconds(100), strayDelay: .seconds(1000))
+        deleteDelay: .seconds(100), strayDelay: .seconds(1000), memoryBytes: 1 << 30)
     private var machine = TableCoordinator(log: TableLog(), folders: [], seed: 0)
     private var count: UInt64 = 0
     private var offset: Offset = 0
@@ -124,7 +125,7 @@ final class TableBench {
             fieldID: 4, byteCount: 8, valueCount: rows, nullCount: 0, nanCount: nil, lowerBound: time, upperBound: time)
         return TableFile(
             key: key, partition: TablePartition(specID: state.spec.id, values: [.long(0)]), rowCount: rows,
-            byteCount: 100, statistics: [times], referencedFile: target)
+            byteCount: self.fileBytes, statistics: [times], referencedFile: target)
     }
 
     /// For the next ten records.

@@ -124,6 +124,7 @@ struct TableCoordinatorTests {
     @Test("a table has at most 100 snapshots, manifests and partitionings, and says when it keeps its partitioning")
     func limits() throws {
         let bench = try TableBench()
+        bench.fileBytes = 1 << 20
         for count in 1...99 {
             #expect(bench.remark == nil)
             let proposal = try bench.proposal()
@@ -211,6 +212,73 @@ struct TableCoordinatorTests {
         bench.wait(100)
         #expect(!bench.has(orphan.added[0].key))
         try bench.expect([first, second], upTo: 20)
+    }
+
+    @Test("an idle or frozen table deletes an orphan, and then commits nothing", arguments: ["append", "off"])
+    func idleOrphan(mode: String) throws {
+        let bench = try TableBench()
+        let file = try bench.commit()
+        for _ in 0..<5 { bench.wait(100) }
+        let orphan = try bench.file(rows: 1)
+        try bench.set("apus.table", mode)
+        for _ in 0..<3 { bench.wait(100) }
+        #expect(!bench.has(orphan.key))
+        let recordCount = bench.records.count
+        for _ in 0..<5 { bench.wait(100) }
+        #expect(bench.records.count == recordCount)
+        try bench.expect([file], upTo: 10)
+    }
+
+    @Test("a round or merge that takes five delays commits at its third attempt", arguments: [false, true])
+    func slowJob(isMerge: Bool) throws {
+        let bench = try TableBench()
+        let file = try bench.commit()
+        var refusals: [TableRefusal?] = []
+        for _ in 0..<3 {
+            let proposal = try isMerge ? bench.merging([file], rows: 10) : bench.proposal()
+            for _ in 0..<5 { bench.wait(100) }
+            refusals.append(try bench.refusal(of: proposal))
+        }
+        #expect(refusals == [.stale, .stale, nil])
+        for _ in 0..<2 { bench.wait(100) }
+        #expect(try bench.metadata().snapshots.count == 1)
+    }
+
+    @Test("when the tables fill the memory together, only those above their share wait, and they still merge")
+    func memory() throws {
+        let bench = try TableBench()
+        let (large, small) = (bench.topic, TopicID(KafkaUUID(high: 8, low: 8)))
+        func add(_ count: Int) throws -> [TableKey] {
+            var proposal = try bench.proposal()
+            proposal.added = try (0..<count).map { _ in try bench.file(rows: 1) }
+            try bench.commit(proposal)
+            return proposal.added.map { $0.key }
+        }
+        // For about 75 files.
+        bench.context.memoryBytes = 100_000
+        let files = try add(64)
+        let merge = try bench.merging(files, rows: 64)
+        try bench.create("small", id: small)
+        try bench.apply(.config(ConfigResource.topic("small").record(key: "apus.table", value: "append")))
+        bench.topic = small
+        _ = try add(25)
+        try bench.commit()
+        bench.topic = large
+        #expect(throws: TableRefusal.self) { _ = try bench.state() }
+        #expect(try bench.merge() == files)
+        try bench.commit(merge)
+        try bench.commit()
+    }
+
+    @Test("commits of 35 KB keep ten snapshots, and 32 of their files are merged")
+    func smallCommits() throws {
+        let bench = try TableBench()
+        bench.fileBytes = 35_000
+        var files = try (0..<31).map { _ in try bench.commit() }
+        #expect(try bench.merge() == [])
+        files.append(try bench.commit())
+        #expect(try bench.merge() == files)
+        #expect(try bench.metadata().snapshots.count == 10)
     }
 
     @Test("merged files stay for a delay after their snapshots, and then the idle table commits nothing")

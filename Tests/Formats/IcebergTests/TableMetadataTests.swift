@@ -177,8 +177,8 @@ struct TableMetadataTests {
         table.add(self.snapshot(5, schemaID: 1))
         var byCount = table
         byCount.expire(keeping: 3)
-        let expired = table.expire(keeping: 100, bytesMax: byCount.encoded.count)
-        #expect(expired == [self.snapshot(1), self.snapshot(2)])
+        table.expire(keeping: 100, bytesMax: byCount.encoded.count)
+        #expect(table.snapshots == [self.snapshot(3), self.snapshot(4), self.snapshot(5, schemaID: 1)])
         table.expire(keeping: 0, bytesMax: 0)
         #expect(table.snapshots == [self.snapshot(5, schemaID: 1)])
         #expect(table.schemas == [table.schema])

@@ -12,12 +12,14 @@ struct TableCommit {
     private var random: SeededRandom
 
     /// Readers parse the metadata and open the manifests for each query.
-    private static let snapshotCountMax = 100
+    private static let snapshotCounts = 10...100
     private static let metadataBytesMax = 1 << 20
     private static let manifestCountMax = 100
+    /// Each commit writes about 750 bytes for each snapshot. A table keeps one for so many bytes of an average commit.
+    private static let dataBytesPerSnapshot = 4096
     /// A manifest of up to the first number of files is always joined with new ones. None is joined beyond the second,
     /// because the removal of one file rewrites it.
-    private static let entryCounts: ClosedRange<Int64> = 16...4000
+    private static let entryCounts: ClosedRange<Int64> = 4...4000
 
     /// The files that can share a manifest.
     private struct Group: Hashable {
@@ -28,7 +30,9 @@ struct TableCommit {
     }
 
     /// A draft without changes gets no snapshot, unless it is the first. Throws if a manifest cannot be encoded.
-    init(_ draft: TableDraft, at time: Timestamp, seed: UInt64) throws(IcebergError) {
+    ///
+    /// - Parameter shareBytes: the table's share of the coordinator's memory, which also limits its snapshots.
+    init(_ draft: TableDraft, at time: Timestamp, shareBytes: Int, seed: UInt64) throws(IcebergError) {
         self.content = draft.content
         self.random = SeededRandom(seed: seed)
         self.content.key.number += 1
@@ -47,7 +51,15 @@ struct TableCommit {
         self.objects[snapshot.manifestList] = ManifestFile.writeList(
             manifests, of: snapshot, location: self.content.metadata.location)
         self.content.metadata.add(snapshot)
-        self.content.metadata.expire(keeping: Self.snapshotCountMax, bytesMax: Self.metadataBytesMax)
+        let keptCount = Self.keptCount(of: self.content.metadata.snapshots)
+        self.content.metadata.expire(keeping: keptCount, bytesMax: min(shareBytes / 4, Self.metadataBytesMax))
+    }
+
+    private static func keptCount(of snapshots: [TableSnapshot]) -> Int {
+        let rounds = snapshots.filter { $0.operation != .replace }
+        let total: Int64 = rounds.reduce(Int64(0)) { $0.addingClamped($1.addedByteCount) }
+        let count: Int = Int(total) / max(rounds.count, 1) / Self.dataBytesPerSnapshot
+        return min(max(count, Self.snapshotCounts.lowerBound), Self.snapshotCounts.upperBound)
     }
 
     private static func group(of file: TableFile) -> Group {

@@ -38,6 +38,9 @@ struct TableContent: Sendable {
         }
     }
 
+    /// About what the files take on the coordinator: their manifests, their entries here, and their keys in a sweep.
+    var memoryBytes: Int { self.manifests.reduce(self.files.count * 1024) { $0 + $1.bytes.count } }
+
     mutating func insert(_ file: TableFile, sequenceNumber: Int64, manifest: TableKey?) {
         var entry = File(file: file, sequenceNumber: sequenceNumber, manifest: manifest)
         entry.file.statistics = []

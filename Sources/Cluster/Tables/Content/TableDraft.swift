@@ -12,8 +12,6 @@ struct TableDraft {
     private(set) var isMerge = false
     private let committed: TableLedger
 
-    /// The coordinator keeps about 2 KB for each file. Merged files of this number hold about 4 TB.
-    private static let fileCountMax = 100_000
     /// Bounds the size of a manifest.
     private static let addedCountMax = 10_000
 
@@ -94,13 +92,6 @@ struct TableDraft {
         }
         try Self.require(keys.isEmpty || proposal.ranges.contains { $0.start != $0.end }, "files cover no records")
         try Self.require(removed.isEmpty || self.content.ledger.isKeyed, "an append removes files")
-        guard self.content.files.count < Self.fileCountMax else {
-            let remedy =
-                self.content.ledger.isKeyed
-                ? "if merges do not reduce them, divide the keys among several topics"
-                : "set a shorter apus.table.retention.ms"
-            throw TableRefusal.unavailable("the table has reached the limit of \(Self.fileCountMax) files; \(remedy)")
-        }
     }
 
     private func check(added file: TableFile) throws(TableRefusal) {

@@ -9,6 +9,8 @@ package import StateMachine
 /// It encodes and decodes manifests, so it does not belong on an event loop.
 package struct TableCoordinator: Sendable {
     private var keepers: [TopicID: TableKeeper] = [:]
+    /// The sum over the keepers.
+    private var memoryBytes = 0
     private var random: SeededRandom
 
     /// The cause of a wait for the store.
@@ -38,7 +40,7 @@ package struct TableCoordinator: Sendable {
         case .tick(let topics):
             for topic in topics { self.addIfOn(topic, context.image) }
             var effects: [TableEffect] = []
-            for topic in self.keepers.keys.sorted() { effects += self.change(topic) { $0.advance(context) } }
+            for topic in self.keepers.keys.sorted() { effects += self.change(topic, context) { $0.advance(context) } }
             return effects
         case .request(let payload, let call):
             let request: TableRequest
@@ -54,9 +56,9 @@ package struct TableCoordinator: Sendable {
             guard self.keepers[request.topic] != nil else {
                 return [.respond(call, .refused(.unavailable("the coordinator does not know the table yet")))]
             }
-            return self.change(request.topic) { $0.receive(request.action, call: call, context) }
+            return self.change(request.topic, context) { $0.receive(request.action, call: call, context) }
         case .completed(let task, let outcome):
-            return self.change(task.topic) { $0.completed(task, outcome, context) }
+            return self.change(task.topic, context) { $0.completed(task, outcome, context) }
         }
     }
 
@@ -76,9 +78,14 @@ package struct TableCoordinator: Sendable {
         self.keepers[topic] = TableKeeper(topic: topic, entry: entry, seed: seed)
     }
 
-    private mutating func change(_ topic: TopicID, _ body: (inout TableKeeper) -> Void) -> [TableEffect] {
+    private mutating func change(_ topic: TopicID, _ context: TableContext, _ body: (inout TableKeeper) -> Void)
+        -> [TableEffect]
+    {
         guard var keeper = self.keepers.removeValue(forKey: topic) else { preconditionFailure("the table is unknown") }
+        keeper.shareBytes = context.memoryBytes / (self.keepers.count + 1)
+        keeper.othersBytes = self.memoryBytes - keeper.memoryBytes
         body(&keeper)
+        self.memoryBytes = keeper.othersBytes + keeper.memoryBytes
         let effects = exchange(&keeper.effects, with: [])
         if !keeper.isErased { self.keepers[topic] = keeper }
         return effects

@@ -60,10 +60,12 @@ package struct TableContext: Sendable {
     var deleteDelay: Interval
     /// `apus.log.stray.delete.delay.ms`; nil keeps the files of dropped tables.
     var strayDelay: Interval?
+    /// The memory for the files of all tables.
+    package var memoryBytes: Int
 
     package init(
         image: MetadataImage, now: Instant, time: Timestamp, location: TableLocation, deleteDelay: Interval,
-        strayDelay: Interval?
+        strayDelay: Interval?, memoryBytes: Int
     ) {
         self.image = image
         self.now = now
@@ -71,5 +73,6 @@ package struct TableContext: Sendable {
         self.location = location
         self.deleteDelay = deleteDelay
         self.strayDelay = strayDelay
+        self.memoryBytes = memoryBytes
     }
 }

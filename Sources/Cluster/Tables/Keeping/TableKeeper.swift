@@ -21,6 +21,9 @@ import TableRows
 struct TableKeeper: Sendable {
     /// The coordinator takes them after each event.
     var effects: [TableEffect] = []
+    /// The coordinator sets them before each event: an equal share of its memory, and what the other tables take.
+    var shareBytes = 0
+    var othersBytes = 0
     private let topic: TopicID
     private var phase = Phase.closed(retry: nil)
     private var record: TableRecord.Value?
@@ -33,7 +36,8 @@ struct TableKeeper: Sendable {
     private var queue: [(call: CallID, action: TableRequest.Action)] = []
     private var pending: (isAppend: Bool, since: Instant)?
     private var merges = MergePlanner()
-    /// When the next generation begins; nil while there is nothing to collect.
+    private var slowJobs = SlowJobs()
+    /// When the next generation begins, or an idle table is checked for orphans; nil while no sweep can succeed.
     private var renewal: Instant?
     private var hasChanged = true
     /// Made at the start of this generation. It runs at the start of the next one, when earlier queries have ended.
@@ -42,6 +46,8 @@ struct TableKeeper: Sendable {
     private var hasSeenTopic = false
     private var random: SeededRandom
 
+    /// A commit takes time for each file. So many merged files hold about 4 TB.
+    private static let fileCountMax = 100_000
     /// A broker has one request at a time, so this many wait only if commits fail.
     private static let queueCountMax = 256
     /// If a step takes longer, requests are refused, so that leaders stop writing files.
@@ -78,6 +84,8 @@ struct TableKeeper: Sendable {
     var isErased: Bool {
         if case .erased = self.phase { true } else { false }
     }
+
+    var memoryBytes: Int { self.content?.memoryBytes ?? 0 }
 
     /// Nil if there is nothing to say.
     func note(_ context: TableContext) -> TableNote? {
@@ -120,13 +128,20 @@ struct TableKeeper: Sendable {
         let config = context.image.tableConfig(ofTopic: topic.name)
         let cause = config.isOn ? self.cause(config, now: context.now) : "the table is off"
         if let cause { self.refuseAll(cause) }
-        if let content = self.content { self.answerReads(content, topic, now: context.now) }
+        if let content = self.content { self.answerReads(content, topic, context) }
         switch self.phase {
         case .closed(let retry):
             if let retry, context.now < retry.due { return }
             if self.sweep == nil { self.load(context) }
         case .open(let content):
-            if let due = self.renewal, due <= context.now, self.sweep == nil { return self.renew(content, context) }
+            if !config.isOn { self.slowJobs = SlowJobs() }
+            if let due = self.renewal, due <= context.now, self.sweep == nil,
+                !self.slowJobs.postponesGeneration(at: context.now)
+            {
+                if self.hasChanged || self.nextSweep != nil { return self.renew(content, context) }
+                self.renewal = context.now + context.deleteDelay
+                self.start(TableSweep(checking: content))
+            }
             if cause == nil { self.commitChanges(to: content, topic, config, context) }
         case .loading, .committing, .doubting, .dropping, .dropped, .purging, .erasing, .erased: break
         }
@@ -146,19 +161,39 @@ struct TableKeeper: Sendable {
             : TableCoordinator.storeCause
     }
 
+    /// Why no round may begin. Merges and retention continue, because they remove files.
+    ///
+    /// A table within its share never waits for memory, so large tables cannot stop the others.
+    private func reachedLimit(_ content: TableContent, _ context: TableContext) -> String? {
+        let remedy =
+            content.ledger.isKeyed
+            ? "if merges do not reduce them, divide the keys among several topics"
+            : "set a shorter apus.table.retention.ms"
+        guard content.files.count < Self.fileCountMax else {
+            return "the table has reached the limit of \(Self.fileCountMax) files; \(remedy)"
+        }
+        guard content.memoryBytes > max(self.shareBytes, context.memoryBytes - self.othersBytes) else { return nil }
+        return "the tables have too many files for the coordinator's memory; give the brokers of "
+            + "\(InternalTopic.tables) more memory, or shorten apus.table.retention.ms of large tables"
+    }
+
     private mutating func refuseAll(_ cause: String) {
         for request in self.queue { self.effects.append(.respond(request.call, .refused(.unavailable(cause)))) }
         self.queue = []
     }
 
-    private mutating func answerReads(_ content: TableContent, _ topic: TopicImage, now: Instant) {
+    private mutating func answerReads(_ content: TableContent, _ topic: TopicImage, _ context: TableContext) {
         for request in exchange(&self.queue, with: []) {
+            if case .state = request.action, let cause = self.reachedLimit(content, context) {
+                self.effects.append(.respond(request.call, .refused(.unavailable(cause))))
+                continue
+            }
             switch request.action {
             case .state(let shapes, let partitions)
             where shapes.reduce(into: content.ledger.columns, { $0.add($1) }) == content.ledger.columns:
                 self.effects.append(.respond(request.call, .state(content.state(filesOf: partitions))))
             case .merge(let broker):
-                let merge = self.merges.next(in: content, of: topic, for: broker, now: now)
+                let merge = self.merges.next(in: content, of: topic, for: broker, now: context.now)
                 self.effects.append(.respond(request.call, .merge(merge)))
             case .state, .propose: self.queue.append(request)
             }
@@ -256,8 +291,8 @@ struct TableKeeper: Sendable {
                     try draft.take(proposal, of: topic, at: context.time)
                     calls.append((request.call, []))
                 } catch {
-                    // A commit follows a stale proposal. Other refusals may repeat, and each leaves orphans.
-                    if error == .stale { self.merges.release(proposal.removed) } else { self.noteGarbage(context) }
+                    if error == .stale { self.merges.release(proposal.removed) }
+                    self.slowJobs.refused(proposal, by: content, now: context.now)
                     self.effects.append(.respond(request.call, .refused(error)))
                 }
             case .state(let shapes, let partitions):
@@ -273,7 +308,7 @@ struct TableKeeper: Sendable {
     /// The metadata file follows all that it names, and the record follows it. A kill before the record leaves only orphans.
     private mutating func commit(_ draft: TableDraft, calls: [Caller], _ context: TableContext) {
         do {
-            let commit = try TableCommit(draft, at: context.time, seed: self.random.next())
+            let commit = try TableCommit(draft, at: context.time, shareBytes: self.shareBytes, seed: self.random.next())
             let record = TableRecord.Value.committed(commit.content.summary)
             var steps = commit.objects.sorted { $0.key < $1.key }.map { TableStep.put($0.key, $0.value) }
             steps.append(.look)
@@ -291,12 +326,14 @@ struct TableKeeper: Sendable {
         var commit = commit
         if let step = commit.steps.popFirst() { return self.perform(step, as: .committing(commit), now: context.now) }
         let content = commit.content
+        if let former = self.content { self.slowJobs.committed(content, after: former) }
         if content.key.generation == self.content?.key.generation {
-            self.noteGarbage(context)
+            self.hasChanged = true
+            if self.renewal == nil { self.renewal = context.now + context.deleteDelay }
         } else {
             if let sweep = self.nextSweep { self.start(sweep) }
             self.nextSweep = self.hasChanged ? TableSweep(keeping: content) : nil
-            self.renewal = self.hasChanged ? context.now + context.deleteDelay : nil
+            self.renewal = context.now + context.deleteDelay
             self.hasChanged = false
             self.merges = MergePlanner()
         }
@@ -314,11 +351,6 @@ struct TableKeeper: Sendable {
 
     // MARK: - Deleting files
 
-    private mutating func noteGarbage(_ context: TableContext) {
-        self.hasChanged = true
-        if self.renewal == nil { self.renewal = context.now + context.deleteDelay }
-    }
-
     private mutating func start(_ sweep: TableSweep) {
         precondition(self.sweep == nil, "a table has one sweep at a time")
         self.sweep = sweep
@@ -335,11 +367,15 @@ struct TableKeeper: Sendable {
             }
             self.sweep = sweep
             self.effects.append(.perform(step, TableTask(topic: self.topic, isSweep: true)))
+        case .checked(let hasGarbage):
+            if hasGarbage { self.hasChanged = true }
         case .done(let deleted):
             guard let first = deleted.first else { return }
             self.effects.append(
                 .inform(self.topic, "deleted \(deleted.count) files that no snapshot names, from \(first)"))
         case .unreadable(let key):
+            // An idle table would find the same files at each check, and commit without end.
+            if !self.hasChanged, self.nextSweep == nil { self.renewal = nil }
             let text = "\(key) is missing or damaged; unused files of the table stay until its snapshot has expired"
             self.effects.append(.warn(self.topic, text))
         }

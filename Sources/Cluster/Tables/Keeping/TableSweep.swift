@@ -6,7 +6,7 @@ import KafkaPrimitives
 /// No later commit can name them: it keeps files of its predecessor, and adds only files of its own generation. So one rule
 /// covers orphans and the files of expired snapshots, and its safety depends on no clock.
 ///
-/// Transitions: listing -> reading (each list and manifest) -> looking -> deleting.
+/// Transitions: listing -> reading (each list and manifest) -> looking -> deleting. A check has only one step.
 struct TableSweep: Sendable {
     private var generation = Int64.max
     private var named: Set<TableKey> = []
@@ -15,13 +15,14 @@ struct TableSweep: Sendable {
     private var phase = Phase.listing
 
     private enum Phase {
-        case listing
+        case checking, listing
         case reading(TableKey)
         case looking, deleting
     }
 
     enum Progress {
         case perform(TableStep)
+        case checked(hasGarbage: Bool)
         case done(deleted: [TableKey])
         /// Nothing is known to be garbage without this list or manifest.
         case unreadable(TableKey)
@@ -37,8 +38,18 @@ struct TableSweep: Sendable {
         self.named = Set(content.files.keys).union(self.unread).union(content.manifests.map { $0.file.key })
     }
 
+    /// Only finds out whether a swept table with one snapshot has unused files, such as those of a killed leader.
+    init(checking content: TableContent) {
+        self.init(keeping: content)
+        self.phase = .checking
+    }
+
     mutating func completed(_ outcome: TableStep.Outcome) -> Progress {
         switch self.phase {
+        case .checking:
+            let unnamed = outcome.keys.filter { $0.generation <= self.generation && !self.named.contains($0) }
+            // A sweep leaves two metadata files: the one that it was made from, and the current one.
+            return .checked(hasGarbage: unnamed.count > 2 || unnamed.contains(where: { $0.kind != .metadata }))
         case .listing:
             self.garbage = outcome.keys.filter { $0.generation < self.generation }
         case .reading(let key):

@@ -25,7 +25,7 @@ package struct TablePosition: Hashable, Sendable {
     package var epoch: LeaderEpoch
     /// How far the table has read a few earlier epochs, for a leader that never saw `epoch`. These have no `earlier`.
     package var earlier: [TablePosition] = []
-    /// Gaps below this offset are no loss: they may be older than the table, or copied by a mirror. 0 once it is passed.
+    /// In a mirror or a backfill, how far the log was compacted before the table, and at least 1. Otherwise 0.
     package var gapsEnd: Offset = 0
 
     package init(offset: Offset, epoch: LeaderEpoch) {
