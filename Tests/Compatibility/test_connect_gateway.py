@@ -39,8 +39,8 @@ REQUESTS = {
 
 @pytest.fixture(scope="module")
 def cluster(apus, request):
-    # The inspector would send requests of its own.
-    with managed_cluster(apus, request, ["apus.connect.allowed.urls=http://127.0.0.1:*", "apus.inspection.enable=false"]) as cluster:
+    with managed_cluster(apus, request, ["apus.connect.allowed.urls=http://127.0.0.1:*"]) as cluster:
+        wait_until(lambda: Client(cluster).request("GET", "findings")[0] == 200, 30, "there is an inspector")
         yield cluster
 
 
@@ -51,7 +51,7 @@ class Gateway:
         self.api = Client(cluster)
         self.worker = workers[-1]
         self.name = f"c{next(NUMBERS)}"
-        self.api("PUT", f"connect/{self.name}", {"urls": [worker.url for worker in workers], "password": password,
+        self.api("PUT", f"connect/{self.name}", {"urls": [worker.url for worker in workers], "password": password, "topics": ["_own"],
                                                  "group": f"{self.name}-workers", "sink_group_prefix": f"{self.name}."})
         wait_until(lambda: self.name in self.api.list("connect", "name"), 10, "the broker knows the workers")
 
@@ -152,7 +152,7 @@ def test_a_change_that_succeeds_is_reported_so(gateway, fault, tries):
 def test_only_listed_paths_and_allowed_workers_are_reached(gateway):
     assert gateway("PUT", "admin/loggers/root", {"level": "TRACE"})[0] == 404
     assert gateway("POST", f"{DB}/tasks", [])[0] == 405
-    assert [gateway("PUT", f"connectors/{name}/pause")[0] for name in ("a%252Fb", "a;b", "%20db")] == [400] * 3
+    assert [gateway("PUT", f"connectors/{name}/pause")[0] for name in ("a%252Fb", "%20db")] == [400] * 2
     assert gateway.worker.changes == []
     url = gateway.worker.url
     for other in (url.replace("http:", "https:"), f"{url}/admin", url.replace("//", "//a:b@")):
@@ -176,7 +176,9 @@ def test_a_worker_that_does_not_serve_is_skipped_or_reported(cluster):
         assert gateway.overview()["workers_wanted"] is None
 
 
-def test_overlapping_patches_all_take_effect(gateway):
+def test_overlapping_patches_through_all_brokers_take_effect(cluster, gateway):
+    brokers = [Client(cluster, node=node) for node in (0, 0, 1, 2)]
+    wait_until(lambda: all(gateway.name in each.list("connect", "name") for each in brokers), 10, "all brokers know the workers")
     worker, store = gateway.worker, gateway.worker.store
 
     def store_after_validation(name, config):
@@ -186,7 +188,8 @@ def test_overlapping_patches_all_take_effect(gateway):
 
     worker.store = store_after_validation
     with ThreadPoolExecutor(4) as pool:
-        assert list(pool.map(lambda key: gateway("PATCH", f"{DB}/config", {key: "1", "pin": PIN})[0], "abcd")) == [200] * 4
+        statuses = pool.map(lambda key, broker: gateway("PATCH", f"{DB}/config", {key: "1", "pin": PIN}, broker)[0], "abcd", brokers)
+        assert list(statuses) == [200] * 4
     assert [worker.configs["db"].get(key) for key in "abcd"] == ["1"] * 4
 
 
@@ -203,9 +206,36 @@ def test_the_topics_of_the_workers_are_refused(gateway):
         ("topics", f"orders, {own}-configs", "names"), ("errors.deadletterqueue.topic.name", f"{own}-offsets", "names"),
         ("topics.regex", "(?!_).*+", "matches"), ("topics.regex", r".*\Q-status", "matches"),
         ("topics.regex", r"\p{javaLowerCase}.*", "simplify"), ("topics.regex", "[a[c]].*", "simplify"),
+        ("topics", "_own", "names"), ("topics.regex", "_.*", "matches"), ("source.topics.regex", ".*", "matches"),
+        ("topics", REFERENCE, "reference"), ("topics.regex", REFERENCE, "reference"), ("topics", "\x01_own", "names"),
     ]:
         status, result = gateway("PUT", f"{DB}/config", CONFIG | {key: value})
         assert status == 400 and says in result["message"], value
     assert gateway.worker.changes == []
-    for pattern in ("(?!connect-).*", "connect|configs", "[a-z][0-9]+"):
+    for pattern in ("(?!connect-|_).*", "connect|configs", "[a-z][0-9]+"):
         assert gateway("PUT", f"{DB}/config", CONFIG | {"topics.regex": pattern})[0] == 200
+
+
+def test_a_name_with_a_semicolon_is_managed_without_forwarding_but_not_created(cluster):
+    with FakeWorker(PASSWORD) as follower, FakeWorker(PASSWORD) as leader:
+        gateway = Gateway(cluster, follower, leader)
+        follower.configs = leader.configs = {"a;b": CONFIG | {"name": "a;b"}}
+        follower.faults = ["rebalance"] * 100
+        assert gateway("DELETE", "connectors/a;b")[0] == 204
+        assert gateway("PUT", "connectors/a;b/config", CONFIG | {"name": "a;b"})[0] == 400
+        assert leader.changes == ["DELETE /connectors/a%3Bb?forward=false"]
+
+
+@pytest.mark.long
+def test_a_change_with_an_unknown_outcome_keeps_others_out(gateway):
+    gateway.worker.store = lambda *_: (None, None)
+    assert [gateway("PATCH", f"{DB}/config", {"tasks.max": count})[0] for count in (2, 3)] == [503, 409]
+    assert len(gateway.worker.changes) == 1
+
+
+@pytest.mark.long
+def test_several_brokers_without_an_inspector_refuse_changes(apus, request):
+    configs = ["apus.connect.allowed.urls=http://127.0.0.1:*", "apus.inspection.enable=false"]
+    with managed_cluster(apus, request, configs) as cluster, FakeWorker(PASSWORD) as worker:
+        assert "apus.inspection.enable" in Gateway(cluster, worker)("PUT", f"{DB}/config", CONFIG)[1]["message"]
+        assert worker.changes == []

@@ -134,3 +134,11 @@ def test_roles_and_connectors_are_applied_exported_and_pruned(run, worker, tmp_p
     monkeypatch.setenv("SECRET_etl__db__pin", "third-s3cret")
     run("apply -", input=exported)
     assert worker.configs["db"]["pin"] == "third-s3cret"
+
+
+def test_apply_changes_nothing_while_connectors_are_off(apus, tmp_path):
+    text = f"- {{kind: Topic, name: orders}}\n- {{kind: Connector, cluster: etl, name: db, config: {{connector.class: {PLUGIN}}}}}\n"
+    with mirroring_broker(apus, tmp_path / "broker", lambda port: []) as broker:
+        error = broker.shell.run("apply -", input=text, code=1).stderr
+        assert "connector 'etl/db' cannot be planned" in error and "apus.connect.allowed.urls" in error
+        assert "orders" not in broker.shell.run("topics list").stdout

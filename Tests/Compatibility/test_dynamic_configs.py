@@ -71,6 +71,7 @@ OWN_VALUES = {
     "apus.connect.cluster.*.group": ("workers", None),
     "apus.connect.cluster.*.password": ("p", None),
     "apus.connect.cluster.*.sink.group.prefix": ("shop.", None),
+    "apus.connect.cluster.*.topics": ("configs,offsets", None),
     "apus.connect.cluster.*.urls": ("http://127.0.0.1:8083", None),
     "apus.connections.allow.addresses": ("127.0.0.0/8", "127.0.0.0/"),
     "apus.connections.deny.addresses": ("10.0.0.1", "10.0.0.256"),

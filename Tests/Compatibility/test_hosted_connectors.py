@@ -85,6 +85,17 @@ def test_workers_have_a_private_login_and_a_guarded_port(workers):
 
 
 @with_workers
+def test_the_login_of_connectors_cannot_read_the_configs_of_the_workers(workers, brokers, tmp_path):
+    topic, file = f"connect-{workers.name}-configs", tmp_path / "client.properties"
+    workers.shell.run(f"acls add --allow-principal User:{workers.name}.connect --topic {topic} --operation read")
+    lines = re.findall(r"^consumer\.((?:sasl|ssl|security)\..*)", (workers.folder / "worker.properties").read_text(), re.MULTILINE)
+    file.write_text("\n".join(lines))
+    shell = Shell(brokers.program, "-b", brokers.tls, "--command-config", file)
+    assert topic not in shell.run("topics list").stdout
+    shell.run(f"consume -t {topic} --from-beginning -e", code=1)
+
+
+@with_workers
 def test_up_does_not_take_over_other_workers(workers, brokers, plugins, tmp_path):
     assert "are running" in workers.up(code=1).stderr
     assert "has other workers" in Workers(brokers, workers.name, tmp_path, plugins).up(code=1).stderr

@@ -35,10 +35,8 @@ package struct ConnectorSupervisor: Sendable {
     private let cluster: String
     private let pace: Pace
     private var watches: [String: Watch] = [:]
-    /// Until when a user's change of a connector may be under way.
+    /// Until when a poll may lack a user's change of a connector.
     private var holds: [String: Instant] = [:]
-    /// The connectors whose step from the last poll has not completed.
-    private var scaling: Set<String> = []
 
     package static let check = "connector"
     /// Limits the histories and findings of one cluster.
@@ -56,7 +54,6 @@ package struct ConnectorSupervisor: Sendable {
 
     package mutating func pollFailed(_ reason: String) {
         self.failure = reason
-        self.scaling = []
         for name in self.watches.keys.sorted() {
             self.watches[name]?.runningSince = nil
             self.watches[name]?.scaler.forgetSamples()
@@ -70,7 +67,6 @@ package struct ConnectorSupervisor: Sendable {
     ) -> OnPoll {
         self.failure = nil
         self.connectors = connectors
-        self.scaling = []
         self.holds = self.holds.filter { now < $0.value }
         let earlier = exchange(&self.watches, with: [:])
         var result = OnPoll()
@@ -92,10 +88,12 @@ package struct ConnectorSupervisor: Sendable {
                 result.requests.append(.restart(connector.name))
             } else if mayAct, let bounds = connector.bounds, let tasks = connector.tasksMax {
                 let group = connector.state == .running ? groups?.group(of: connector) : nil
-                if let step = watch.scaler.take(tasks: tasks, bounds, group: group, now: now),
-                    self.holds[connector.name] == nil
-                {
-                    self.scaling.insert(connector.name)
+                let undecided = watch.scaler
+                let step = watch.scaler.take(tasks: tasks, bounds, group: group, now: now)
+                if step != nil, self.holds[connector.name] != nil {
+                    // The scaler must not count on a step that is not sent. It decides again at the next poll.
+                    watch.scaler = undecided
+                } else if let step {
                     history.scaledAt = time
                     history.scaling = "tasks.max from \(tasks) to \(step.tasks), because \(step.reason)"
                     result.requests.append(.scale(connector.name, tasks: step.tasks, reason: step.reason))
@@ -111,18 +109,13 @@ package struct ConnectorSupervisor: Sendable {
     /// - Parameter failure: nil if a worker has accepted the request.
     package mutating func completed(_ request: Request, failure: String?, now: Instant) {
         guard case .scale(let name, _, _) = request else { return }
-        self.scaling.remove(name)
         let isRepeated = self.watches[name]?.refusal != nil
         self.watches[name]?.refusal = failure.map { (reason: $0, time: now, isRepeated: isRepeated) }
     }
 
-    /// Leaves a connector's config to a user, for longer than a worker takes for a change. Of two changes that overlap,
-    /// a worker confirms both, but may keep only one.
-    ///
-    /// - Returns: false while a step is under way. The user must then wait, and ask again.
-    package mutating func holdScaling(of name: String, now: Instant) -> Bool {
+    /// Postpones the steps of a connector that a user changes, because they could follow from its old config.
+    package mutating func holdScaling(of name: String, now: Instant) {
         if self.watches[name] != nil { self.holds[name] = now + self.pace.minutes(3) }
-        return !self.scaling.contains(name)
     }
 
     private func watch(_ connector: Connector, after earlier: Watch?, _ history: inout ConnectorHistory, now: Instant)

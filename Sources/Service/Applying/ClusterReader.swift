@@ -155,7 +155,14 @@ struct ClusterReader {
     /// The broker compares the configs, because it does not show secrets.
     private mutating func readConnector(_ wanted: Resource) async throws {
         let call = ConnectorCall(self.admin, wanted.key)
-        guard let old = try await call.resource() else { return }
+        let found: Resource?
+        do {
+            found = try await call.resource()
+        } catch let refusal as RouteRefusal where refusal.status == 409 || refusal.status == 503 {
+            throw ApplyError(
+                "connector '\(wanted.key.name.excerpt)' cannot be planned, so nothing was changed: \(refusal)")
+        }
+        guard let old = found else { return }
         self.add(old)
         guard wanted.isManaged, !wanted.configs.isEmpty else { return }
         do {

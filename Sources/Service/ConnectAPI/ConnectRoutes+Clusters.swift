@@ -89,6 +89,8 @@ extension ConnectRoutes {
             let password = r.field("password", optional: text, "Of the user apus at the workers' REST port.")
             let prefix = r.field("sink_group_prefix", optional: text, "For the consumer groups of new sinks.")
             let tasks = r.field("tasks_per_worker", optional: Input<Int>.int(1...10_000))
+            let topics = r.field(
+                "topics", text.list(0...10), default: [], "The workers' own, which connectors must not use.")
             let validateOnly = r.field("validate_only", Input<Bool>.bool, default: false)
             r.authorize { call in try call.require(.alterConfigs, on: .cluster) }
             return r.returnsNothing { call in
@@ -105,6 +107,7 @@ extension ConnectRoutes {
                 cluster.group = call[group] ?? cluster.group
                 cluster.password = call[password]
                 cluster.sinkGroupPrefix = call[prefix]
+                cluster.topics = call[topics]
                 cluster.tasksPerWorker = call[tasks] ?? cluster.tasksPerWorker
                 guard Self.clusters(call).count(where: { $0.name != call[name] }) < ConnectCluster.countMax else {
                     throw APIError.conflict(

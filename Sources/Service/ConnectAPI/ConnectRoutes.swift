@@ -32,7 +32,7 @@ package struct ConnectRoutes: Sendable {
 
     private static let segment: Input<String> = Input<String>.text(1...500).map { name throws(APIError) in
         guard ConnectSession.isSegment(name) else {
-            throw APIError.invalid("must not be only dots, begin or end with a space, or contain any of / \\ % ;")
+            throw APIError.invalid("must not be only dots, begin or end with a space, or contain any of / \\ %")
         }
         return name
     }
@@ -131,6 +131,7 @@ package struct ConnectRoutes: Sendable {
             return { session, request, _ in
                 let name = session.call[named]
                 return try await Self.audit(name, session) {
+                    try await session.lock(name)
                     let (change, current) = try await session.plan(session.call[config], for: name)
                     guard current == nil else { throw APIError.conflict("Connector \(name) already exists") }
                     var body: [String: JSONValue] = ["name": .string(name), "config": change.config.asObject]
@@ -156,6 +157,7 @@ package struct ConnectRoutes: Sendable {
             let config = r.body(Self.config)
             return { session, request, name in
                 let isPatch = method == .patch
+                if !session.call[isDryRun] { try await session.lock(name) }
                 let (change, current) = try await session.plan(session.call[config], for: name, isPatch: isPatch)
                 if isPatch, current == nil { throw Self.missing(name) }
                 if session.call[isDryRun] {
@@ -344,8 +346,9 @@ package struct ConnectRoutes: Sendable {
             guard !cluster.urls.isEmpty else {
                 throw APIError.notFound("there is no Connect cluster '\(name)'; start one with 'apus connect up'")
             }
-            return try await work(
-                ConnectSession(call, cluster: cluster, transport: self.transport, inspector: self.inspector))
+            let session = ConnectSession(call, cluster: cluster, transport: self.transport, inspector: self.inspector)
+            defer { session.unlock() }
+            return try await work(session)
         }
     }
 

@@ -1,8 +1,11 @@
+import Alerts
 import ApusCore
 import Authorization
+import ClusterMetadata
 import Configuration
 import ConnectClient
 import Connectors
+import Inspection
 import Inspector
 import KafkaAdmin
 import KafkaClient
@@ -18,6 +21,9 @@ final class ConnectSession {
     /// They last only for this call, because a worker may restart with other plugins.
     private var definitions: [ConnectorSecrets.Plugin: [JSONValue]] = [:]
     private var askedPlugins: Set<ConnectorSecrets.Plugin> = []
+    private var heldLock: ConnectorLock?
+    /// Whether a worker may still make the change of this call.
+    private var isChangePending = false
 
     /// With `pause`, ten seconds. Most rebalances are shorter.
     private static let rebalanceRetriesMax = 40
@@ -39,24 +45,30 @@ final class ConnectSession {
     /// Whether a name stays one segment of a path, also when a worker decodes it and forwards the request.
     static func isSegment(_ name: String) -> Bool {
         name == name.trimmed && name.contains(where: { $0 != "." })
-            && !name.utf8.contains(where: { $0 < 0x20 || "/\\%;".utf8.contains($0) })
+            && !name.utf8.contains(where: { $0 < 0x20 || "/\\%".utf8.contains($0) })
     }
 
     // MARK: Requests
 
     /// Sends a request, and repeats it while the workers rebalance.
     ///
-    /// - Throws: `ConnectFailure`, or `CancellationError`.
+    /// - Throws: `ConnectFailure`, `CancellationError`, or an `APIError` if a change has lost its lock.
     func send(_ request: ConnectRequest) async throws -> ConnectResponse {
         let transport = self.transport
         let cluster = self.cluster
         let dropped = Result<ConnectResponse, ConnectFailure>.failure(ConnectFailure("this broker is stopping"))
         var retries = 0
         while true {
+            let isChange = self.heldLock != nil && request.method != "GET" && request.path.hasPrefix("/connectors")
+            if isChange {
+                guard try await self.perform(.renew) else { throw Self.busy }
+                self.isChangePending = true
+            }
             let result = await awaitCompletion(ifDropped: dropped) { completion in
                 transport.send(request, to: cluster, completion: completion)
             }
             let response = try result.get()
+            if isChange { self.isChangePending = response.isTimeout }
             // Only the message tells the two meanings of 409 apart.
             let exists = response.body["message"]?.string?.hasSuffix("already exists") == true
             guard response.status == 409, !exists, retries < Self.rebalanceRetriesMax else { return response }
@@ -169,7 +181,10 @@ final class ConnectSession {
         var stored: ConnectorSecrets?
         if let current { stored = try await self.secrets(of: current["config"]) }
         var change = ConnectorChange(config, isPatch: isPatch, stored: stored, group: self.group(ofSink: name))
-        let topics = WorkerTopics(cluster: self.cluster.name)
+        if current == nil, name.utf8.contains(UInt8(ascii: ";")) {
+            change.problems["name"] = "must not contain ';', which workers misread when they call each other"
+        }
+        let topics = WorkerTopics(self.cluster)
         let problems = try await self.call.compute { [change] in topics.problems(of: change) }
         change.problems.merge(problems) { first, _ in first }
         return (change, current)
@@ -216,6 +231,7 @@ final class ConnectSession {
     }
 
     func delete(_ name: String) async throws -> ConnectResponse {
+        try await self.lock(name)
         let request = ConnectRequest("DELETE", ConnectRequest.path(ofConnector: name))
         let response = try await self.send(request, to: name, success: 204) { $0 == nil }
         guard response.isSuccess else { throw Self.refusal(response) { $0 } }
@@ -229,14 +245,42 @@ final class ConnectSession {
         return try await self.call.compute { secrets.shown(validation: response.body, problems: change.problems) }
     }
 
-    /// Waits for a step of the scaler that is under way, and prevents the next one.
-    private func holdScaling(of name: String) async throws {
-        guard let inspector = self.inspector else { return }
+    private static var busy: APIError {
+        APIError.conflict("another change of this connector is under way, for at most three minutes; try again")
+    }
+
+    /// Keeps other brokers and the scaler from changing a connector until `unlock`. Call it before `plan`.
+    func lock(_ name: String) async throws {
+        precondition(self.heldLock == nil, "a call changes one connector")
+        guard self.inspector != nil else {
+            if self.call.node.image.brokers.count <= 1 { return }
+            throw APIError.conflict(
+                "several brokers need the inspector to change connectors; set apus.inspection.enable=true on all brokers"
+            )
+        }
+        let holder = "\(UInt64.random(in: 0...UInt64.max))"
+        self.heldLock = ConnectorLock(cluster: self.cluster.name, connector: name, holder: holder)
         for _ in 0..<Self.rebalanceRetriesMax {
-            if await inspector.holdScaling(of: name, in: self.cluster.name) { return }
+            if try await self.perform(.acquire) { return }
             try await self.call.admin.cluster.sleep(for: Self.pause)
         }
-        throw APIError.conflict("the connector's tasks are being scaled; try again")
+        throw Self.busy
+    }
+
+    /// If the change is pending or the release fails, the lock remains until it expires.
+    func unlock() {
+        guard let lock = self.heldLock, !self.isChangePending else { return }
+        self.inspector?.call(.lockConnector(lock, step: .release), completion: { _ in })
+    }
+
+    private func perform(_ step: ConnectorLock.Step) async throws -> Bool {
+        guard let inspector = self.inspector, let lock = self.heldLock else { return false }
+        do throws(InspectorError) {
+            let response: JSONValue = try await inspector.call(.lockConnector(lock, step: step), patience: .seconds(10))
+            return response == JSONValue.boolean(true)
+        } catch {
+            throw APIError.unavailable("the connector was not changed, because \(error.message); try again")
+        }
     }
 
     /// Sends a change, and reads the connector until `isDone`. A change may take effect after an error, and the next
@@ -244,7 +288,6 @@ final class ConnectSession {
     private func send(_ request: ConnectRequest, to name: String, success: Int, until isDone: (JSONValue?) -> Bool)
         async throws -> ConnectResponse
     {
-        try await self.holdScaling(of: name)
         var response: ConnectResponse?
         var reason = ""
         do { response = try await self.send(request) } catch let failure as ConnectFailure { reason = failure.reason }
@@ -252,7 +295,10 @@ final class ConnectSession {
         for _ in 0..<Self.readBacksMax {
             let connector: JSONValue?
             do { connector = try await self.connector(named: name) } catch { break }
-            if isDone(connector) { return ConnectResponse(status: success, body: connector ?? .null) }
+            if isDone(connector) {
+                self.isChangePending = false
+                return ConnectResponse(status: success, body: connector ?? .null)
+            }
             try await self.call.admin.cluster.sleep(for: Self.pause)
         }
         guard let response else { throw ConnectFailure("\(reason); the change may still take effect") }

@@ -1,29 +1,37 @@
 import ApusCore
+import Configuration
 import Connectors
 import RegularExpressions
 
 /// Keeps connectors away from the workers' own topics, whose configs, offsets and traces contain secrets.
 ///
-/// It prevents accidents. It is not a barrier, because every plugin has the workers' login.
+/// It cannot know where a plugin sends records. ACLs cover that, if connectors have another login than their workers.
 struct WorkerTopics: Sendable {
     private let names: [String]
 
     /// The ends of the keys that name topics to read or write.
-    private static let keyEnds = ["topic", "topics", "topic.name"]
+    private static let keyEnds = ["topic", "topics", "topic.name", "topics.regex"]
     /// Some milliseconds.
     private static let workMax = 1_000_000
 
-    /// The topics have the names that `apus connect up` and the chart give them.
-    init(cluster: String) { self.names = ["configs", "offsets", "status"].map { "connect-\(cluster)-\($0)" } }
+    /// The topics have the registered names, or those that `apus connect up` and the chart give them.
+    init(_ cluster: ConnectCluster) {
+        let usual: [String] = ["configs", "offsets", "status"].map { "connect-\(cluster.name)-\($0)" }
+        self.names = cluster.topics + usual
+    }
 
     /// Why changed values are refused, by key.
     func problems(of change: ConnectorChange) -> [String: String] {
         var problems: [String: String] = [:]
         for key in change.changed {
-            guard let value = change.config[key]?.string else { continue }
-            if key == "topics.regex" {
+            guard Self.keyEnds.contains(where: { key.hasSuffix($0) }), let value = change.config[key]?.string else {
+                continue
+            }
+            if value.utf8.firstRange(of: "${".utf8) != nil, value.utf8.contains(UInt8(ascii: ":")) {
+                problems[key] = "has a reference, which could stand for the workers' own topics; name the topics here"
+            } else if key.hasSuffix(".regex") {
                 problems[key] = self.problem(ofPattern: value.trimmed)
-            } else if Self.keyEnds.contains(where: { key.hasSuffix($0) }) {
+            } else {
                 let listed: [String] = value.split(separator: ",").map { $0.trimmed }
                 guard let name = self.names.first(where: { listed.contains($0) }) else { continue }
                 problems[key] = "names \(name), in which the workers keep secrets; use another topic"

@@ -22,6 +22,10 @@ package struct ConnectRequest: Hashable, Sendable {
         self.body = body
     }
 
+    /// Whether a worker must answer 409 in place of forwarding the request. It would decode the `;` in the name `a;b`,
+    /// and its leader would then act on the connector `a`.
+    var forbidsForwarding: Bool { self.path.hasPrefix("/connectors/") && self.path.contains("%3B") }
+
     /// `/connectors/NAME`
     package static func path(ofConnector name: String) -> String {
         "/connectors/" + name.percentEncoded(keeping: "-._")
@@ -40,6 +44,11 @@ package struct ConnectResponse: Hashable, Sendable {
     }
 
     package var isSuccess: Bool { (200..<300).contains(self.status) }
+
+    /// Whether the worker has stopped waiting for a change, which may still take effect.
+    package var isTimeout: Bool {
+        self.status >= 500 && self.body["message"]?.string?.hasPrefix("Request timed out") == true
+    }
 }
 
 /// Why there is no response. A change may still have taken effect.

@@ -119,7 +119,8 @@ package final class WebConnectTransport: ConnectTransport {
                 isSent = true
                 let timeout = job.request.method == "GET" ? Self.readTimeout : Self.changeTimeout
                 let response = try Self.exchange(job.request, origin, job.cluster, timeout)
-                if response.status < 500 { next = index }
+                let needsOther = response.status == 409 && job.request.forbidsForwarding
+                if response.status < 500, !needsOther { next = index }
                 return .success(response)
             } catch {
                 if isSent { return .failure(error) }
@@ -133,7 +134,9 @@ package final class WebConnectTransport: ConnectTransport {
     private static func exchange(
         _ request: ConnectRequest, _ origin: String, _ cluster: ConnectCluster, _ timeout: Interval
     ) throws(ConnectFailure) -> ConnectResponse {
-        var web = WebRequest(request.method, url: origin + request.path)
+        var url = origin + request.path
+        if request.forbidsForwarding { url += request.path.contains("?") ? "&forward=false" : "?forward=false" }
+        var web = WebRequest(request.method, url: url)
         web.timeout = timeout
         web.responseBytesMax = Self.responseBytesMax
         web.headers = ["accept": "application/json", "content-type": "application/json"]

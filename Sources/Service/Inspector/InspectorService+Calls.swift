@@ -47,7 +47,7 @@ extension InspectorService {
         let (kind, timeout): (NodeCallKind, Interval) =
             switch call {
             case .state, .notes, .connectors: (.inspectorRead, max(.milliseconds(500), deadline - loop.now))
-            case .setNote, .addRule, .removeRule, .addSilence, .removeSilence, .holdScaling:
+            case .setNote, .addRule, .removeRule, .addSilence, .removeSilence, .lockConnector:
                 (.inspectorWrite, Self.callTimeout)
             }
         self.parts.calls.call(kind, ByteSlice(call.stored), to: inspector, timeout: timeout) { result in
@@ -118,17 +118,6 @@ extension InspectorService {
     package func connectorHistories(of cluster: String) async throws(InspectorError) -> [String: ConnectorHistory] {
         let response = try await self.call(.connectors(cluster: cluster), patience: .zero)
         return [String: ConnectorHistory](json: response) ?? [:]
-    }
-
-    /// Keeps the scaler away from a connector for some minutes, and returns whether it may be changed now.
-    package func holdScaling(of connector: String, in cluster: String) async -> Bool {
-        do {
-            let answer = try await self.call(.holdScaling(cluster: cluster, connector: connector), patience: .zero)
-            return answer != JSONValue.boolean(false)
-        } catch {
-            // Users must be able to change connectors without an inspector. A new one measures before it scales.
-            return true
-        }
     }
 
     // MARK: - History

@@ -219,8 +219,11 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
             }
         case .connectors(let cluster):
             shard.read { result in finish(result.map { ($0.connectors[cluster] ?? [:]).json }) }
-        case .holdScaling(let cluster, let connector):
-            finish(.success(.boolean(self.inspector.connectors.holdScaling(of: connector, in: cluster))))
+        case .lockConnector(let lock, let step):
+            self.inspector.connectors.holdScaling(of: lock.connector, in: lock.cluster)
+            shard.run({ machine, context in machine.perform(step, on: lock, at: context.time) }) { result in
+                finish(result.map { JSONValue.boolean($0) })
+            }
         case .setNote(let note): change { $0.set(note).replacing(response: nil) }
         case .addRule(let rule, let isOperator): change { $0.add(rule, isOperator: isOperator) }
         case .removeRule(let rule): change { $0.remove(rule).replacing(response: nil) }

@@ -96,6 +96,34 @@ struct ManagementMachineTests {
         #expect(counts == [0, 1, 0])
     }
 
+    @Test("sends the finding of a tenant without a receiver to the default receivers, and to no other tenant")
+    func tenantWithoutReceiver() {
+        var harness = Harness()
+        harness.receivers.append(Receiver(name: "ab", format: .webhook, isDefault: false))
+        harness.tenant = "User:a"
+        harness.inspect(["s"], times: 2)
+        let counts: [Int] = ["ops", "ab"].map { harness.deliver($0).count }
+        #expect(counts == [1, 0])
+    }
+
+    @Test("gives a connector to one holder until it releases or expires, also across a failover")
+    func connectorLock() throws {
+        var harness = Harness()
+        func perform(_ step: ConnectorLock.Step, _ holder: String) -> Bool {
+            let lock = ConnectorLock(cluster: "c", connector: "s", holder: holder)
+            return harness.run { machine, context in machine.perform(step, on: lock, at: context.time) }
+        }
+        var results: [Bool] = [perform(.acquire, "a"), perform(.acquire, "a"), perform(.release, "b")]
+        #expect(results == [true, true, false])
+        try harness.failOver()
+        harness.time += 179_999
+        results = [perform(.acquire, "b"), perform(.renew, "a")]
+        #expect(results == [false, true])
+        harness.time += 180_000
+        results = [perform(.acquire, "b"), perform(.release, "b"), perform(.renew, "a"), perform(.acquire, "a")]
+        #expect(results == [true, true, false, true])
+    }
+
     @Test("sends each transition once and in order, and after a failover the same message")
     func failover() throws {
         var harness = Harness()

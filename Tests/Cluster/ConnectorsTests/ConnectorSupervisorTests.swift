@@ -80,12 +80,22 @@ struct ConnectorSupervisorTests {
     func hold() {
         var model = Model()
         model.poll()
-        let mayChange = model.supervisor.holdScaling(of: "s", now: Instant(nanoseconds: 0))
-        #expect(mayChange)
+        model.supervisor.holdScaling(of: "s", now: Instant(nanoseconds: 0))
         model.config["apus.tasks.min"] = "2"
         model.pass(minutes: 2)
         #expect(model.steps.isEmpty)
         model.pass(minutes: 2)
+        #expect(model.steps == [2])
+    }
+
+    @Test("A step that is due during a hold follows at its end")
+    func postponedStep() {
+        var model = Model(load: 600)
+        model.pass(minutes: 1)
+        model.supervisor.holdScaling(of: "s", now: Instant(nanoseconds: 0) + .seconds(model.seconds))
+        model.pass(minutes: 3)
+        #expect(model.steps.isEmpty)
+        model.poll()
         #expect(model.steps == [2])
     }
 

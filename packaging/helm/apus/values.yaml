@@ -106,7 +106,7 @@ connect: {}
 #   etl:
 #     # Required: an image with bash, Java, Kafka 4.2 or later in /opt/kafka, and your plugins in /opt/connectors.
 #     image: apache/kafka:4.3.1
-#     # A Secret with two passwords: `login` for the user etl.connect if sasl is set, and `port` for the workers' port.
+#     # A Secret with two passwords: `login` for the workers and connectors if sasl is set, and `port` for the workers' port.
 #     secretName: ""
 #     # Sets no password on the port, so that only the NetworkPolicy protects the connectors and their secrets.
 #     openPort: false

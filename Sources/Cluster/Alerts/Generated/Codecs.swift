@@ -161,3 +161,26 @@ extension StoredNote: StoredValue {
         ])
     }
 }
+
+extension ConnectorLock.Step: StoredValue {}
+
+extension ConnectorLock: StoredValue {
+    package init?(json: JSONValue) {
+        guard json.layoutVersion == 0 else { return nil }
+        guard let cluster = json.value("cluster") as String? else { return nil }
+        self.cluster = cluster
+        guard let connector = json.value("connector") as String? else { return nil }
+        self.connector = connector
+        guard let holder = json.value("holder") as String? else { return nil }
+        self.holder = holder
+        self.renewedAt = (json.value("renewed") as Timestamp?) ?? Timestamp.none
+    }
+    package var json: JSONValue {
+        .object([
+            "cluster": self.cluster.json,
+            "connector": self.connector.json,
+            "holder": self.holder.json,
+            "renewed": self.renewedAt.json,
+        ])
+    }
+}

@@ -127,10 +127,12 @@ extension ManagementMachine {
     private func uninformed(of finding: Finding, _ receivers: [Receiver], at now: Timestamp) -> [String] {
         let rule = finding.observation.rule.flatMap { self.rules[$0] }
         let usesDefaults = finding.observation.rule == nil || rule?.usesDefaultReceivers == true
+        var tenantsOwn: [Receiver] = []
+        if finding.observation.rule == nil, let tenant = finding.observation.tenant {
+            tenantsOwn = receivers.filter { Account(of: "User:\($0.name)") == Account(of: tenant) }
+        }
         func isAddressed(_ receiver: Receiver) -> Bool {
-            if finding.observation.rule == nil, let tenant = finding.observation.tenant {
-                return Account(of: "User:\(receiver.name)") == Account(of: tenant)
-            }
+            guard tenantsOwn.isEmpty else { return tenantsOwn.contains(receiver) }
             return usesDefaults ? receiver.isDefault : rule?.receivers.contains(receiver.name) == true
         }
         let names = receivers.filter(isAddressed).map(\.name)

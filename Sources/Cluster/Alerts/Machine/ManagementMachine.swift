@@ -30,6 +30,8 @@ package struct ManagementMachine: CoordinatorMachine {
     package private(set) var notes: [TopicID: StoredNote] = [:]
     /// By Connect cluster and connector.
     package private(set) var connectors: [String: [String: ConnectorHistory]] = [:]
+    /// By id.
+    private(set) var locks: [String: ConnectorLock] = [:]
     /// The keys of the open findings, by id.
     private var keys: [String: FindingKey] = [:]
 
@@ -55,6 +57,7 @@ package struct ManagementMachine: CoordinatorMachine {
         case .rule: self.rules[record.id] = value()
         case .silence: self.silences[record.id] = value()
         case .topicNote: if let id = KafkaUUID(record.id) { self.notes[TopicID(id)] = value() }
+        case .connectorLock: self.locks[record.id] = value()
         case .connector:
             let cluster = String(decoding: record.id.utf8.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
             let name = String(decoding: record.id.utf8.dropFirst(cluster.utf8.count + 1), as: UTF8.self)

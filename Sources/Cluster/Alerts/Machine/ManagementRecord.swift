@@ -19,6 +19,8 @@ package struct ManagementRecord: CoordinatorRecord, Hashable {
         case topicNote = 7
         /// The id is the name of the Connect cluster, a slash, and the name of the connector.
         case connector = 8
+        /// The id is that of `connector`.
+        case connectorLock = 9
     }
 
     package var kind: Kind

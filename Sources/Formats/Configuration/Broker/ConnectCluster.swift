@@ -10,6 +10,8 @@ package struct ConnectCluster: Hashable, Sendable {
     package var password: String?
     package var sinkGroupPrefix: String?
     package var tasksPerWorker = 8
+    /// The workers' own topics, if they do not have the usual names.
+    package var topics: [String] = []
 
     /// The user as which brokers log in to workers.
     package static let user = "apus"
@@ -23,6 +25,7 @@ package struct ConnectCluster: Hashable, Sendable {
     private static let passwordKey = "apus.connect.cluster.*.password"
     private static let prefixKey = "apus.connect.cluster.*.sink.group.prefix"
     private static let tasksKey = "apus.connect.cluster.*.tasks.per.worker"
+    private static let topicsKey = "apus.connect.cluster.*.topics"
 
     package init(name: String, urls: [String]) {
         self.name = name
@@ -52,15 +55,17 @@ package struct ConnectCluster: Hashable, Sendable {
         self.group = value(Self.groupKey) ?? name
         self.password = value(Self.passwordKey)
         self.sinkGroupPrefix = value(Self.prefixKey)
+        self.topics = (value(Self.topicsKey) ?? "").split(separator: ",").map { $0.trimmed }
         if let count = Int16(value(Self.tasksKey) ?? ""), count > 0 { self.tasksPerWorker = Int(count) }
     }
 
     /// The configs that store the cluster. A nil value is not set.
     package var configs: [(key: String, value: String?)] {
+        let topics: String? = self.topics.isEmpty ? nil : self.topics.joined(separator: ",")
         let values: KeyValuePairs<String, String?> = [
             Self.urlsKey: self.urls.joined(separator: ","), Self.groupKey: self.group,
             Self.passwordKey: self.password, Self.prefixKey: self.sinkGroupPrefix,
-            Self.tasksKey: "\(self.tasksPerWorker)",
+            Self.tasksKey: "\(self.tasksPerWorker)", Self.topicsKey: topics,
         ]
         return values.map { (key: Self.key($0.key, self.name), value: $0.value) }
     }

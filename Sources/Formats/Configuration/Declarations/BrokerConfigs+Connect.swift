@@ -23,5 +23,8 @@ extension BrokerConfigs {
         ConfigKey(
             "apus.connect.cluster.*.tasks.per.worker", .int, "8", valid: .between(1, 10_000), .low,
             update: .clusterWide, "The number of tasks for which one worker is wanted."),
+        ConfigKey(
+            "apus.connect.cluster.*.topics", .list, "", valid: .list(), .low, update: .clusterWide,
+            "The workers' own topics, which connectors must not use, besides connect-*-configs, -offsets and -status."),
     ]
 }

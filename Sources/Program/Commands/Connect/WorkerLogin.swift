@@ -9,15 +9,24 @@ import SASL
 struct WorkerLogin: Sendable {
     /// Kafka's client configs, with `bootstrap.servers`.
     private(set) var configs: [String: String] = [:]
-    /// The principal that gets the ACLs; nil to add none.
+    /// Those of `configs` that differ for the clients of connectors.
+    private(set) var connectorConfigs: [String: String] = [:]
+    /// The principal of the connectors; nil to add no ACLs.
     private(set) var principal: String?
-    /// Nil if the login exists already, or if the listener has none.
-    private(set) var newUser: NewUser?
+    /// Nil if the workers share the login of their connectors.
+    private(set) var workerPrincipal: String?
+    /// Empty if the login exists already, or if the listener has none.
+    private(set) var newUsers: [NewUser] = []
 
     struct NewUser: Sendable {
         let name: String
         let function: ScramFunction
         let password = WorkerLogin.randomPassword()
+
+        var jaasConfig: String {
+            "org.apache.kafka.common.security.scram.ScramLoginModule required "
+                + "username=\"\(self.name)\" password=\"\(self.password)\";"
+        }
     }
 
     private static let trustKeys = [
@@ -36,7 +45,7 @@ struct WorkerLogin: Sendable {
             self.principal = parsed.value("--principal")
         } else {
             guard !parsed.isGiven("--principal") else { throw parsed.misuse("--principal needs --login-config") }
-            try self.derive(user: "\(name).connect", connection, client)
+            try self.derive(name: name, connection, client)
         }
         for (key, value) in self.configs where key.hasSuffix("store.location") {
             self.configs[key] = ClusterCommand.absolute(value)
@@ -50,7 +59,7 @@ struct WorkerLogin: Sendable {
 
     static func randomPassword() -> String { String(decoding: ScramNonce.random(), as: UTF8.self) }
 
-    private mutating func derive(user: String, _ connection: ClusterConnection, _ client: ClientConfiguration) throws {
+    private mutating func derive(name: String, _ connection: ClusterConnection, _ client: ClientConfiguration) throws {
         if client.tls != nil, let authority = connection.options.authority {
             self.configs["ssl.truststore.type"] = "PEM"
             self.configs["ssl.truststore.location"] = authority
@@ -67,13 +76,15 @@ struct WorkerLogin: Sendable {
             return
         }
         let function = ScramFunction.allCases.first { $0.mechanism == login.mechanism } ?? .sha512
-        let created = NewUser(name: user, function: function)
-        self.newUser = created
-        self.principal = "User:\(user)"
+        let connectors = NewUser(name: "\(name).connect", function: function)
+        // Like its topics, this user is outside the account in the name.
+        let workers = NewUser(name: "connect-\(name).worker", function: function)
+        self.newUsers = [connectors, workers]
+        self.principal = "User:\(connectors.name)"
+        self.workerPrincipal = "User:\(workers.name)"
         self.configs["security.protocol"] = "SASL_\(transport)"
         self.configs["sasl.mechanism"] = function.mechanism.rawValue
-        self.configs["sasl.jaas.config"] =
-            "org.apache.kafka.common.security.scram.ScramLoginModule required "
-            + "username=\"\(user)\" password=\"\(created.password)\";"
+        self.configs["sasl.jaas.config"] = workers.jaasConfig
+        self.connectorConfigs["sasl.jaas.config"] = connectors.jaasConfig
     }
 }

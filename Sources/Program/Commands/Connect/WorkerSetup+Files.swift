@@ -73,6 +73,7 @@ extension WorkerSetup {
         // The clients of connectors do not inherit the worker's login.
         for prefix in ["", "producer.", "consumer.", "admin."] {
             for (key, value) in self.login.configs { configs[prefix + key] = value }
+            for (key, value) in self.login.connectorConfigs where !prefix.isEmpty { configs[prefix + key] = value }
         }
         return configs
     }

@@ -86,7 +86,7 @@ struct WorkerSetup: Sendable {
         try await self.grant(call.admin)
         try self.writeFiles(clusterID: cluster.clusterID)
         try await self.register(call, validateOnly: false)
-        if let user = self.login.newUser {
+        for user in self.login.newUsers {
             try await call.admin.setScramCredential(
                 of: user.name, user.function, password: user.password, iterations: ScramUser.iterations.lowerBound)
         }
@@ -121,8 +121,10 @@ struct WorkerSetup: Sendable {
                     "\(url) belongs to Connect cluster '\(other.shown("name"))'; choose another --port")
             }
         }
-        guard ownURLs == nil, let user = self.login.newUser?.name else { return }
-        if try await call.admin.scramUsers().contains(where: { $0.name == user }) {
+        let wanted: [String] = self.login.newUsers.map { $0.name }
+        guard ownURLs == nil, !wanted.isEmpty else { return }
+        let existing: [String] = try await call.admin.scramUsers().map { $0.name }
+        if let user = wanted.first(where: { existing.contains($0) }) {
             throw CommandFailure(
                 "user '\(user)' exists already; name its login with --login-config, or run 'apus users delete \(user)'")
         }
@@ -155,22 +157,33 @@ struct WorkerSetup: Sendable {
 
     private func entries(of principal: String) -> [AccessControlEntry] {
         var entries: [AccessControlEntry] = []
-        func allow(_ operations: [AccessOperation], _ type: ResourceType, _ pattern: PatternType, _ name: String) {
+        func add(
+            _ user: String, _ operations: [AccessOperation], _ type: ResourceType, _ pattern: PatternType,
+            _ name: String,
+            _ permission: AccessPermission = .allow
+        ) {
             entries += operations.map {
                 AccessControlEntry(
-                    resourceType: type, resourceName: name, patternType: pattern, principal: principal,
-                    host: AccessControlEntry.wildcard, operation: $0, permission: .allow)
+                    resourceType: type, resourceName: name, patternType: pattern, principal: user,
+                    host: AccessControlEntry.wildcard, operation: $0, permission: permission)
             }
         }
+        let worker = self.login.workerPrincipal ?? principal
         let use: [AccessOperation] = [.read, .write, .describeConfigs]
-        for kind in ["configs", "offsets", "status"] { allow(use, .topic, .literal, self.topic(kind)) }
-        for prefix in self.topicPrefixes { allow(use, .topic, .prefixed, prefix) }
-        allow([.read], .group, .literal, self.name)
+        for kind in ["configs", "offsets", "status"] { add(worker, use, .topic, .literal, self.topic(kind)) }
+        // A denial also holds if the connectors later get rights on all topics.
+        for kind in ["configs", "status"] where worker != principal {
+            add(principal, [.all], .topic, .literal, self.topic(kind), .deny)
+        }
+        for prefix in self.topicPrefixes { add(principal, use, .topic, .prefixed, prefix) }
+        add(worker, [.read], .group, .literal, self.name)
         // Connect resets the offsets of a sink by deleting its group.
-        allow([.read, .delete], .group, .prefixed, self.sinkGroupPrefix)
+        add(principal, [.read, .delete], .group, .prefixed, self.sinkGroupPrefix)
         if (self.overrides["exactly.once.source.support"] ?? "disabled").lowercased() != "disabled" {
-            allow([.write], .transactionalID, .literal, "connect-cluster-\(self.name)")
-            allow([.write], .transactionalID, .prefixed, "\(self.name)-")
+            add(worker, [.write], .transactionalID, .literal, "connect-cluster-\(self.name)")
+            add(principal, [.write], .transactionalID, .prefixed, "\(self.name)-")
+            // A source then writes its offsets in its own transactions.
+            if worker != principal { add(principal, use, .topic, .literal, self.topic("offsets")) }
         }
         return entries
     }

@@ -81,10 +81,10 @@ extension InspectorCall: StoredValue {
         case "connectors":
             guard let value = json.value("value") as String? else { return nil }
             self = .connectors(cluster: value)
-        case "hold-scaling":
-            guard let value = json.value("value") as String? else { return nil }
-            guard let connector = json.value("connector") as String? else { return nil }
-            self = .holdScaling(cluster: value, connector: connector)
+        case "lock-connector":
+            guard let value = json.value("value") as ConnectorLock? else { return nil }
+            guard let step = json.value("step") as ConnectorLock.Step? else { return nil }
+            self = .lockConnector(value, step: step)
         default: return nil
         }
     }
@@ -131,11 +131,11 @@ extension InspectorCall: StoredValue {
                 "call": .string("connectors"),
                 "value": value.json,
             ])
-        case let .holdScaling(cluster: value, connector: connector):
+        case let .lockConnector(value, step: step):
             .object([
-                "call": .string("hold-scaling"),
+                "call": .string("lock-connector"),
                 "value": value.json,
-                "connector": connector.json,
+                "step": step.json,
             ])
         }
     }

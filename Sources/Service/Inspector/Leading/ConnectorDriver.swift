@@ -7,6 +7,7 @@ import Connectors
 import EventLoop
 import Inspection
 import Networking
+import StateMachine
 import Synchronization
 import Telemetry
 
@@ -66,10 +67,9 @@ final class ConnectorDriver: @unchecked Sendable {
         for cluster in clusters where self.busy.insert(cluster.name).inserted { self.poll(cluster) }
     }
 
-    /// False while a step of scaling is under way.
-    func holdScaling(of connector: String, in cluster: String) -> Bool {
+    func holdScaling(of connector: String, in cluster: String) {
         let now = self.parts.loop.now
-        return self.supervisors[cluster]?.holdScaling(of: connector, now: now) ?? true
+        self.supervisors[cluster]?.holdScaling(of: connector, now: now)
     }
 
     /// What an inspection sees.
@@ -130,19 +130,45 @@ final class ConnectorDriver: @unchecked Sendable {
     private func decide(_ connectors: [Connector], groups: GroupsView?, of cluster: ConnectCluster) {
         let loop = self.parts.loop
         self.shard.read { result in
-            guard case .success(let machine) = result,
+            guard case .success(let machine) = result else { return self.endRound(of: cluster) }
+            for name in connectors.map(\.name)
+            where !machine.isAvailable(Self.lock(name, of: cluster), at: loop.clock.wall) {
+                self.holdScaling(of: name, in: cluster.name)
+            }
+            guard
                 let decided = self.supervisors[cluster.name]?.polled(
                     connectors, groups: groups, histories: machine.connectors[cluster.name] ?? [:], now: loop.now,
                     time: loop.clock.wall), !decided.histories.isEmpty
             else { return self.endRound(of: cluster) }
-            self.shard.run({ machine, _ in machine.set(decided.histories, ofCluster: cluster.name) }) { result in
-                guard case .success = result else { return self.endRound(of: cluster) }
-                let sent = CollectedParts<Bool>(count: decided.requests.count) { _ in self.endRound(of: cluster) }
-                for (index, request) in decided.requests.enumerated() {
+            self.shard.run({ machine, context in Self.store(decided, of: cluster, in: machine, at: context.time) }) {
+                result in
+                guard case .success(let requests) = result else { return self.endRound(of: cluster) }
+                let sent = CollectedParts<Bool>(count: requests.count) { _ in self.endRound(of: cluster) }
+                for (index, request) in requests.enumerated() {
                     self.send(request, to: cluster) { sent.add(true, at: index) }
                 }
             }
         }
+    }
+
+    /// All inspectors are one holder, so that a step whose response was lost can be repeated.
+    private static func lock(_ name: String, of cluster: ConnectCluster) -> ConnectorLock {
+        ConnectorLock(cluster: cluster.name, connector: name, holder: "scaler")
+    }
+
+    /// Stores the histories and the locks of the steps, and responds with the requests that may be sent.
+    private static func store(
+        _ decided: ConnectorSupervisor.OnPoll, of cluster: ConnectCluster, in machine: ManagementMachine,
+        at time: Timestamp
+    ) -> ManagementMachine.Outcome<[Request]> {
+        var outcome = machine.set(decided.histories, ofCluster: cluster.name).replacing(response: decided.requests)
+        for request in decided.requests {
+            guard case .scale(let name, _, _) = request else { continue }
+            let locking = machine.perform(.acquire, on: Self.lock(name, of: cluster), at: time)
+            outcome.records += locking.records
+            if !locking.response { outcome.response.removeAll { $0 == request } }
+        }
+        return outcome
     }
 
     private func send(_ request: Request, to cluster: ConnectCluster, completion: @escaping @Sendable () -> Void) {
@@ -160,6 +186,12 @@ final class ConnectorDriver: @unchecked Sendable {
             self.parts.loop.execute {
                 self.supervisors[cluster.name]?.completed(request, failure: failure, now: self.parts.loop.now)
                 self.log(request, to: cluster, failure: failure)
+                if case .scale(let name, _, _) = request, case .success(let response) = result, !response.isTimeout {
+                    let lock = Self.lock(name, of: cluster)
+                    // If this fails, the lock expires.
+                    self.shard.run({ machine, context in machine.perform(.release, on: lock, at: context.time) }) { _ in
+                    }
+                }
                 completion()
             }
         }

@@ -60,6 +60,6 @@ package enum InspectorCall: Sendable {
     case removeSilence(id: String)
     /// Answered with the `ConnectorHistory` of each connector that has one, by name.
     case connectors(cluster: String)
-    /// Answered with false while a step of scaling is under way.
-    case holdScaling(cluster: String, connector: String)
+    /// Answered with whether the step has succeeded.
+    case lockConnector(ConnectorLock, step: ConnectorLock.Step)
 }

@@ -25,8 +25,9 @@ worker_configs() {
     [[ -e $secret/login ]] || return 0
     read_password login
     for prefix in "" producer. consumer. admin.; do
+        if [[ $prefix ]]; then user=$CONNECT_NAME.connect; else user=connect-$CONNECT_NAME.worker; fi
         echo "${prefix}sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required" \
-            "username=\"$CONNECT_NAME.connect\" password=\"$password\";"
+            "username=\"$user\" password=\"$password\";"
     done
 }
 

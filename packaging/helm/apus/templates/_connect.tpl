@@ -74,24 +74,31 @@
 {{- end }}
 {{ end }}
 
-{{/* The workers' user and its ACLs, for `apus apply`. */}}
+{{/* The users of the workers and of their connectors, with their ACLs, for `apus apply`. */}}
 {{- define "apus.workerAccess" -}}
 {{- $use := list "read" "write" "describe-configs" }}
 {{- /* Connect resets the offsets of a sink by deleting its group. */}}
-{{- $rules := list (list "group" "literal" .id (list "read")) (list "group" "prefixed" (print .id ".sink.") (list "read" "delete")) }}
+{{- $rules := list (list "group" "prefixed" (print .id ".sink.") (list "read" "delete")) }}
+{{- $own := list (list "group" "literal" .id (list "read")) }}
 {{- range list "configs" "offsets" "status" }}
-{{- $rules = append $rules (list "topic" "literal" (printf "connect-%s-%s" $.id .) $use) }}
+{{- $own = append $own (list "topic" "literal" (printf "connect-%s-%s" $.id .) $use) }}
 {{- end }}
 {{- range .topicPrefixes }}
 {{- $rules = append $rules (list "topic" "prefixed" . $use) }}
 {{- end }}
 {{- if ne (get (.config | default dict) "exactly.once.source.support" | default "disabled" | toString | lower) "disabled" }}
-{{- $rules = append $rules (list "transactional_id" "literal" (print "connect-cluster-" .id) (list "write")) }}
+{{- $rules = append $rules (list "topic" "literal" (printf "connect-%s-offsets" .id) $use) }}
+{{- $own = append $own (list "transactional_id" "literal" (print "connect-cluster-" .id) (list "write")) }}
 {{- $rules = append $rules (list "transactional_id" "prefixed" (print .id "-") (list "write")) }}
-{{- end -}}
-- {kind: User, name: {{ .id }}.connect, password: {file: /etc/apus/passwords/login}}
-{{- range $rules }}
-- {{ dict "kind" "ACL" "principal" (printf "User:%s.connect" $.id) "resource" (first .) "pattern" (index . 1) "name" (index . 2) "operations" (last .) | toJson }}
+{{- end }}
+{{- range list "configs" "status" }}
+- {kind: ACL, principal: "User:{{ $.id }}.connect", resource: topic, name: connect-{{ $.id }}-{{ . }}, operations: [all], permission: deny}
+{{- end }}
+{{- range $user, $granted := dict (print .id ".connect") $rules (printf "connect-%s.worker" .id) $own }}
+- {kind: User, name: {{ $user }}, password: {file: /etc/apus/passwords/login}}
+{{- range $granted }}
+- {{ dict "kind" "ACL" "principal" (print "User:" $user) "resource" (first .) "pattern" (index . 1) "name" (index . 2) "operations" (last .) | toJson }}
+{{- end }}
 {{- end }}
 {{ end }}
 
