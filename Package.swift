@@ -579,6 +579,7 @@ let targets: [Target] =
             target(
                 "ConnectAPI",
                 [
+                    "Alerts",
                     "ApusCore", "Authorization", "BrokerReports", "ClusterMetadata", "Configuration", "ConnectClient",
                     "Connectors", "Inspection", "Inspector", "KafkaAdmin", "KafkaClient", "Lag", "ManagementAPI",
                     "Networking", "RegularExpressions", "Reporting", "Serving",
