@@ -2,6 +2,9 @@ package import ApusCore
 package import Tables
 
 /// How far one round has read the log of a partition.
+///
+/// A gap in the offsets is a loss, except in a mirror or a backfill: there it may come from the source, or be older than the
+/// table. Such gaps count only where compaction has advanced past the table, which it cannot do while the hold lasts.
 package struct PartitionCursor: Sendable {
     /// The leader's log at the start of the round.
     package struct Log: Sendable {
@@ -10,8 +13,8 @@ package struct PartitionCursor: Sendable {
         let epochEnds: [LeaderEpoch: TablePosition]
         /// A mirror copies the gaps of its source.
         package var isMirror = false
-        /// The records below have waited for `apus.table.hold.ms`, so any gap among them may be new.
-        package var overdueEnd: Offset = 0
+        /// Compaction in this cluster may have removed records below.
+        package var compactedEnd: Offset = 0
 
         /// - Parameters:
         ///   - offsets: from the log start offset to the log end offset.
@@ -36,10 +39,13 @@ package struct PartitionCursor: Sendable {
     private var divergedCount: Int64 = 0
     /// The offsets whose records compaction has removed before this round.
     private var compactedCount: Int64 = 0
+    /// In a mirror or a backfill, how far the log was compacted before the table, and at least 1. Otherwise 0.
     private let gapsEnd: Offset
-    private let overdueEnd: Offset
+    /// Gaps that begin below this offset are a loss.
+    private var lossEnd: Offset
+    private let isMirror: Bool
 
-    /// Every commit stores them for each partition. A replica that has missed more epochs is compared as by a consumer.
+    /// The earlier epochs in a position. They are few, because every commit stores them for each partition.
     private static let earlierCountMax = 4
 
     /// - Parameter start: the committed position; nil for a new table.
@@ -49,9 +55,11 @@ package struct PartitionCursor: Sendable {
         self.leaderEpoch = log.leaderEpoch
         self.endOffset = endOffset
         self.start = start
-        let logEnd = log.offsets.upperBound
-        self.gapsEnd = log.isMirror ? logEnd : min(start?.gapsEnd ?? logEnd, logEnd)
-        self.overdueEnd = log.overdueEnd
+        let gapsEnd: Offset = start?.gapsEnd ?? log.compactedEnd
+        let expectsGaps: Bool = start == nil || log.isMirror || gapsEnd > 0
+        self.gapsEnd = expectsGaps ? max(gapsEnd, Offset(1)) : Offset(0)
+        self.lossEnd = expectsGaps ? Offset(0) : Offset(Int64.max)
+        self.isMirror = log.isMirror
         self.history = []
         self.reached = [logStart]
         guard let start else { return }
@@ -79,7 +87,8 @@ package struct PartitionCursor: Sendable {
         if let start = self.start, start.offset == end.offset, start.epoch == end.epoch { return nil }
         let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
         end.earlier = Array(others.prefix(Self.earlierCountMax))
-        if end.offset < self.gapsEnd { end.gapsEnd = self.gapsEnd }
+        // A backfill ends with the first round that catches up.
+        if self.isMirror || !self.isAtEnd || end.offset + 1 < self.gapsEnd { end.gapsEnd = self.gapsEnd }
         // A shortened round has also counted gaps beyond its end.
         let passedCount: Int64 = end.offset - self.reached[0].offset
         var skippedCount: Int64 = min(self.compactedCount, passedCount)
@@ -89,14 +98,18 @@ package struct PartitionCursor: Sendable {
             skippedCount: skippedCount, divergedCount: self.divergedCount)
     }
 
+    /// Compaction may have removed records below `end` from the batches that follow.
+    package mutating func noteCompaction(upTo end: Offset) {
+        if end > self.gapsEnd { self.lossEnd = max(self.lossEnd, end) }
+    }
+
     /// All committed records below `offset` have rows. The last batch was of `epoch`.
     ///
     /// - Parameter foundCount: how many of the new offsets have a record or a marker; nil for all.
     package mutating func advance(to offset: Offset, epoch: LeaderEpoch, foundCount: Int64? = nil) {
         precondition(offset > self.offset, "a record is read once")
-        if let foundCount {
-            let first: Offset = self.offset < self.overdueEnd ? self.offset : max(self.offset, self.gapsEnd)
-            let expectedCount: Int64 = offset - first
+        if let foundCount, self.offset < self.lossEnd {
+            let expectedCount: Int64 = offset - self.offset
             if expectedCount > foundCount { self.compactedCount += expectedCount - foundCount }
         }
         if self.reached.count > 1, self.reached[self.reached.count - 1].epoch == epoch { self.reached.removeLast() }

@@ -12,6 +12,8 @@ import Synchronization
 struct LogChunk: Sendable {
     var bytes: ByteSlice
     var aborted: AbortedRecords
+    /// How far compaction had come after the read.
+    var compactedEnd: Offset = 0
 }
 
 extension LogChunk {
@@ -78,10 +80,11 @@ extension LogChunk {
                 bytes = ByteSlice(storage: storage, start: 0, count: region.count)
             }
             // As a follower, the replica may have replaced these bytes during the read.
-            guard self.partition.leaderBounds(.lastStable)?.epoch == self.fetch.currentLeaderEpoch else {
+            guard let source = self.partition.tableSource, source.leaderEpoch == self.fetch.currentLeaderEpoch else {
                 return self.end(.refused(.notLeaderOrFollower))
             }
-            self.end(.chunk(LogChunk(bytes: bytes, aborted: AbortedRecords(reply.abortedTransactions ?? []))))
+            let aborted = AbortedRecords(reply.abortedTransactions ?? [])
+            self.end(.chunk(LogChunk(bytes: bytes, aborted: aborted, compactedEnd: source.compactedEnd)))
         }
     }
 }

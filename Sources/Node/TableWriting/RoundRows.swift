@@ -68,6 +68,7 @@ final class RoundRows {
     /// Reads the chunk from the cursor at `index` on. After a stop for a schema or for columns, pass the same chunk again.
     func take(_ chunk: LogChunk, at index: Int) throws -> Stop {
         guard !self.isFull else { return .full }
+        self.cursors[index].noteCompaction(upTo: chunk.compactedEnd)
         var scanner = LogEntryScanner(chunk.bytes)
         while !self.cursors[index].isAtEnd {
             let batch: RecordBatchView

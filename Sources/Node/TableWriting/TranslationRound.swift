@@ -101,7 +101,7 @@ final class TranslationRound: @unchecked Sendable {
             if let waited { endOffset = min(endOffset, waited[id.partition] ?? 0) }
             var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
             log.isMirror = source.isMirror
-            log.overdueEnd = source.overdueEnd
+            log.compactedEnd = source.compactedEnd
             let cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
             guard !cursor.isAtEnd || cursor.range != nil else { continue }
             plan.cursors.append(cursor)

@@ -19,7 +19,7 @@ import Translation
 
     @Test("a new table begins at the log start, and an idle one proposes nothing") func beginning() {
         var first = TableRange(partition: 0, leaderEpoch: 9, start: nil, end: self.at(7, -1))
-        first.end.gapsEnd = 100
+        first.end.gapsEnd = 1
         #expect(self.open(nil, logStart: 7, [:]).range == first)
         #expect(self.open(first.end, logStart: 7, [:]).range == nil)
         #expect(self.open(self.at(8, 1), [1: self.at(10, 1)]).range == nil)
@@ -59,22 +59,37 @@ import Translation
         #expect(cursor.range == TableRange(partition: 0, leaderEpoch: 9, start: start, end: self.at(5, 1)))
     }
 
-    @Test("a gap that may be older than the table, or copied by a mirror, counts only after the hold") func gaps() {
-        func skipped(gapsEnd: Offset, isMirror: Bool = false, overdueEnd: Offset = 0) -> Int64? {
-            var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
-            log.isMirror = isMirror
-            log.overdueEnd = overdueEnd
-            var start = self.at(10, 1)
-            start.gapsEnd = gapsEnd
-            var cursor = PartitionCursor(0, from: start, to: 100, in: log)
-            cursor.advance(to: 20, epoch: 1, foundCount: 1)
-            return cursor.range?.skippedCount
-        }
-        let counts: [Int64?] = [
-            skipped(gapsEnd: 0), skipped(gapsEnd: 15), skipped(gapsEnd: 20), skipped(gapsEnd: 0, isMirror: true),
-            skipped(gapsEnd: 20, overdueEnd: 20),
-        ]
-        let expected: [Int64?] = [9, 4, 0, 0, 9]
-        #expect(counts == expected)
+    /// A round from `start` that finds one record below `end`, in a log that ends at 100.
+    private func round(from start: TablePosition?, to end: Offset, compactedEnd: Offset, isMirror: Bool = false)
+        -> TableRange?
+    {
+        var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
+        log.isMirror = isMirror
+        log.compactedEnd = compactedEnd
+        var cursor = PartitionCursor(0, from: start, to: 100, in: log)
+        cursor.noteCompaction(upTo: compactedEnd)
+        cursor.advance(to: end, epoch: 1, foundCount: 1)
+        return cursor.range
+    }
+
+    @Test("a backfill counts gaps only if compaction has advanced since it began") func backfillGaps() {
+        let first = self.round(from: nil, to: 10, compactedEnd: 50)
+        let held = self.round(from: first?.end, to: 100, compactedEnd: 50)
+        let passed = self.round(from: first?.end, to: 20, compactedEnd: 60)
+        let ranges: [TableRange] = [first, held, passed].compactMap { $0 }
+        let counts: [Int64] = ranges.map(\.skippedCount)
+        let ends: [Int64] = ranges.map(\.end.gapsEnd.rawValue)
+        #expect(counts == [0, 0, 9])
+        #expect(ends == [50, 0, 50])
+    }
+
+    @Test("copied gaps count only if compaction has passed the table, also after a promotion") func mirrorGaps() {
+        let start = self.at(10, 1)
+        let own = self.round(from: start, to: 20, compactedEnd: 10)
+        let copied = self.round(from: start, to: 20, compactedEnd: 10, isMirror: true)
+        let promoted = self.round(from: copied?.end, to: 30, compactedEnd: 20)
+        let passed = self.round(from: start, to: 20, compactedEnd: 15, isMirror: true)
+        let counts: [Int64] = [own, copied, promoted, passed].compactMap { $0?.skippedCount }
+        #expect(counts == [9, 0, 0, 9])
     }
 }

@@ -101,6 +101,10 @@ import Translation
         for index in 0..<2 { _ = try rows.take(chunk, at: index) }
         let counts: [Int64] = rows.cursors.compactMap { $0.range?.skippedCount }
         #expect(counts == [4, 0])
+        var later = try self.chunk(self.batch("e", at: 11))
+        later.compactedEnd = 11
+        _ = try rows.take(later, at: 1)
+        #expect(rows.cursors[1].range?.skippedCount == 3)
     }
 
     @Test("a full round ends within a batch, after its last row") func full() throws {

@@ -2,6 +2,8 @@ package import ApusCore
 import ClusterMetadata
 package import LogStorage
 import Replication
+import StoredObjects
+import Tiering
 
 extension Partition {
     /// What the writer of the topic's table compares its position with.
@@ -13,8 +15,8 @@ extension Partition {
         package let stableOffset: Offset
         package let epochs: LeaderEpochCache
         package let isMirror: Bool
-        /// The records below no longer wait for the table.
-        package let overdueEnd: Offset
+        /// Compaction on this replica or in the store may have removed records below.
+        package let compactedEnd: Offset
     }
 
     /// Nil unless this replica leads. Reads no files.
@@ -27,7 +29,7 @@ extension Partition {
                 stableOffset: state.replica.visibleEnd(.lastStable, lastStableOffset: state.lastStableOffset),
                 epochs: state.log.epochs,
                 isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted,
-                overdueEnd: state.tableHold.overdue?.endOffset ?? 0)
+                compactedEnd: max(state.log.compactedGapsEnd, state.agreement.manifest?.compactedEnd ?? 0))
         }
     }
 }

@@ -76,6 +76,7 @@ extension PartitionLog {
 
     /// Records the gaps of segments that were compacted in the store. Survives a power loss when this returns.
     func noteCompactedGaps(upTo end: Offset) throws(LogError) {
+        self.compactedGapsEnd = max(self.compactedGapsEnd, end)
         let extent = CompactionGaps.Extent(end: end, spareHeadersEnd: self.spareHeadersEnd)
         try self.changeFolder { folder, fileSystem in
             guard try end > CompactionGaps.compacted.read(folder: folder, fileSystem).end else { return }
@@ -85,6 +86,7 @@ extension PartitionLog {
 
     /// Forgets the gaps beyond the log end offset after records were removed.
     func forgetRemovedGaps() throws(LogError) {
+        self.compactedGapsEnd = min(self.compactedGapsEnd, self.logEndOffset)
         self.spareHeadersEnd = min(self.spareHeadersEnd, self.logEndOffset)
         if self.copiedGapsEnd > self.logEndOffset { try self.writeCopiedGaps(end: self.logEndOffset) }
     }

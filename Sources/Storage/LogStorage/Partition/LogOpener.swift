@@ -101,6 +101,7 @@ struct LogOpener {
         if !self.origin.isClean { log.replacedOffsets = self.replacedOffsets }
         log.storeMark = self.storeMark
         try log.lowerRecoveryPoint()
+        log.compactedGapsEnd = self.compactedGapsEnd
         log.copiedGapsEnd = self.copiedGapsEnd
         log.spareHeadersEnd = self.spareHeadersEnd
         try log.forgetRemovedGaps()

@@ -36,7 +36,7 @@ extension PartitionLog {
             configuration: self.configuration, now: now)
     }
 
-    /// Prepares a compaction; returns nil if nothing is dirty. Does not change the log.
+    /// Prepares a compaction; returns nil if nothing is dirty. Changes no file.
     ///
     /// Recovery never reads records below `durableEnd`, so it does not need to handle compacted segments.
     package func prepareCompaction(
@@ -48,6 +48,7 @@ extension PartitionLog {
         for (index, segment) in self.segments.enumerated() where segment.baseOffset < need.endOffset {
             segments.append(ClosedSegment(segment, endOffset: self.endOffset(ofSegment: index)))
         }
+        self.compactedGapsEnd = max(self.compactedGapsEnd, need.endOffset)
         return CompactionTicket(
             dirtyStart: need.dirtyStart, endOffset: need.endOffset, logEndOffset: self.logEndOffset,
             isOverdue: need.delayMilliseconds > 0, segments: segments,

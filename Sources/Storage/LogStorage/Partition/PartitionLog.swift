@@ -69,6 +69,9 @@ package final class PartitionLog {
     var replacedOffsets: [Range<Offset>] = []
     /// Set if the recovery point in the checkpoint is not valid.
     var lowered: LoweredRecoveryPoint?
+    /// How far compactions of this replica may have removed records. Unlike `compactedEnd`, it includes unfinished passes,
+    /// and `CompactionGaps` restores it for local passes after a crash.
+    package internal(set) var compactedGapsEnd: Offset = -1
     /// Batches up to here may follow gaps that were copied from the leader; see `CompactionGaps`.
     package internal(set) var copiedGapsEnd: Offset = -1
     /// Whether the file with them has changed since it was last synchronized.

@@ -233,6 +233,7 @@ extension PartitionLog {
         let need = CompactionNeed(
             manifest.segments.map(\.outline) + [rest], limits, configuration: self.configuration, now: now)
         guard need.isDue else { return nil }
+        self.compactedGapsEnd = max(self.compactedGapsEnd, need.endOffset)
         return RemoteCompaction.Ticket(
             manifest: manifest, need: need,
             aborted: self.abortedTransactions(from: manifest.endOffset, to: need.endOffset),
