@@ -31,7 +31,7 @@ package struct TranslationSchedule: Sendable {
         var mergesUntil: Instant
         /// Zero unless the last round has failed.
         var pause = Interval.zero
-        /// All records that were committed to the log before are in the table.
+        /// All records that were committed to the log before this time are in the table.
         var caughtUpAt: Instant
         var roundCause: String?
         var mergeCause: String?
@@ -41,7 +41,7 @@ package struct TranslationSchedule: Sendable {
     private var tables: [TopicID: Table] = [:]
 
     private static let pauseMin = Interval.milliseconds(100)
-    /// Unless the lag is longer. Each failed round may leave files behind.
+    /// The pause grows to this or to the lag, whichever is longer, because each failed round may leave files behind.
     private static let pauseMax = Interval.seconds(5)
 
     /// - Parameter runningMax: how many jobs fit into the memory.
@@ -79,7 +79,8 @@ package struct TranslationSchedule: Sendable {
         switch table.next {
         case .round:
             let longer = min(max(table.pause + table.pause, Self.pauseMin), max(table.lag, Self.pauseMax))
-            let (duration, regular): (Interval, Instant) = (now - began, began + table.lag)
+            let duration: Interval = now - began
+            let regular: Instant = began + table.lag
             table.pause = outcome == .failed ? longer : .zero
             table.roundAt = outcome == .done ? regular : now + table.pause
             table.mergesUntil = max(regular, now + duration)

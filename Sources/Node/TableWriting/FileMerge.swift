@@ -16,10 +16,10 @@ final class FileMerge: @unchecked Sendable {
     private let buffer: RowBuffer
     private let output: OutputFiles
     private var left: ArraySlice<TableFile>
-    /// Of the file that is read next.
+    /// The deleted rows of the file that is read next.
     private var deleted: [Int] = []
 
-    /// A group of a round may follow, so the buffer stays within 32 MiB.
+    /// Leaves room for one more row group of a round within 32 MiB.
     private static let groupBytesMin = 12 << 20
 
     static func start(_ job: TableJob) {

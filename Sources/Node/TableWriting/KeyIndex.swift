@@ -6,7 +6,7 @@ import Parquet
 import Synchronization
 import TableRows
 
-/// The hash of each row's key, for the data files of keyed tables. Files never change, so no entry gets wrong. Thread-safe.
+/// The hash of each row's key, for the data files of keyed tables. Files never change, so no entry becomes stale. Thread-safe.
 ///
 /// A full index takes no more files, and each round downloads those again. A round searches all files of a partition in turn,
 /// so an eviction would always drop what is needed next.

@@ -35,7 +35,7 @@ final class OutputFiles {
         self.random = SeededRandom(seed: seed)
     }
 
-    /// Of the files that were not taken.
+    /// The number of files since the last `take`.
     var count: Int { self.open.count + self.finished.count }
 
     var byteCount: Int {

@@ -25,7 +25,7 @@ final class RowDeletion: @unchecked Sendable {
 
     /// Further partitions are left to the next round, so that the coordinator accepts the proposal.
     private static let fileCountMax = 2000
-    /// Delete files are uploaded when they take so much memory.
+    /// Delete files are uploaded when they take this much memory.
     private static let pendingBytesMax = 8 << 20
 
     /// - Parameters:
@@ -118,9 +118,10 @@ final class RowDeletion: @unchecked Sendable {
         self.job.put(files, then: next)
     }
 
-    /// All three ascend.
+    /// Both arguments and the result are in ascending order.
     static func union(_ first: [Int], _ second: [Int]) -> [Int] {
-        var (all, index) = ([Int](), 0)
+        var all: [Int] = []
+        var index = 0
         for row in second {
             while index < first.count, first[index] <= row {
                 if first[index] < row { all.append(first[index]) }

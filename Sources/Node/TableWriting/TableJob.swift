@@ -15,6 +15,14 @@ import Tables
 import Telemetry
 import Translation
 
+/// Why a job cannot go on now. A later job tries again.
+struct TableWait: Error, CustomStringConvertible {
+    /// Completes the sentence "The table waits, because ...".
+    let description: String
+
+    init(_ description: String) { self.description = description }
+}
+
 /// Runs the steps of a round or a merge, one after the other, on threads of low priority.
 ///
 /// The last action of each step is to ask for the next one, or to end the job. A step that throws ends it too.
@@ -63,7 +71,7 @@ final class TableJob: Sendable {
     private let completion: Completion
     /// When the job sent the request to the store for which it waits.
     private let askedAt = Mutex<Instant?>(nil)
-    /// Waits for the check of the store. That lasts as long as an outage, and must not keep the files of cancelled jobs.
+    /// The files that wait for the check of the store. The check lasts as long as an outage, so `cancel` frees them.
     private let upload = Mutex<Upload?>(nil)
 
     private static let stallTime = Interval.seconds(3)

@@ -271,8 +271,7 @@ final class TranslationRound: @unchecked Sendable {
                 let state = try result.get()
                 let deletion = RowDeletion(
                     round, changes: self.rows.changes, state: state, output: self.output, job: self.job
-                ) {
-                    proposal in
+                ) { proposal in
                     if proposal.ranges.count < round.ranges.count { self.hasMore = true }
                     self.propose(proposal)
                 }
