@@ -2,6 +2,7 @@ import ApusCore
 import Iceberg
 import KafkaPrimitives
 import KafkaRecords
+import KafkaRecordsTestSupport
 import LogStorage
 import Parquet
 import TableRows
@@ -16,23 +17,10 @@ import Translation
 
     /// Each letter is a key. A capital is the tombstone of its small letter.
     private func batch(_ keys: String, at offset: Offset, producer: ProducerID? = nil) throws -> [UInt8] {
-        var options = RecordBatchBuilder.Options()
-        options.baseOffset = offset
-        options.leaderEpoch = 1
-        if let producer {
-            options.producerID = producer
-            options.producerEpoch = 0
-            options.baseSequence = 0
-            options.isTransactional = true
+        let records = keys.utf8.map { (letter: UInt8) -> (UInt8, UInt8?) in
+            (letter | 0x20, letter < 0x60 ? nil : letter)
         }
-        var builder = RecordBatchBuilder(options)
-        for letter in keys.utf8 {
-            let key = ByteSlice([letter | 0x20])
-            let value: ByteSlice? = letter < 0x60 ? nil : key
-            builder.append(timestamp: 1, key: key, value: value)
-        }
-        let bytes = try builder.finish(scratch: CompressionScratch())
-        return bytes?.array ?? []
+        return try StoredBatches.records(at: offset, records, transactionOf: producer).array
     }
 
     private func chunk(_ batches: [UInt8]..., aborted: [AbortedTransaction] = []) -> LogChunk {

@@ -1,47 +1,17 @@
 import ApusCore
 import KafkaPrimitives
 import KafkaRecords
+import KafkaRecordsTestSupport
 import Simulation
 import Testing
 
 struct KeyedLogTests {
     private typealias Record = KeyedLog.Record
 
-    /// The stored batch of records, each with a key and a value or nil.
-    private func batch(
-        at offset: Offset, _ records: KeyValuePairs<UInt8, UInt8?>, transactionOf producer: ProducerID? = nil
-    ) throws -> ByteSlice {
-        var options = RecordBatchBuilder.Options()
-        options.baseOffset = offset
-        if let producer {
-            options.producerID = producer
-            options.producerEpoch = 0
-            options.baseSequence = 0
-            options.isTransactional = true
-        }
-        var builder = RecordBatchBuilder(options)
-        for (key, value) in records {
-            builder.append(timestamp: 1, key: ByteSlice([key]), value: value.map { ByteSlice([$0]) })
-        }
-        return try #require(try builder.finish(scratch: CompressionScratch()))
-    }
-
-    private func marker(at offset: Offset, of producer: ProducerID, _ type: ControlRecordType) throws -> ByteSlice {
-        var options = RecordBatchBuilder.Options()
-        options.baseOffset = offset
-        options.producerID = producer
-        options.producerEpoch = 0
-        options.isTransactional = true
-        options.isControl = true
-        var builder = RecordBatchBuilder(options)
-        builder.append(control: type, value: EndTransactionMarker(coordinatorEpoch: 1).encoded, timestamp: 1)
-        return try #require(try builder.finish(scratch: CompressionScratch()))
-    }
-
     @Test("A log may lack superseded records but not the newest of a key")
     func supersededRecords() throws {
-        let first = try self.batch(at: 0, [1: 10, 2: 20])
-        let second = try self.batch(at: 2, [1: 11])
+        let first = try StoredBatches.records(at: 0, [(1, 10), (2, 20)])
+        let second = try StoredBatches.records(at: 2, [(1, 11)])
         var log = KeyedLog()
         try log.append(first)
         try log.append(second)
@@ -61,11 +31,11 @@ struct KeyedLogTests {
 
     @Test("A replica may have compacted later records than the log contains")
     func laterCompaction() throws {
-        let first = try self.batch(at: 0, [1: 10, 2: 20])
+        let first = try StoredBatches.records(at: 0, [(1, 10), (2, 20)])
         var log = KeyedLog()
         try log.append(first)
         let known = try KeyedLog.records(in: first)
-        let later = try KeyedLog.records(in: self.batch(at: 2, [1: 11]))
+        let later = try KeyedLog.records(in: StoredBatches.records(at: 2, [(1, 11)]))
         #expect(log.difference(of: [known[1]] + later, from: 0, to: 3, mayLackTombstones: false) == nil)
         #expect(log.difference(of: [known[0]] + later, from: 0, to: 3, mayLackTombstones: false) != nil)
     }
@@ -73,7 +43,7 @@ struct KeyedLogTests {
     @Test("A tombstone may be missing only after its retention time")
     func tombstoneRetention() throws {
         var log = KeyedLog()
-        let batch = try self.batch(at: 0, [1: 10, 1: nil])
+        let batch = try StoredBatches.records(at: 0, [(1, 10), (1, nil)])
         try log.append(batch)
         #expect(log.difference(of: [], from: 0, to: 2, mayLackTombstones: true) == nil)
         #expect(log.difference(of: [], from: 0, to: 2, mayLackTombstones: false) != nil)
@@ -82,8 +52,9 @@ struct KeyedLogTests {
     @Test("After records that were never observed, the later ones are still expected")
     func gap() throws {
         var log = KeyedLog()
-        let (unseen, later) = (try self.batch(at: 1, [1: 11]), try self.batch(at: 2, [2: 20]))
-        try log.append(try self.batch(at: 0, [1: 10]))
+        let unseen = try StoredBatches.records(at: 1, [(1, 11)])
+        let later = try StoredBatches.records(at: 2, [(2, 20)])
+        try log.append(try StoredBatches.records(at: 0, [(1, 10)]))
         try log.append(later)
         let found = try KeyedLog.records(in: unseen) + KeyedLog.records(in: later)
         #expect(log.difference(of: found, from: 0, to: 3, mayLackTombstones: false) == nil)
@@ -93,15 +64,15 @@ struct KeyedLogTests {
     @Test("Records of a transaction count when it is committed")
     func transactionalRecords() throws {
         var log = KeyedLog()
-        let old = try self.batch(at: 0, [1: 10])
+        let old = try StoredBatches.records(at: 0, [(1, 10)])
         try log.append(old)
-        try log.append(try self.batch(at: 1, [1: 11], transactionOf: 7))
+        try log.append(try StoredBatches.records(at: 1, [(1, 11)], transactionOf: 7))
         let found = try KeyedLog.records(in: old)
         #expect(log.difference(of: found, from: 0, to: 2, mayLackTombstones: false) == nil)
         var aborted = log
-        try aborted.append(try self.marker(at: 2, of: 7, .abort))
+        try aborted.append(try StoredBatches.marker(at: 2, of: 7, .abort))
         #expect(aborted.difference(of: found, from: 0, to: 3, mayLackTombstones: false) == nil)
-        try log.append(try self.marker(at: 2, of: 7, .commit))
+        try log.append(try StoredBatches.marker(at: 2, of: 7, .commit))
         #expect(log.difference(of: found, from: 0, to: 3, mayLackTombstones: false) != nil)
     }
 }
