@@ -76,7 +76,7 @@ class Load:
             time.sleep(1)
             for sink in self.call("/apus/v1/connect/bench")["connectors"]:
                 self.tasks.append(sink["tasks_max"])
-                self.workers.append(len({task["worker"] for task in sink["tasks"]}))
+                self.workers.append(len({task["worker"] for task in sink["tasks"] if task["worker"]}))
         return seconds
 
 

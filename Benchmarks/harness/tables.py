@@ -22,6 +22,7 @@ from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
 from . import traffic
 from .cluster import Cluster
+from .figures import p99
 from .http_records import Say, ask, connect
 from .plan import Plan
 from .schemas import PARTITIONS, Make, alternate, avro_long, avro_string, registration, started
@@ -65,7 +66,8 @@ class Lake:
     def __init__(self, cluster: Cluster, port: int, store: Path) -> None:
         self.cluster, self.port, self.store = cluster, port, store
         self.admin, self.numbers = traffic.admin(cluster), itertools.count()
-        self.producer = Producer({**cluster.client, "enable.idempotence": True, "queue.buffering.max.messages": 1_000_000})
+        self.producer = Producer({**cluster.client, "enable.idempotence": True, "queue.buffering.max.messages": 1_000_000,
+                                  "allow.auto.create.topics": False, "log_level": 0})
         self.prefix = b""
 
     def call(self, path: str, body: bytes | None = None) -> Any:
@@ -81,7 +83,8 @@ class Lake:
     def write(self, topic: str, payloads: list[bytes], partitions: int = PARTITIONS) -> None:
         for index, payload in enumerate(payloads):
             self.producer.produce(topic, self.prefix + payload, partition=index * partitions // len(payloads))
-        self.producer.flush(120)
+        if left := self.producer.flush(120):
+            raise RuntimeError(f"{left} records for {topic} were not acknowledged")
 
     def load(self, topic: str) -> Any:
         return self.call(f"/iceberg/v1/namespaces/topics/tables/{topic}")
@@ -176,10 +179,6 @@ def translation(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]
     return {"table-cpu": apus / base, "table-size": size / reference()}
 
 
-def p99(values: list[float]) -> float:
-    return sorted(values)[len(values) * 99 // 100]
-
-
 def producers(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
     load, found = LOADS[plan.size], {}
     with running(make) as lake:
@@ -221,6 +220,7 @@ def freshness(make: Make, kind: str, plan: Plan, say: Say) -> dict[str, float]:
             return len(delays) >= 100 * LOADS[plan.size].seconds
 
         wait_for(has_enough, "the records are visible", 0.02)
+    delays.sort()
     say(f"{kind}: 99 % of the records are visible after {p99(delays):.2f} s")
     return {"table-visible": p99(delays) / LAG_SECONDS}
 
