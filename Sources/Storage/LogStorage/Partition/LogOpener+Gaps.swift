@@ -30,6 +30,14 @@ extension LogOpener {
         try LogError.storage { () throws(FileSystemError) in try fileSystem.synchronizeDirectory(folder) }
     }
 
+    /// Hands the gaps to the opened log.
+    func passGaps(to log: PartitionLog) throws(LogError) {
+        log.compactedGapsEnd = self.compactedGapsEnd
+        log.copiedGapsEnd = self.copiedGapsEnd
+        log.spareHeadersEnd = self.spareHeadersEnd
+        try log.forgetRemovedGaps()
+    }
+
     /// Whether the active segment has an index that is filled with zeros up to `segment.index.bytes`. Only a running Kafka
     /// has those.
     private func hasPreallocatedIndex(_ sizes: [String: Int64]) -> Bool {

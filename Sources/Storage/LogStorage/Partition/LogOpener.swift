@@ -101,10 +101,7 @@ struct LogOpener {
         if !self.origin.isClean { log.replacedOffsets = self.replacedOffsets }
         log.storeMark = self.storeMark
         try log.lowerRecoveryPoint()
-        log.compactedGapsEnd = self.compactedGapsEnd
-        log.copiedGapsEnd = self.copiedGapsEnd
-        log.spareHeadersEnd = self.spareHeadersEnd
-        try log.forgetRemovedGaps()
+        try self.passGaps(to: log)
         // Earlier releases wrote no mark.
         if log.configuration.storage == .tiered, log.hasRemoteRecords { try log.changeStoreMark { _ in } }
         try log.noteLocalPolicy()

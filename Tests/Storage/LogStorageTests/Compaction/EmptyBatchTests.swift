@@ -65,6 +65,8 @@ struct EmptyBatchTests {
         let again = try fixture.open()
         #expect(try again.records() == log.records())
         #expect(again.logEndOffset == 60)
+        #expect(log.compactedGapsEnd == 60)
+        #expect(again.compactedGapsEnd == 60)
         #expect(try self.isPlain(again))
     }
 
