@@ -635,6 +635,7 @@ let targets: [Target] =
             target(
                 "KafkaClientTestSupport",
                 ["ApusCore", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol", "Networking"]),
+            target("KafkaRecordsTestSupport", ["ApusCore", "KafkaPrimitives", "KafkaRecords"]),
             target("History", ["ApusCore"]),
             target("FaultTruth", ["ApusCore", "Inspection"]),
             target("SimulatedStorage", ["ApusCore", "FileSystem", "ByteSlices", "ObjectStore"]),
@@ -856,6 +857,7 @@ let targets: [Target] =
                 [
                     "ApusCore", "Iceberg", "KafkaPrimitives", "KafkaRecords", "LogStorage", "Parquet", "SchemaCatalog",
                     "SchemaFormats", "SchemaLanguage", "SchemaRegistry", "TableRows", "Tables", "Translation",
+                    "KafkaRecordsTestSupport",
                 ]),
             tests(
                 "SchemaCatalog",
@@ -972,7 +974,7 @@ let targets: [Target] =
                     "ApusCore", "CSystem", "EventLoop", "KafkaClient", "KafkaPrimitives", "KafkaProtocol",
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
-                    "TestSupport", "QuorumRecovery", "StorageFormat", "LogStorage",
+                    "TestSupport", "QuorumRecovery", "StorageFormat", "LogStorage", "KafkaRecordsTestSupport",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives", "ApusCore"], resources: [.copy("Corpus")]),
