@@ -72,6 +72,23 @@ def test_values_without_an_id_use_the_latest_schema(lake):
     assert values(lake.rows(topic)) == [{"id": 9007199254740993, "at": EPOCH}]
 
 
+def test_a_nested_field_named_null_gets_a_suffix(lake):
+    topic = lake.topic()
+    votes = {"type": "record", "name": "Votes", "fields": [{"name": "null", "type": "int"}]}
+    lake.write(topic, [lake.avro(topic, avro("Poll", null="int", votes=votes))({"null": 1, "votes": {"null": 2}})])
+    assert values(lake.rows(topic)) == [{"null": 1, "votes": {"null_2": 2}}]
+
+
+@pytest.mark.parametrize("layout", ["at", "day(at)"])
+def test_a_timestamp_in_the_wrong_unit_leaves_the_table_readable(lake, layout):
+    topic = lake.topic(1, {"apus.table.partition.by": layout})
+    encode = lake.avro(topic, avro("Order", id="int", at=logical("long", "timestamp-millis")))
+    lake.write(topic, [encode({"id": 1, "at": 1000}), encode({"id": 2, "at": 1_700_000_000_000_000})])
+    lake.catch_up(topic)
+    assert column(lake.readers.rows(topic, "id = 1"), "id") == [1]
+    assert lake.readers.select(topic, "id", "`at` > '2020-01-01'") == [{"id": 2}]
+
+
 @pytest.mark.parametrize("layout", ["none", "id", "name", "bucket(4, id), bucket(3, name)", "truncate(10, id), truncate(2, name)",
                                     "year(at)", "month(at)", "day(at)", "hour(at)"])
 def test_a_filter_finds_each_row(lake, layout):

@@ -98,6 +98,9 @@ package struct TablePartition: Hashable, Sendable {
     package static let unpartitioned = TablePartition(specID: 0, values: [])
     /// Values are kept in manifests and in the coordinator's memory.
     static let valueBytesMax = 256
+    /// The years 0 to 9999. One partition value outside of them makes ClickHouse fail on the whole table.
+    static let days: Range<Int64> = -719_528..<2_932_897
+    static let microseconds: Range<Int64> = -62_167_219_200_000_000..<253_402_300_800_000_000
 
     package init(specID: Int32, values: [ColumnValue?]) {
         self.specID = specID
@@ -192,8 +195,10 @@ extension PartitionTransform.Value {
     fileprivate func fits(_ type: ColumnType) -> Bool {
         switch (self, type) {
         case (.null, _), (.boolean, .boolean): true
-        case (.long, .long), (.long, .time), (.long, .timestamp), (.long, .timestamptz): true
-        case (.long(let number), .int), (.long(let number), .date): Int32(exactly: number) != nil
+        case (.long, .long), (.long, .time): true
+        case (.long(let time), .timestamp), (.long(let time), .timestamptz): TablePartition.microseconds.contains(time)
+        case (.long(let day), .date): TablePartition.days.contains(day)
+        case (.long(let number), .int): Int32(exactly: number) != nil
         case (.decimal(let number), .decimal(let precision, _)): number.magnitude < UInt128.ten(toThe: precision)
         case (.bytes(let bytes), .string), (.bytes(let bytes), .binary): bytes.count <= TablePartition.valueBytesMax
         case (.bytes(let bytes), .fixed(let size)): bytes.count == size && size <= TablePartition.valueBytesMax

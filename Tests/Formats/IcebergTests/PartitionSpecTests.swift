@@ -68,6 +68,16 @@ struct PartitionSpecTests {
         try self.check(.identity, .binary, .bytes([UInt8](repeating: 0, count: 257)), nil)
     }
 
+    @Test("a date or timestamp outside of the years 0 to 9999 has no partition") func farTimes() throws {
+        let end: Int64 = 253_402_300_800_000_000
+        try self.check(.day, .timestamptz, .long(end - 1), .int(2_932_896))
+        try self.check(.day, .timestamptz, .long(end), nil)
+        try self.check(.identity, .timestamp, .long(end - 1), .long(end - 1))
+        try self.check(.identity, .timestamp, .long(end), nil)
+        try self.check(.identity, .date, .int(-719_528), .int(-719_528))
+        try self.check(.identity, .date, .int(-719_529), nil)
+    }
+
     @Test("rows are grouped in their order, and null differs from empty") func groups() throws {
         let (a, empty) = (self.text("a"), self.text(""))
         let groups = try self.split(.identity, .string, [a, nil, a, a, empty, nil])

@@ -113,7 +113,8 @@ package struct TableColumns: Hashable, Sendable {
 
     private mutating func merge(fields: inout [ColumnNode], into columns: inout [ColumnNode], isTop: Bool) {
         var matches = Self.matches(of: fields, in: columns)
-        var taken = Set(columns.map(\.name.caseless)).union(isTop ? Self.reservedNames : [])
+        // ClickHouse refuses a table in which a struct has a field named `null`.
+        var taken = Set(columns.map(\.name.caseless)).union(isTop ? Self.reservedNames : ["null"])
         let wanted = Set(fields.map(\.name.caseless))
         for index in fields.indices {
             if matches[index] == nil, fields[index].count <= self.room {
