@@ -4,7 +4,8 @@ package import Tables
 /// How far one round has read the log of a partition.
 ///
 /// A gap in the offsets is a loss, except in a mirror or a backfill: there it may come from the source, or be older than the
-/// table. Such gaps count only where compaction has advanced past the table, which it cannot do while the hold lasts.
+/// table. Such gaps count only where compaction has advanced past the table, which it cannot do while the hold lasts. A leader
+/// does not know what other replicas have compacted, so after a lapse of the hold all gaps count until the table catches up.
 package struct PartitionCursor: Sendable {
     /// The leader's log at the start of the round.
     package struct Log: Sendable {
@@ -15,6 +16,11 @@ package struct PartitionCursor: Sendable {
         package var isMirror = false
         /// Compaction in this cluster may have removed records below.
         package var compactedEnd: Offset = 0
+        /// How long compaction waits for the table; nil if the topic is not compacted.
+        package var hold: Interval?
+        package var time: Timestamp = 0
+        /// The end of the records that can be read at `time`. The round may end before it.
+        package var stableEnd: Offset = 0
 
         /// - Parameters:
         ///   - offsets: from the log start offset to the log end offset.
@@ -23,6 +29,13 @@ package struct PartitionCursor: Sendable {
             self.leaderEpoch = leaderEpoch
             self.offsets = offsets
             self.epochEnds = epochEnds
+        }
+
+        /// Returns `since` if compaction still waits for the records of that time.
+        func held(since: Timestamp?) -> Timestamp? {
+            guard let since, let hold = self.hold else { return nil }
+            let waited: Int64 = max(self.time.rawValue.subtractingClamped(since.rawValue), 0)
+            return waited < hold.milliseconds ? since : nil
         }
     }
 
@@ -43,7 +56,8 @@ package struct PartitionCursor: Sendable {
     private let gapsEnd: Offset
     /// Gaps that begin below this offset are a loss.
     private var lossEnd: Offset
-    private let isMirror: Bool
+    private let heldSince: Timestamp?
+    private let log: Log
 
     /// The earlier epochs in a position. They are few, because every commit stores them for each partition.
     private static let earlierCountMax = 4
@@ -58,8 +72,11 @@ package struct PartitionCursor: Sendable {
         let gapsEnd: Offset = start?.gapsEnd ?? log.compactedEnd
         let expectsGaps: Bool = start == nil || log.isMirror || gapsEnd > 0
         self.gapsEnd = expectsGaps ? max(gapsEnd, Offset(1)) : Offset(0)
-        self.lossEnd = expectsGaps ? Offset(0) : Offset(Int64.max)
-        self.isMirror = log.isMirror
+        let heldSince: Timestamp? = log.held(since: start == nil ? log.time : start?.heldSince)
+        let hasLapsed: Bool = start != nil && log.hold != nil && heldSince == nil
+        self.lossEnd = expectsGaps && !hasLapsed ? Offset(0) : Offset(Int64.max)
+        self.heldSince = heldSince
+        self.log = log
         self.history = []
         self.reached = [logStart]
         guard let start else { return }
@@ -88,7 +105,11 @@ package struct PartitionCursor: Sendable {
         let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
         end.earlier = Array(others.prefix(Self.earlierCountMax))
         // A backfill ends with the first round that catches up.
-        if self.isMirror || !self.isAtEnd || end.offset + 1 < self.gapsEnd { end.gapsEnd = self.gapsEnd }
+        let isCaughtUp: Bool = self.isAtEnd && end.offset >= self.log.stableEnd
+        if self.gapsEnd > 0, self.log.isMirror || !isCaughtUp || end.offset + 1 < self.gapsEnd {
+            end.gapsEnd = self.gapsEnd
+            end.heldSince = isCaughtUp ? self.log.held(since: self.log.time) : self.heldSince
+        }
         // A shortened round has also counted gaps beyond its end.
         let passedCount: Int64 = end.offset - self.reached[0].offset
         var skippedCount: Int64 = min(self.compactedCount, passedCount)

@@ -102,6 +102,9 @@ final class TranslationRound: @unchecked Sendable {
             var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
             log.isMirror = source.isMirror
             log.compactedEnd = source.compactedEnd
+            log.hold = source.hold
+            log.time = job.services.loop.clock.wall
+            log.stableEnd = source.stableOffset
             let cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
             guard !cursor.isAtEnd || cursor.range != nil else { continue }
             plan.cursors.append(cursor)

@@ -214,6 +214,22 @@ struct TableCoordinatorTests {
         try bench.expect([first, second], upTo: 20)
     }
 
+    @Test("the positions record that the table was off, also for the next coordinator")
+    func lapsedHold() throws {
+        let bench = try TableBench()
+        var proposal = try bench.proposal()
+        proposal.ranges[0].end.heldSince = Timestamp(5)
+        let file = try bench.commit(proposal)
+        try bench.elect()
+        #expect(try bench.state().positions[0] == proposal.ranges[0].end)
+        try bench.set("apus.table", "off")
+        bench.wait(0)
+        try bench.set("apus.table", "append")
+        try bench.elect()
+        #expect(try bench.state().positions[0]?.heldSince == nil)
+        try bench.expect([file], upTo: 10)
+    }
+
     @Test("an idle or frozen table deletes an orphan, and then commits nothing", arguments: ["append", "off"])
     func idleOrphan(mode: String) throws {
         let bench = try TableBench()

@@ -83,6 +83,27 @@ import Translation
         #expect(ends == [50, 0, 50])
     }
 
+    @Test("after a lapse of the hold, a leader that has compacted nothing counts gaps until it catches up")
+    func lapsedHold() {
+        func read(from start: TablePosition?, to end: Offset, at time: Timestamp) -> TableRange? {
+            var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
+            log.isMirror = true
+            log.hold = Interval.milliseconds(50)
+            log.time = time
+            log.stableEnd = 40
+            var cursor = PartitionCursor(0, from: start, to: end, in: log)
+            cursor.advance(to: end, epoch: 1, foundCount: 1)
+            return cursor.range
+        }
+        let first = read(from: nil, to: 10, at: 100)
+        let held = read(from: first?.end, to: 20, at: 149)
+        let overdue = read(from: held?.end, to: 30, at: 150)
+        let caughtUp = read(from: overdue?.end, to: 40, at: 151)
+        let later = read(from: caughtUp?.end, to: 50, at: 200)
+        let counts: [Int64] = [first, held, overdue, caughtUp, later].compactMap { $0?.skippedCount }
+        #expect(counts == [0, 0, 9, 9, 0])
+    }
+
     @Test("copied gaps count only if compaction has passed the table, also after a promotion") func mirrorGaps() {
         let start = self.at(10, 1)
         let own = self.round(from: start, to: 20, compactedEnd: 10)

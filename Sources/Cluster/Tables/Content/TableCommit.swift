@@ -15,7 +15,8 @@ struct TableCommit {
     private static let snapshotCounts = 10...100
     private static let metadataBytesMax = 1 << 20
     private static let manifestCountMax = 100
-    /// Each commit writes about 750 bytes for each snapshot. A table keeps one for so many bytes of an average commit.
+    /// Each commit writes about 750 bytes for each snapshot. So a table keeps one snapshot per this much data in an
+    /// average commit.
     private static let dataBytesPerSnapshot = 4096
     /// A manifest of up to the first number of files is always joined with new ones. None is joined beyond the second,
     /// because the removal of one file rewrites it.

@@ -44,9 +44,11 @@ struct TableKeeper: Sendable {
     private var nextSweep: TableSweep?
     private var sweep: TableSweep?
     private var hasSeenTopic = false
+    /// Compaction was free to pass the table, and the positions may not say so yet.
+    private var hasHoldLapsed = false
     private var random: SeededRandom
 
-    /// A commit takes time for each file. So many merged files hold about 4 TB.
+    /// A commit takes time for each file. This many merged files hold about 4 TB.
     private static let fileCountMax = 100_000
     /// A broker has one request at a time, so this many wait only if commits fail.
     private static let queueCountMax = 256
@@ -126,6 +128,7 @@ struct TableKeeper: Sendable {
         guard let topic = context.image.topic(id: self.topic) else { return self.advanceDrop(context) }
         self.hasSeenTopic = true
         let config = context.image.tableConfig(ofTopic: topic.name)
+        if !config.isOn || config.hold == Interval.zero { self.hasHoldLapsed = true }
         let cause = config.isOn ? self.cause(config, now: context.now) : "the table is off"
         if let cause { self.refuseAll(cause) }
         if let content = self.content { self.answerReads(content, topic, context) }
@@ -135,6 +138,10 @@ struct TableKeeper: Sendable {
             if self.sweep == nil { self.load(context) }
         case .open(let content):
             if !config.isOn { self.slowJobs = SlowJobs() }
+            let hasLapsed: Bool = exchange(&self.hasHoldLapsed, with: false)
+            if hasLapsed, content.ledger.positions.values.contains(where: { $0.heldSince != nil }) {
+                return self.commitLapse(content, context)
+            }
             if let due = self.renewal, due <= context.now, self.sweep == nil,
                 !self.slowJobs.postponesGeneration(at: context.now)
             {
@@ -266,6 +273,13 @@ struct TableKeeper: Sendable {
         let limit = context.time.rawValue - context.deleteDelay.milliseconds
         draft.content.metadata.expire(keeping: 1 + content.metadata.snapshots.count(where: { $0.timestampMs > limit }))
         if content.metadata.snapshots.count > 1 { self.hasChanged = true }
+        self.commit(draft, calls: [], context)
+    }
+
+    /// Tells later leaders that any gap in the unread records may be a loss.
+    private mutating func commitLapse(_ content: TableContent, _ context: TableContext) {
+        var draft = TableDraft(content)
+        for partition in content.ledger.positions.keys { draft.content.ledger.positions[partition]?.heldSince = nil }
         self.commit(draft, calls: [], context)
     }
 

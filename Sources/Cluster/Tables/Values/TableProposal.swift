@@ -27,6 +27,8 @@ package struct TablePosition: Hashable, Sendable {
     package var earlier: [TablePosition] = []
     /// In a mirror or a backfill, how far the log was compacted before the table, and at least 1. Otherwise 0.
     package var gapsEnd: Offset = 0
+    /// In a compacted mirror or backfill, when the unread records began to wait at the earliest. Nil once the hold has lapsed.
+    package var heldSince: Timestamp?
 
     package init(offset: Offset, epoch: LeaderEpoch) {
         self.offset = offset

@@ -17,6 +17,8 @@ extension Partition {
         package let isMirror: Bool
         /// Compaction on this replica or in the store may have removed records below.
         package let compactedEnd: Offset
+        /// How long compaction waits for the table; nil if the topic is not compacted.
+        package let hold: Interval?
     }
 
     /// Nil unless this replica leads. Reads no files.
@@ -24,12 +26,14 @@ extension Partition {
         self.withState { (state) -> TableSource? in
             guard state.replica.isLeader else { return nil }
             let start = state.log.logStartOffset
+            let hold: Interval = state.policy.tableHoldMax ?? Interval.zero
             return TableSource(
                 leaderEpoch: state.replica.leaderEpoch, offsets: start..<max(start, state.log.logEndOffset),
                 stableOffset: state.replica.visibleEnd(.lastStable, lastStableOffset: state.lastStableOffset),
                 epochs: state.log.epochs,
                 isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted,
-                compactedEnd: max(state.log.compactedGapsEnd, state.agreement.manifest?.compactedEnd ?? 0))
+                compactedEnd: max(state.log.compactedGapsEnd, state.agreement.manifest?.compactedEnd ?? 0),
+                hold: state.policy.log.cleanupPolicy.contains(.compact) ? hold : nil)
         }
     }
 }
