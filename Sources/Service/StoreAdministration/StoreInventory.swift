@@ -33,6 +33,7 @@ package struct StoreInventory: Sendable {
     package let writeAheadLogs: [KafkaUUID: [ObjectEntry]]
     /// The keys in ascending order.
     package let backups: [Backup.Subject: [String]]
+    package private(set) var hasTables = false
     package private(set) var objectCount = 0
     package private(set) var byteCount: Int64 = 0
     /// Identities, manifests and pages that cannot be read, and partitions without a manifest.
@@ -72,6 +73,7 @@ package struct StoreInventory: Sendable {
             if let subject = Backup.subject(of: key) { backups[subject, default: []].append(key) }
         }
         (self.identities, self.writeAheadLogs, self.backups) = (identities, writeAheadLogs, backups)
+        self.hasTables = !listings[4].isEmpty
         self.count(listings.joined())
         for folder in try session.folders(ObjectKeys.topics) {
             if let id = ObjectKeys.topicID(ofFolder: folder) { try self.addTopic(id, session) }

@@ -87,7 +87,9 @@ package struct TableStatus: Sendable {
     private func delay(pace: Pace) -> Observation? {
         guard self.state != .current, self.state != .off else { return nil }
         var value = "the table's lag is unknown"
-        if let records = self.lagRecords, let lag = self.lag {
+        if self.lagRecords == 0, self.state != .behind {
+            value = "the table is \(self.state.rawValue)"
+        } else if let records = self.lagRecords, let lag = self.lag {
             value =
                 "the table is \(Wording.count(records, "record")) and \(Wording.duration(milliseconds: lag.milliseconds)) behind"
         }

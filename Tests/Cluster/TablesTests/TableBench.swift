@@ -30,6 +30,7 @@ final class TableBench {
     }
 
     var remark: String? { self.machine.notes(self.context).first?.remark }
+    var notedCause: String? { self.machine.notes(self.context).first?.cause }
 
     func create(_ name: String, id: TopicID) throws {
         var topic = TopicRecord()

@@ -189,6 +189,21 @@ struct TableCoordinatorTests {
         try bench.expect([new], upTo: 10)
     }
 
+    @Test("a sweep reports a lost data file until it is back, and commits continue")
+    func lostFile() throws {
+        let bench = try TableBench()
+        let lost = try bench.commit()
+        bench.objects[lost.description] = nil
+        bench.wait(100)
+        let next = try bench.commit()
+        let cause = try #require(bench.notedCause)
+        #expect(cause.hasPrefix("the object store lacks \(lost),"))
+        bench.objects[lost.description] = ByteSlice.empty
+        bench.wait(100)
+        #expect(bench.notedCause == nil)
+        try bench.expect([lost, next], upTo: 20)
+    }
+
     @Test("data files without metadata make the table wait, and stay")
     func lostMetadata() throws {
         let bench = try TableBench()

@@ -34,6 +34,15 @@ struct TableStatusTests {
         #expect(tables.map { $0.lagRecords } == lags)
     }
 
+    @Test("the finding of a table without lag names its state")
+    func withoutLag() {
+        let table = TableStatus(
+            topic: "t", config: TableConfig(["apus.table": "append"]), summary: nil, cause: "the store fails",
+            leaders: [1], reports: [1: TableProgress(lagRecords: 0, lag: .zero, cause: nil)])
+        let values: [String] = TableStatus.observations(of: [table], at: 0, pace: Self.pace).map(\.value)
+        #expect(values == ["the table is waiting"])
+    }
+
     @Test("a loss is a finding for an hour, and many waiting tables share one")
     func findings() {
         let current = [self.status(seconds: 0)]

@@ -12,7 +12,8 @@ extension Controller {
         if before.isOn, before.mode != after.mode {
             throw ControllerError(
                 .invalidConfig,
-                "The table of \(topic) has apus.table=\(before.mode.rawValue), and a table keeps its mode. Copy the records to another topic."
+                "\(topic) has apus.table=\(before.mode.rawValue), and a table keeps its first mode. To return to the first "
+                    + "mode, set apus.table=off before it. For another mode, copy the records to another topic."
             )
         }
         if after.isKeyed, let terms = new[TableConfig.partitionKey], terms.trimmed != TableConfig.keyedPartitioning {

@@ -39,6 +39,10 @@ struct TableKeeper: Sendable {
     /// Made at the start of this generation. It runs at the start of the next one, when earlier queries have ended.
     private var nextSweep: TableSweep?
     private var sweep: TableSweep?
+    /// While a sweep lists the folder: the files that were committed before it began.
+    private var expected: Set<TableKey>?
+    /// The expected files that the last listing lacked, in order.
+    private var missing: [TableKey] = []
     private var hasSeenTopic = false
     private var random: SeededRandom
 
@@ -82,9 +86,15 @@ struct TableKeeper: Sendable {
     /// Nil if there is nothing to say.
     func note(_ context: TableContext) -> TableNote? {
         guard let topic = context.image.topic(id: self.topic) else { return nil }
-        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now)
+        let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage
         return cause == nil && self.remark == nil
             ? nil : TableNote(topic: self.topic, cause: cause, remark: self.remark)
+    }
+
+    /// Commits continue, because queries that skip these files still work, and retention may drop them.
+    private var damage: String? {
+        guard let key = self.missing.first(where: { self.content?.files[$0] != nil }) else { return nil }
+        return "the object store lacks \(key), so queries fail; restore it from a copy, or build the table again"
     }
 
     // MARK: - Events
@@ -322,11 +332,16 @@ struct TableKeeper: Sendable {
     private mutating func start(_ sweep: TableSweep) {
         precondition(self.sweep == nil, "a table has one sweep at a time")
         self.sweep = sweep
+        if let content = self.content { self.expected = Set(content.files.keys) }
         self.effects.append(.perform(.list, TableTask(topic: self.topic, isSweep: true)))
     }
 
     private mutating func continueSweep(_ outcome: TableStep.Outcome) {
         guard var sweep = self.sweep.take() else { preconditionFailure("no sweep is running") }
+        if let expected = self.expected.take() {
+            self.missing = expected.subtracting(outcome.keys).sorted()
+            if let damage = self.damage { self.effects.append(.warn(self.topic, damage)) }
+        }
         switch sweep.completed(outcome) {
         case .perform(let step):
             if case .delete = step, let content = self.content {

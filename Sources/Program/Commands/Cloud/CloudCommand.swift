@@ -77,9 +77,12 @@ enum CloudCommand {
         let topics = try self.topics(of: inventory, parsed)
         let check = try StoreCheck(topics, of: inventory, isQuick: parsed.has("--quick"), session)
         let partitionCount = topics.reduce(0) { $0 + $1.partitions.count }
+        let whole =
+            inventory.hasTables
+            ? "The topics are whole. Tables were not checked; see 'apus tables list'." : "The store is whole."
         let verdict =
             check.damage.isEmpty
-            ? "The store is whole." : "Found \(AdminOutput.counted(check.damage.count, "damaged object"))."
+            ? whole : "Found \(AdminOutput.counted(check.damage.count, "damaged object"))."
         let summary =
             "Checked \(AdminOutput.counted(partitionCount, "partition")) with \(AdminOutput.counted(check.segmentCount, "segment")), "
             + "and read \(AdminOutput.size(check.byteCount)). \(verdict)"
