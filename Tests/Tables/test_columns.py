@@ -66,9 +66,10 @@ def test_a_record_that_does_not_decode_is_a_row_with_its_bytes(lake):
 
 def test_values_without_an_id_use_the_latest_schema(lake):
     topic = lake.topic(1, {"apus.table.values": "latest"})
+    lake.write(topic, [b'{"at": "1970-01-01T01:00:00+01:00", "id": 9007199254740993}'])
+    lake.wait(topic, lambda: "has no schema" in str(lake.status(topic).get("cause")), "the table waits for a schema")
     lake.register(topic, json_schema({"type": "object", "properties": {
         "id": {"type": "integer"}, "at": {"type": "string", "format": "date-time"}}}))
-    lake.write(topic, [b'{"at": "1970-01-01T01:00:00+01:00", "id": 9007199254740993}'])
     assert values(lake.rows(topic)) == [{"id": 9007199254740993, "at": EPOCH}]
 
 

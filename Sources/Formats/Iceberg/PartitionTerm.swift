@@ -35,6 +35,12 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
                         "cannot partition by '\(item.trimmed.excerpt)'; write COLUMN, year(COLUMN), month(COLUMN), "
                         + "day(COLUMN), hour(COLUMN), bucket(N, COLUMN) or truncate(N, COLUMN), with N above 0")
             }
+            if term.transform == .identity, term.column == "_kafka_offset" || term.column == "_kafka_timestamp" {
+                throw IcebergError(
+                    code: .invalidPartitioning,
+                    message: "partitioning by \(term.column) writes a file for almost every row; "
+                        + "use hour(_kafka_timestamp) or truncate(1000000, _kafka_offset)")
+            }
             guard !terms.contains(where: { $0.column == term.column }) else {
                 throw IcebergError(
                     code: .invalidPartitioning, message: "the column '\(term.column.excerpt)' occurs twice; remove one")

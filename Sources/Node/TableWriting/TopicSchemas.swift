@@ -24,6 +24,8 @@ final class TopicSchemas {
     var awaitsCopies = false
     /// Whether all writers of the topic may read the subjects with this `resource`.
     var isOpenToWriters: (String) -> Bool = { _ in false }
+    /// Whether the last lookup is pending until the subject has a schema.
+    private(set) var awaitsLatest = false
     private let subject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
@@ -43,6 +45,7 @@ final class TopicSchemas {
 
     /// - Parameter name: nil for a value that names no schema.
     func find(_ name: SchemaFrame.Name?) -> SchemaLookup {
+        self.awaitsLatest = false
         if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) { return self.parse(SchemaKey(id)) }
         guard self.freshness != .unknown else { return .pending }
         let subject = self.registry.resolve(self.subject, isReadable: self.isTrusted)
@@ -50,7 +53,8 @@ final class TopicSchemas {
         guard let name else {
             guard self.usesLatest else { return latest == nil ? .bytes : .refused("the value names no schema") }
             if let latest { return self.parse(SchemaKey(latest.id, in: subject.context)) }
-            return self.awaitsCopies ? .pending : .refused("the subject \(self.subject) has no schema")
+            self.awaitsLatest = true
+            return .pending
         }
         if let key = self.key(of: name) { return self.parse(key) }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }

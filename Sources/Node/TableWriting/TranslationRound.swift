@@ -227,6 +227,11 @@ final class TranslationRound: @unchecked Sendable {
         guard registry.isEnabled else {
             return try self.leavePartition("a leader of the topic lacks apus.schema.registry.enable=true")
         }
+        guard !self.schemas.awaitsLatest else {
+            return try self.leavePartition(
+                "the subject \(self.job.table.name)-value has no schema; register one, or remove apus.table.values=latest"
+            )
+        }
         guard self.schemas.freshness != .confirmed else {
             let until = self.job.now + Self.schemaWaitTime
             let ends = Dictionary(uniqueKeysWithValues: self.plan.cursors.map { ($0.partition, $0.endOffset) })

@@ -13,7 +13,7 @@ package struct TableStatus: Sendable {
     let config: TableConfig
     /// Nil before the first commit, and until the coordinator has answered.
     let summary: TableSummary?
-    /// A part of the config that has no effect.
+    /// A part of the config that has no effect, or why keys may have two rows.
     var remark: String?
     /// Why the table waits.
     package private(set) var cause: String?

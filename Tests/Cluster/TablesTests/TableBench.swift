@@ -38,9 +38,13 @@ final class TableBench {
         topic.name = name
         topic.topicId = id
         try self.apply(.topic(topic))
+        try self.addPartition(0, to: id)
+    }
+
+    func addPartition(_ index: PartitionIndex, to id: TopicID) throws {
         var partition = PartitionRecord()
         partition.topicId = id
-        partition.partitionId = 0
+        partition.partitionId = index
         partition.replicas = [1]
         partition.isr = [1]
         partition.leader = 1

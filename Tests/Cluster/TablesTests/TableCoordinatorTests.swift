@@ -190,6 +190,16 @@ struct TableCoordinatorTests {
         try bench.expect([new], upTo: 10)
     }
 
+    @Test("a keyed table reports that its topic has grown", arguments: ["append", "upsert"])
+    func growth(mode: String) throws {
+        let bench = try TableBench(mode: mode)
+        #expect(bench.remark == nil)
+        try bench.addPartition(1, to: bench.topic)
+        try bench.elect()
+        let isReported: Bool = bench.remark?.hasPrefix("the topic has grown from 1 to 2 ") ?? false
+        #expect(isReported == (mode == "upsert"))
+    }
+
     @Test("a sweep reports a lost data file until it is back, and commits continue")
     func lostFile() throws {
         let bench = try TableBench()

@@ -90,6 +90,9 @@ struct PartitionSpecTests {
     @Test("the config is parsed, and mistakes are refused") func config() throws {
         let terms = try PartitionTerm.parse(" DAY( t ),bucket(16 ,id), a.b").map { $0.description }
         #expect(terms == ["day(t)", "bucket(16, id)", "a.b"])
+        #expect(try PartitionTerm.parse("hour(_kafka_timestamp), truncate(1000000, _kafka_offset)").count == 2)
+        #expect(throws: IcebergError.self) { try PartitionTerm.parse("_kafka_offset") }
+        #expect(throws: IcebergError.self) { try PartitionTerm.parse("a, _kafka_timestamp") }
         #expect(try PartitionTerm.parse("none").isEmpty)
         let mistakes = [
             "a,", "day(", "day()", "day(a)b", "week(a)", "bucket(a)", "bucket(0, a)", "bucket(2147483648, a)",

@@ -44,6 +44,14 @@ import Testing
         #expect(try self.verdicts("orders-value", .confirmed, awaitsCopies: true) == "schema pending refused")
     }
 
+    @Test("a value that needs the latest schema waits until there is one") func latest() {
+        let schemas = TopicSchemas(
+            topic: "orders", usesLatest: true, registry: Registry(), catalog: SchemaCatalog(), isWriter: { _ in true })
+        schemas.freshness = .confirmed
+        let isPending: Bool = if case .pending = schemas.find(nil) { true } else { false }
+        #expect(isPending && schemas.awaitsLatest)
+    }
+
     @Test("the subject of a record's name counts if all writers may read it") func recordNames() throws {
         #expect(try self.verdicts("shop.Order", .confirmed) == "schema bytes bytes")
         #expect(try self.verdicts("staff.Salary", owner: "writer", .confirmed) == "refused bytes bytes")

@@ -26,6 +26,12 @@ extension Controller {
                         .policyViolation,
                         "The topic is a mirror, and gets the partitions of its source. Add them there, or promote it.")
                 }
+                guard !draft.image.tableConfig(ofTopic: topic.name).isKeyed else {
+                    throw ControllerError(
+                        .policyViolation,
+                        "The topic has a table with upserts, where a key that moves to another partition would have two "
+                            + "rows. Copy the records to a topic with more partitions.")
+                }
                 try self.addPartitions(topic, to: &draft, charge: &charge)
                 response.results.append(Self.partitionsResult(topic.name, nil))
             } catch {

@@ -104,6 +104,8 @@ package struct TableLedger: Equatable, Sendable {
     var skippedCount: Int64 = 0
     var divergedCount: Int64 = 0
     var lostAt: Timestamp?
+    /// Of the topic, when the table was created.
+    var firstPartitionCount: Int64 = 0
 
     /// Its value is the payload in Base64.
     static let property = "apus.state"

@@ -84,6 +84,7 @@ extension TableLedger: ReportPart {
         self.skippedCount = try Int64(from: &reader)
         self.divergedCount = try Int64(from: &reader)
         self.lostAt = try Timestamp?(from: &reader)
+        self.firstPartitionCount = try Int64(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.mode as String).encode(into: &writer)
@@ -93,6 +94,7 @@ extension TableLedger: ReportPart {
         (self.skippedCount as Int64).encode(into: &writer)
         (self.divergedCount as Int64).encode(into: &writer)
         (self.lostAt as Timestamp?).encode(into: &writer)
+        (self.firstPartitionCount as Int64).encode(into: &writer)
     }
 }
 

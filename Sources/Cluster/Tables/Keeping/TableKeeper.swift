@@ -97,8 +97,17 @@ struct TableKeeper: Sendable {
     func note(_ context: TableContext) -> TableNote? {
         guard let topic = context.image.topic(id: self.topic) else { return nil }
         let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage
-        return cause == nil && self.remark == nil
-            ? nil : TableNote(topic: self.topic, cause: cause, remark: self.remark)
+        let remark: String? = self.growth(of: topic) ?? self.remark
+        return cause == nil && remark == nil ? nil : TableNote(topic: self.topic, cause: cause, remark: remark)
+    }
+
+    /// The controller allows more partitions for a mirror, and while the table is off.
+    private func growth(of topic: TopicImage) -> String? {
+        guard let ledger = self.content?.ledger, ledger.isKeyed else { return nil }
+        guard Int64(topic.partitions.count) > ledger.firstPartitionCount else { return nil }
+        return
+            "the topic has grown from \(ledger.firstPartitionCount) to \(topic.partitions.count) partitions, so a key "
+            + "that moved keeps its old row too; a tombstone in its old partition deletes that row"
     }
 
     /// Commits continue, because queries that skip these files still work, and retention may drop them.
@@ -250,6 +259,7 @@ struct TableKeeper: Sendable {
             guard let config, config.isOn else { return self.erase(now: context.now) }
             var ledger = TableLedger(
                 mode: config.mode.rawValue, partitionBy: config.partitionBy, columns: TableColumns())
+            ledger.firstPartitionCount = Int64(context.image.topic(id: self.topic)?.partitions.count ?? 0)
             if let lost = self.record?.summary {
                 // The leaders then report the offsets before their log start as skipped.
                 ledger.positions = lost.positions.mapValues { _ in TablePosition(offset: 0, epoch: .unknown) }

@@ -58,7 +58,7 @@ package struct TableNote: Equatable, Sendable {
     package var topic: TopicID
     /// Why the table waits.
     package var cause: String?
-    /// Why a term of `apus.table.partition.by` is left out.
+    /// Why a term of `apus.table.partition.by` is left out, or why keys may have two rows.
     package var remark: String?
 }
 

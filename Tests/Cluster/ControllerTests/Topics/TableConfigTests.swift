@@ -75,6 +75,24 @@ struct TableConfigTests {
         }
     }
 
+    @Test("A topic with upserts keeps its partitions", arguments: ["append", "upsert", "debezium"])
+    func growth(mode: String) throws {
+        var test = try Self.cluster()
+        _ = try test.enroll(1, with: Self.features)
+        _ = try test.accepts("a.b", ["apus.table": mode])
+        var assignment = CreatePartitionsRequest.CreatePartitionsAssignment()
+        assignment.brokerIds = [1]
+        var topic = CreatePartitionsRequest.CreatePartitionsTopic()
+        topic.name = "a.b"
+        topic.count = 2
+        topic.assignments = [assignment]
+        var request = CreatePartitionsRequest()
+        request.topics = [topic]
+        let codes = try test.run { $0.createPartitions(request, context: $1) }.response.results.map(\.errorCode)
+        let expected: ErrorCode = mode == "append" ? .noError : .policyViolation
+        #expect(codes == [expected])
+    }
+
     @Test("The tables of one request count for the client's share and as case twins")
     func share() throws {
         var test = try Self.cluster()
