@@ -23,6 +23,8 @@ package final class ClusterMemory {
     var keyed: [TopicIDPartition: KeyedLog] = [:]
     /// The same for the partitions with a table.
     var ledgers: [TopicIDPartition: RecordLedger] = [:]
+    /// The topics whose tables are checked, also before they are switched on.
+    var tableTopics: Set<String> = []
     /// The name of each topic, also after its deletion.
     var topicNames: [TopicID: String] = [:]
     /// The unclean elections and the cuts of each partition, in ascending order.
@@ -97,9 +99,8 @@ package final class ClusterMemory {
         return self.metadata.configurations[.topic(name)]?["cleanup.policy"] == "compact"
     }
 
-    /// Whether the topic of a partition has a table, which may be frozen.
     func hasTable(_ partition: TopicIDPartition) -> Bool {
-        self.topicNames[partition.topicID].flatMap { self.metadata.configurations[.topic($0)]?[TableConfig.key] } != nil
+        self.topicNames[partition.topicID].map { self.tableTopics.contains($0) } ?? false
     }
 
     /// Whether the partition exists and belongs to a cloud topic.

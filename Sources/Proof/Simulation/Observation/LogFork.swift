@@ -18,7 +18,7 @@ struct LogFork {
     /// The epoch of the last record that the new leader has kept.
     private var keptEpoch = LeaderEpoch.unknown
     /// The batches that are given up and were observed.
-    private var lostBatches: [BatchDigest] = []
+    private(set) var lostBatches: [BatchDigest] = []
 
     init(epoch: LeaderEpoch, isAllowed: Bool, committedEnd: Offset) {
         (self.epoch, self.isAllowed, self.end) = (epoch, isAllowed, committedEnd)

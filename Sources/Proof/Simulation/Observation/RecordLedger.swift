@@ -13,49 +13,62 @@ struct RecordLedger {
         var description: String { "\(self.record) in epoch \(self.epoch)" }
     }
 
-    private enum Contents {
-        case records([Row], transaction: ProducerID?)
-        case marker(ProducerID, isAbort: Bool)
-    }
+    private var records: [LeaderEpoch: [Offset: Row]] = [:]
 
-    private var batches: [LeaderEpoch: [Offset: Contents]] = [:]
-
-    /// Adds stored batches, except for those that compaction has changed.
     mutating func append(_ stored: ByteSlice) throws(RecordError) {
         var scanner = LogEntryScanner(stored)
         while let entry = try scanner.next() {
-            guard case .batch(let batch) = entry else { continue }
-            let header = batch.header
-            guard header.recordCount == header.lastOffsetDelta + 1 else { continue }
-            let epoch = BatchDigest(batch).epoch
-            let contents: Contents
-            if header.isControl {
-                guard let end = try TransactionEnd(header: header, records: batch.records) else { continue }
-                contents = .marker(header.producerID, isAbort: end.isAbort)
-            } else {
-                let records = try KeyedLog.records(of: batch)
-                let rows: [Row] = records.map { Row(record: $0, epoch: epoch) }
-                contents = .records(rows, transaction: header.isTransactional ? header.producerID : nil)
+            guard case .batch(let batch) = entry, !batch.header.isControl else { continue }
+            for record in try KeyedLog.records(of: batch) {
+                self.add(Row(record: record, epoch: batch.header.leaderEpoch))
             }
-            self.batches[epoch, default: [:]][header.baseOffset] = contents
         }
     }
 
-    /// The records of `log` in their order, without those of open and aborted transactions; nil if some are unknown.
-    func rows(of log: BatchList) -> [Row]? {
-        var rows: [Row] = []
-        var open: [ProducerID: [Row]] = [:]
+    mutating func add(_ row: Row) { self.records[row.epoch, default: [:]][row.record.offset] = row }
+
+    func row(at offset: Offset, in epoch: LeaderEpoch) -> Row? { self.records[epoch]?[offset] }
+
+    /// Nil unless all its records were observed.
+    func rows(in batch: BatchDigest) -> [Row]? {
+        let offsets: Range<Int64> = batch.baseOffset.rawValue..<batch.endOffset.rawValue
+        let rows: [Row] = offsets.compactMap { self.row(at: Offset($0), in: batch.epoch) }
+        return rows.count == offsets.count ? rows : nil
+    }
+
+    /// The records of a log in their order, without those of open and aborted transactions, and the offsets whose records
+    /// or outcome are unknown.
+    ///
+    /// - Parameters:
+    ///   - isWhole: whether no committed batch follows.
+    ///   - forkStarts: a transaction that is open there may have had another marker.
+    func rows(of log: [BatchDigest], isWhole: Bool, forkStarts: [Offset]) -> (rows: [Row], unknown: [Range<Offset>]) {
+        var committed: [BatchDigest] = []
+        var doubtful: [BatchDigest] = []
+        var open: [ProducerID: [BatchDigest]] = [:]
+        var unknown: [Range<Offset>] = []
         var next: Offset = 0
-        for batch in log.batches {
-            guard batch.baseOffset == next, let contents = self.batches[batch.epoch]?[next] else { return nil }
+        for batch in log {
+            if batch.baseOffset > next { unknown.append(next..<batch.baseOffset) }
+            if batch.baseOffset > next || forkStarts.contains(next) {
+                doubtful.append(contentsOf: open.values.joined())
+                open = [:]
+            }
             next = batch.endOffset
-            switch contents {
-            case .records(let added, let transaction):
-                if let transaction { open[transaction, default: []] += added } else { rows += added }
-            case .marker(let producer, let isAbort):
-                if let ended = open.removeValue(forKey: producer), !isAbort { rows += ended }
+            if batch.isMarker {
+                if let ended = open.removeValue(forKey: batch.producer), !batch.isAbort { committed += ended }
+            } else if batch.isTransactional {
+                open[batch.producer, default: []].append(batch)
+            } else {
+                committed.append(batch)
             }
         }
-        return rows.sorted { $0.record.offset < $1.record.offset }
+        if !isWhole || forkStarts.contains(next) { doubtful.append(contentsOf: open.values.joined()) }
+        var rows: [Row] = []
+        for batch in committed.sorted(by: { $0.baseOffset < $1.baseOffset }) {
+            if let known = self.rows(in: batch) { rows += known } else { doubtful.append(batch) }
+        }
+        for batch in doubtful { unknown.append(batch.baseOffset..<batch.endOffset) }
+        return (rows: rows, unknown: unknown)
     }
 }

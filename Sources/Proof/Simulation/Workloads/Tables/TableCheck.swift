@@ -7,7 +7,7 @@ import Tables
 
 /// Compares the newest snapshot that any broker serves with the committed records of the table's topic.
 ///
-/// The topic has `apus.table.values=bytes` from its creation. Nothing may remove its records but retention and compaction
+/// The topic has `apus.table.values=bytes`. Nothing may remove its records but retention and compaction
 /// while the table is on, so no row may be missing.
 final class TableCheck {
     private let watch: ClusterWatch
@@ -18,7 +18,7 @@ final class TableCheck {
     private var table: ObservedTable
     private(set) var garbage: TableGarbage
     private var positions: [PartitionIndex: TablePosition] = [:]
-    /// Whether the last comparison left out a partition.
+    /// Whether the last comparison left out records that were never observed.
     private(set) var isBlind = false
 
     init(_ topic: String, isKeyed: Bool, watch: ClusterWatch) {
@@ -29,6 +29,7 @@ final class TableCheck {
         self.store = store
         self.table = ObservedTable(store.objects)
         self.garbage = TableGarbage(store)
+        watch.memory.tableTopics.insert(topic)
     }
 
     var invariant: Invariant { self.isKeyed ? .newestRows : .sameRows }
@@ -44,13 +45,22 @@ final class TableCheck {
             let id = TopicIDPartition(topicID: topic.id, partition: index)
             guard let last = memory.committed[id]?.batches.last else { continue }
             let position = self.positions[index]
-            if let position, position.offset >= last.endOffset, position.epoch >= last.epoch { continue }
-            return "the table of \(memory.name(id)) is at \(position?.offset.rawValue ?? 0) of \(last.endOffset)"
+            // A table that is ahead has not noticed a loss yet.
+            if let position, position.offset == memory.claimedEnd(id), position.epoch >= last.epoch { continue }
+            return "the table of \(memory.name(id)) is at \(position?.offset.rawValue ?? 0) of \(memory.claimedEnd(id))"
         }
         return nil
     }
 
-    func look() {
+    /// Looks at the table until the simulation ends.
+    func begin() {
+        self.watch.cluster.world.schedule(after: .milliseconds(100), .client, label: "a table is read") { [weak self] in
+            self?.look()
+            self?.begin()
+        }
+    }
+
+    private func look() {
         let current = self.watch.memory.metadata.topic(named: self.topic)
         if current?.id != self.topicID {
             self.topicID = current?.id
@@ -66,51 +76,40 @@ final class TableCheck {
             if let newest, self.table.metadata.map({ $0 < newest.metadata }) ?? true {
                 try self.table.read(newest.metadata)
                 self.positions = newest.positions
-                self.isBlind = false
-                for index in topic.partitionIndexes {
-                    let id = TopicIDPartition(topicID: topic.id, partition: index)
-                    guard let difference = self.difference(in: id) else { continue }
-                    throw Violation(self.invariant, "\(newest.metadata) of \(self.topic)-\(index) \(difference)")
-                }
+                try self.compare(newest, of: topic)
             }
             try self.table.checkFiles()
-            if let newest { self.garbage.look(at: newest, of: topic, needed: self.table.needed, in: self.watch.memory) }
+            let id = TopicPartition(topic: InternalTopic.tables, partition: 0)
+            let leader: NodeID? = self.watch.memory.metadata.partition(id)?.leader
+            let time: Timestamp? = self.watch.cluster.running.first(where: { $0.id == leader })?.host?.wallClock
+            if let newest, let time { self.garbage.look(at: newest, needed: self.table.needed, time: time) }
         } catch {
             self.watch.report(error as? Violation ?? Violation(.wholeTable, "the table of \(self.topic): \(error)"))
         }
     }
 
-    private func difference(in id: TopicIDPartition) -> String? {
+    private func compare(_ summary: TableSummary, of topic: TopicImage) throws(Violation) {
         let memory = self.watch.memory
-        let rows: [RecordLedger.Row] = self.table.rows[id.partition] ?? []
-        // The rows of records that an election has given up stay. A further election can bring these records back.
-        let forkCount: Int = memory.forks[id]?.count ?? 0
-        var found: Set<RecordLedger.Row> = []
-        var keys: Set<UInt64> = []
-        for row in rows {
-            if !found.insert(row).inserted, forkCount < 2 { return "has \(row) twice" }
-            if self.isKeyed, !keys.insert(row.record.key).inserted { return "has \(row) and another row of its key" }
+        self.isBlind = false
+        for index in topic.partitionIndexes {
+            let id = TopicIDPartition(topicID: topic.id, partition: index)
+            let position = summary.positions[index] ?? TablePosition(offset: 0, epoch: .unknown)
+            let forks: [LogFork] = memory.forks[id] ?? []
+            let place = "\(summary.metadata) of \(self.topic)-\(index) is at \(position.offset)"
+            let end: Offset = forks.reduce(memory.claimedEnd(id)) { max($0, $1.end) }
+            guard position.offset <= end else {
+                throw Violation(self.invariant, "\(place), but the committed records end at \(end)")
+            }
+            let comparison = RowComparison(
+                end: position.offset, epoch: position.epoch, log: memory.committed[id] ?? BatchList(),
+                claimedEnd: memory.claimedEnd(id), forks: forks, ledger: memory.ledgers[id] ?? RecordLedger())
+            if comparison.isPartial { self.isBlind = true }
+            let difference = comparison.difference(
+                of: self.table.rows[index] ?? [], isKeyed: self.isKeyed, lostCount: summary.divergedCount)
+            if let difference { throw Violation(self.invariant, "\(place), and \(difference)") }
         }
-        let position = self.positions[id.partition]
-        let end: Offset = position?.offset ?? 0
-        if end == 0, rows.isEmpty { return nil }
-        guard let log = memory.committed[id], memory.claimedEnd(id) == log.endOffset,
-            let committed = (memory.ledgers[id] ?? RecordLedger()).rows(of: log),
-            forkCount == 0 || (!self.isKeyed && log.batch(at: end - 1)?.epoch == position?.epoch)
-        else {
-            self.isBlind = true
-            return nil
-        }
-        if end > log.endOffset { return "is at \(end), but the committed records end at \(log.endOffset)" }
-        var expected: [RecordLedger.Row] = committed.filter { $0.record.offset < end }
-        if self.isKeyed {
-            var newest: [UInt64: Offset] = [:]
-            for row in expected { newest[row.record.key] = row.record.offset }
-            expected = expected.filter { $0.record.value != nil && newest[$0.record.key] == $0.record.offset }
-        }
-        if let missing = expected.first(where: { !found.contains($0) }) { return "is at \(end), but lacks \(missing)" }
-        found.subtract(expected)
-        guard forkCount == 0, let extra = rows.first(where: { found.contains($0) }) else { return nil }
-        return "is at \(end), and must not have \(extra)"
+        guard summary.lostAt != nil, !memory.forks.keys.contains(where: { $0.topicID == topic.id }) else { return }
+        let counts = "\(summary.skippedCount) skipped and \(summary.divergedCount) lost records"
+        throw Violation(self.invariant, "the table of \(self.topic) reports \(counts), but the topic has lost none")
     }
 }

@@ -1,25 +1,18 @@
 import ApusCore
-import ClusterMetadata
 import Iceberg
 import SimulatedStorage
 import Tables
 
 /// The files that the brokers must delete in the end, for all tables that a topic name has had.
-///
-/// An idle table is not swept. So a file counts only if records have followed it, or if its topic was deleted.
 struct TableGarbage {
     private let store: ObservedStore
-    /// The keys of the table and the ends of its logs at the last look.
+    /// The keys of the table at the last look.
     private var listed: [String] = []
-    private var ends: [Offset] = []
-    /// The keys from before the last records, and the generation of that time.
-    private var due: [String] = []
-    private var generation: Int64 = 0
     private var unused: String?
     private var dropped: [String] = []
 
-    /// Snapshots that outlive so many generations are from a clock that was ahead, and keep their files.
-    private static let generationCountMax: Int64 = 10
+    /// The snapshots from a clock that was further ahead keep their files for longer than a simulation waits.
+    private static let leadMillisecondsMax: Int64 = 5000
 
     init(_ store: ObservedStore) {
         self.store = store
@@ -32,31 +25,26 @@ struct TableGarbage {
         return key.map { "the store still has \($0), whose topic was deleted" }
     }
 
-    /// - Parameter needed: the files of the newest snapshot.
-    mutating func look(at summary: TableSummary, of topic: TopicImage, needed: [TableKey], in memory: ClusterMemory) {
-        let ids: [TopicIDPartition] = topic.partitionIndexes.map { TopicIDPartition(topicID: topic.id, partition: $0) }
-        let current: [Offset] = ids.map { memory.committedEnd($0) }
-        if current != self.ends {
-            self.due = self.listed
-            self.generation = summary.metadata.generation
-        }
-        self.ends = current
-        self.listed = self.store.objects.keys(prefix: TableKey.folder(of: topic.id.uuid))
+    /// - Parameters:
+    ///   - needed: the files of the newest snapshot.
+    ///   - time: by the coordinator's clock.
+    mutating func look(at summary: TableSummary, needed: [TableKey], time: Timestamp) {
+        self.listed = self.store.objects.keys(prefix: TableKey.folder(of: summary.metadata.table))
         self.unused = nil
-        if summary.snapshotCount > 1, summary.metadata.generation > self.generation + Self.generationCountMax { return }
-        // The last records never reach a frozen table, and an unclean election may have lost them.
-        guard memory.metadata.tableConfig(ofTopic: topic.name).isOn, ids.allSatisfy({ memory.forks[$0] == nil }) else {
-            return
-        }
+        let lead: Int64 = summary.committedAt.rawValue - time.rawValue
+        if summary.snapshotCount > 1, lead > Self.leadMillisecondsMax { return }
         let kept: Set<String> = Set(needed.map { $0.description })
-        let deleted = self.store.deletedTableKeys
-        self.unused = self.due.first { !kept.contains($0) && !deleted.contains($0) }
+        var others: [String] = self.listed.filter { !kept.contains($0) }
+        // One more metadata file stays as a spare.
+        if let spare = others.lastIndex(where: { $0.hasSuffix(TableKey.Kind.metadata.rawValue) }) {
+            others.remove(at: spare)
+        }
+        self.unused = others.first
     }
 
     mutating func topicDeleted() {
         self.dropped += self.listed
         self.listed = []
-        self.due = []
         self.unused = nil
     }
 }

@@ -40,7 +40,7 @@ package final class TableWorkload: Workload {
         self.making.begin()
         for writer in self.writers { writer.begin() }
         self.requests.begin { [weak self] in self?.act($0) }
-        self.lookLater()
+        for check in self.checks { check.begin() }
     }
 
     package func windDown() {
@@ -60,14 +60,6 @@ package final class TableWorkload: Workload {
             return "a client of the tables has no response"
         }
         return self.checks.compactMap { $0.backlog ?? $0.garbage.complaint }.first
-    }
-
-    private func lookLater() {
-        self.context.world.schedule(after: .milliseconds(100), .client, label: "tables are read") { [weak self] in
-            guard let self else { return }
-            for check in self.checks { check.look() }
-            self.lookLater()
-        }
     }
 
     private func act(_ admin: AdminClient) {

@@ -1,0 +1,49 @@
+import ApusCore
+import Testing
+
+@testable import Simulation
+
+struct RowComparisonTests {
+    private typealias Row = RecordLedger.Row
+
+    private func row(_ offset: Offset, key: UInt64, epoch: LeaderEpoch = 0) -> Row {
+        Row(record: KeyedLog.Record(offset: offset, key: key, value: 1), epoch: epoch)
+    }
+
+    /// For a table at the end of a log with these records.
+    private func comparison(_ rows: [Row], forks: [LogFork] = []) -> RowComparison {
+        var log = BatchList()
+        var ledger = RecordLedger()
+        for row in rows {
+            let offset = row.record.offset
+            log.append(BatchDigest(baseOffset: offset, endOffset: offset + 1, epoch: row.epoch, bytes: 0))
+            ledger.add(row)
+        }
+        return RowComparison(
+            end: log.endOffset, epoch: rows.last?.epoch ?? 0, log: log, claimedEnd: log.endOffset, forks: forks,
+            ledger: ledger)
+    }
+
+    @Test("A record that was not observed excuses only its own offset")
+    func gap() {
+        let rows = [self.row(0, key: 1), self.row(1, key: 2), self.row(2, key: 3)]
+        let check = self.comparison([rows[0], rows[2]])
+        #expect(check.isPartial)
+        #expect(check.difference(of: rows, isKeyed: false, lostCount: 0) == nil)
+        #expect(check.difference(of: [rows[2]], isKeyed: false, lostCount: 0) == "lacks \(rows[0])")
+    }
+
+    @Test("The row of a lost record needs a report, and a later upsert must replace it")
+    func lostRecords() {
+        let (old, new) = (self.row(0, key: 1), self.row(1, key: 2, epoch: 1))
+        let (kept, replaced) = (self.row(1, key: 1), self.row(2, key: 2))
+        let check = self.comparison([old, new], forks: [LogFork(cutAt: 1, epoch: 1, committedEnd: 3)])
+        func difference(_ rows: [Row], lostCount: Int64 = 2) -> String? {
+            check.difference(of: rows, isKeyed: true, lostCount: lostCount)
+        }
+        #expect(difference([kept, new]) == nil)
+        #expect(difference([kept, new], lostCount: 0) == "must not have \(kept)")
+        #expect(difference([kept, replaced]) == "has \(replaced) in place of \(new)")
+        #expect(difference([kept]) == "lacks \(new)")
+    }
+}
