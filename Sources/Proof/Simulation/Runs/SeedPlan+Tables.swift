@@ -1,14 +1,15 @@
 import ApusCore
 
 extension SeedPlan {
-    /// Half of the seeds with an object store and without a long procedure have tables, if all their nodes come back.
+    /// Three in four seeds with an object store and without a long procedure have tables, if all their nodes come back.
     mutating func drawTables(_ tree: RandomTree) {
         var random = tree.generator
-        guard Bool.random(using: &random), self.shape.properties[ClusterShape.storeKey] != nil, self.dead.isEmpty,
+        let isDrawn = Bool.random(using: &random) || Bool.random(using: &random)
+        let operators: [StorageOperator?] = [nil, .switches, .olderDisks]
+        guard isDrawn, self.shape.properties[ClusterShape.storeKey] != nil, self.dead.isEmpty,
             !self.shape.inspects, !self.hasTenants, !self.shape.hasOnlyCloudTopics, !self.isMirrored, !self.failsBack,
             !self.rolls, self.shape.voterPlan == nil, self.obstaclePause == nil, self.balancerPause == nil,
-            self.storageOperator == nil || self.storageOperator == .switches,
-            !self.plan.steps.contains(where: \.fault.unregisters)
+            operators.contains(self.storageOperator), !self.plan.steps.contains(where: \.fault.unregisters)
         else { return }
         self.takeTime()
         self.durationMin = max(self.durationMin, .seconds(8))
