@@ -23,6 +23,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private let source: Admin
     private let target: Admin
     private let application: MirroredApplication
+    /// A standby with a store keeps a table of the application's topic.
+    private var table: TableCheck?
     /// The third cluster of a chain.
     private let last: (standby: StandbyCluster, admin: Admin)?
     private var random: SeededRandom
@@ -61,10 +63,13 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         last?.watch.add(MirrorCheck(source: self.standby.watch))
         self.standby.watch.add(self.check)
         self.standby.watch.memory.metadataChanged = { [weak self] in self?.checkFailures() }
+        guard self.standby.watch.store != nil else { return }
+        self.table = TableCheck(MirroredApplication.partition.topic, isKeyed: false, watch: self.standby.watch)
     }
 
     func begin() {
         for standby in self.standbys { standby.begin() }
+        self.table?.begin()
         Task { try await self.operate() }
     }
 
@@ -89,6 +94,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
 
     private var complaint: String? {
         let memory = self.standby.watch.memory
+        if let backlog = self.table?.backlog { return "in the standby, \(backlog)" }
         let blocked = memory.committed.filter { !$0.value.openForeignProducers.isEmpty }.keys.min()
         return Convergence(self.standby.cluster, watch: self.standby.watch).complaint().map { "in the standby, \($0)" }
             ?? blocked.map { "a transaction of the source stays open in \(memory.name($0))" }
@@ -116,6 +122,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         while !self.isWinding, self.link?.state != .ended {
             try await self.target.cluster.sleep(for: .milliseconds(Int64.random(in: 1...1000, using: &self.random)))
             try await self.extendChain()
+            await self.switchTableOn()
             await self.application.write()
             await self.application.jump(toEnd: Bool.random(using: &self.random))
             try await self.act(mayFailOver: failsOver)
@@ -143,6 +150,20 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         }
         try await self.checkSchemas(of: self.standby, self.target)
         self.isDone = true
+    }
+
+    private func switchTableOn() async {
+        let name = MirroredApplication.partition.topic
+        guard self.table != nil, self.image.topic(named: name) != nil, !self.image.tableConfig(ofTopic: name).isOn
+        else { return }
+        var settings = TableWorkload.settings(isKeyed: false)
+        settings[TableConfig.lagKey] = "2000"
+        let changes: [SettingChange] = settings.sorted { $0.key < $1.key }.map { SettingChange(.set, $0.key, $0.value) }
+        do {
+            try await self.target.alter(.topic(name), changes)
+        } catch {
+            // It is tried again later.
+        }
     }
 
     /// Ends the pause and the throttle.
