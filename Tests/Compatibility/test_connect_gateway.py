@@ -176,6 +176,24 @@ def test_a_worker_that_does_not_serve_is_skipped_or_reported(cluster):
         assert gateway.overview()["workers_wanted"] is None
 
 
+def test_a_change_that_reaches_no_worker_can_be_repeated_at_once(gateway):
+    gateway.worker.is_starting = True
+    status, result = gateway("DELETE", DB)
+    assert status == 503 and "may still take effect" not in result["message"]
+    gateway.worker.is_starting = False
+    assert gateway("DELETE", DB)[0] == 204
+
+
+@pytest.mark.long
+def test_many_connectors_are_changed_at_once(cluster, gateway):
+    def use(name):
+        path, user = f"connectors/{name}", Client(cluster)
+        return [gateway("PUT", f"{path}/config", CONFIG | {"name": name}, user)[0], gateway("DELETE", path, user=user)[0]]
+
+    with ThreadPoolExecutor(10) as pool:
+        assert list(pool.map(use, [f"db{number}" for number in range(30)])) == [[201, 204]] * 30
+
+
 def test_overlapping_patches_through_all_brokers_take_effect(cluster, gateway):
     brokers = [Client(cluster, node=node) for node in (0, 0, 1, 2)]
     wait_until(lambda: all(gateway.name in each.list("connect", "name") for each in brokers), 10, "all brokers know the workers")

@@ -62,13 +62,12 @@ final class ConnectSession {
             let isChange = self.heldLock != nil && request.method != "GET" && request.path.hasPrefix("/connectors")
             if isChange {
                 guard try await self.perform(.renew) else { throw Self.busy }
-                self.isChangePending = true
             }
             let result = await awaitCompletion(ifDropped: dropped) { completion in
                 transport.send(request, to: cluster, completion: completion)
             }
+            if isChange { self.isChangePending = result.isChangePending }
             let response = try result.get()
-            if isChange { self.isChangePending = response.isTimeout }
             // Only the message tells the two meanings of 409 apart.
             let exists = response.body["message"]?.string?.hasSuffix("already exists") == true
             guard response.status == 409, !exists, retries < Self.rebalanceRetriesMax else { return response }
@@ -270,7 +269,8 @@ final class ConnectSession {
     /// If the change is pending or the release fails, the lock remains until it expires.
     func unlock() {
         guard let lock = self.heldLock, !self.isChangePending else { return }
-        self.inspector?.call(.lockConnector(lock, step: .release), completion: { _ in })
+        // The patience outlasts the election of another inspector.
+        self.inspector?.call(.lockConnector(lock, step: .release), patience: .seconds(60), completion: { _ in })
     }
 
     private func perform(_ step: ConnectorLock.Step) async throws -> Bool {
@@ -290,7 +290,11 @@ final class ConnectSession {
     {
         var response: ConnectResponse?
         var reason = ""
-        do { response = try await self.send(request) } catch let failure as ConnectFailure { reason = failure.reason }
+        do {
+            response = try await self.send(request)
+        } catch let failure as ConnectFailure where failure.mayHaveArrived {
+            reason = failure.reason
+        }
         if let response, (400..<500).contains(response.status) { return response }
         for _ in 0..<Self.readBacksMax {
             let connector: JSONValue?

@@ -44,17 +44,29 @@ package struct ConnectResponse: Hashable, Sendable {
     }
 
     package var isSuccess: Bool { (200..<300).contains(self.status) }
-
-    /// Whether the worker has stopped waiting for a change, which may still take effect.
-    package var isTimeout: Bool {
-        self.status >= 500 && self.body["message"]?.string?.hasPrefix("Request timed out") == true
-    }
 }
 
-/// Why there is no response. A change may still have taken effect.
+/// Why there is no response.
 package struct ConnectFailure: Error, Hashable, Sendable {
     /// It contains no secret.
     package var reason: String
+    /// False if no worker has received the request.
+    package var mayHaveArrived: Bool
 
-    package init(_ reason: String) { self.reason = reason }
+    package init(_ reason: String, mayHaveArrived: Bool = true) {
+        self.reason = reason
+        self.mayHaveArrived = mayHaveArrived
+    }
+}
+
+extension Result where Success == ConnectResponse, Failure == ConnectFailure {
+    /// Whether a worker may still make the requested change.
+    package var isChangePending: Bool {
+        switch self {
+        case .success(let response):
+            let message: String = response.body["message"]?.string ?? ""
+            return response.status >= 500 && message.hasPrefix("Request timed out")
+        case .failure(let failure): return failure.mayHaveArrived
+        }
+    }
 }

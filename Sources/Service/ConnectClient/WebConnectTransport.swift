@@ -80,7 +80,8 @@ package final class WebConnectTransport: ConnectTransport {
             return true
         }
         guard let needsThread else {
-            return completion(.failure(ConnectFailure("too many requests wait for the workers; try again later")))
+            let reason = "too many requests wait for the workers; try again later"
+            return completion(.failure(ConnectFailure(reason, mayHaveArrived: false)))
         }
         guard needsThread else { return }
         do {
@@ -89,7 +90,8 @@ package final class WebConnectTransport: ConnectTransport {
                 while let next = self.takeJob(of: cluster.name) { next.completion(self.perform(next)) }
             }
         } catch {
-            while let next = self.takeJob(of: cluster.name) { next.completion(.failure(ConnectFailure("\(error)"))) }
+            let failure = ConnectFailure("\(error)", mayHaveArrived: false)
+            while let next = self.takeJob(of: cluster.name) { next.completion(.failure(failure)) }
         }
     }
 
@@ -128,7 +130,7 @@ package final class WebConnectTransport: ConnectTransport {
             }
         }
         let cause = reasons.isEmpty ? "earlier requests still wait" : reasons.prefix(3).joined(separator: "; ")
-        return .failure(ConnectFailure("no worker answers: \(cause)"))
+        return .failure(ConnectFailure("no worker answers: \(cause)", mayHaveArrived: false))
     }
 
     private static func exchange(

@@ -220,8 +220,11 @@ package final class InspectorService: NodeComponent, @unchecked Sendable {
         case .connectors(let cluster):
             shard.read { result in finish(result.map { ($0.connectors[cluster] ?? [:]).json }) }
         case .lockConnector(let lock, let step):
-            self.inspector.connectors.holdScaling(of: lock.connector, in: lock.cluster)
             shard.run({ machine, context in machine.perform(step, on: lock, at: context.time) }) { result in
+                // Only a user who writes or waits holds the scaler back. Tools send unchanged configs again and again.
+                if case .success(let isGranted) = result, step == .renew || !isGranted {
+                    self.inspector.connectors.holdScaling(of: lock.connector, in: lock.cluster)
+                }
                 finish(result.map { JSONValue.boolean($0) })
             }
         case .setNote(let note): change { $0.set(note).replacing(response: nil) }

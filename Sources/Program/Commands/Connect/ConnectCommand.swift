@@ -211,7 +211,7 @@ enum ConnectCommand {
             ])
             terminal.line(json.text)
         } else if forgets {
-            terminal.line("The brokers have forgotten '\(folder.name)'. Its topics, user and ACLs remain.")
+            terminal.line("The brokers have forgotten '\(folder.name)'. Its topics, users and ACLs remain.")
         }
         return 0
     }

@@ -124,9 +124,12 @@ struct WorkerSetup: Sendable {
         let wanted: [String] = self.login.newUsers.map { $0.name }
         guard ownURLs == nil, !wanted.isEmpty else { return }
         let existing: [String] = try await call.admin.scramUsers().map { $0.name }
-        if let user = wanted.first(where: { existing.contains($0) }) {
+        let taken: [String] = wanted.filter { existing.contains($0) }
+        if let user = taken.first {
+            let names = taken.joined(separator: " ")
             throw CommandFailure(
-                "user '\(user)' exists already; name its login with --login-config, or run 'apus users delete \(user)'")
+                "user '\(user)' exists already; name its login with --login-config, or run 'apus users delete \(names)'"
+            )
         }
     }
 
@@ -159,8 +162,7 @@ struct WorkerSetup: Sendable {
         var entries: [AccessControlEntry] = []
         func add(
             _ user: String, _ operations: [AccessOperation], _ type: ResourceType, _ pattern: PatternType,
-            _ name: String,
-            _ permission: AccessPermission = .allow
+            _ name: String, _ permission: AccessPermission = .allow
         ) {
             entries += operations.map {
                 AccessControlEntry(

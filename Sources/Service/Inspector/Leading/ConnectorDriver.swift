@@ -186,7 +186,7 @@ final class ConnectorDriver: @unchecked Sendable {
             self.parts.loop.execute {
                 self.supervisors[cluster.name]?.completed(request, failure: failure, now: self.parts.loop.now)
                 self.log(request, to: cluster, failure: failure)
-                if case .scale(let name, _, _) = request, case .success(let response) = result, !response.isTimeout {
+                if case .scale(let name, _, _) = request, !result.isChangePending {
                     let lock = Self.lock(name, of: cluster)
                     // If this fails, the lock expires.
                     self.shard.run({ machine, context in machine.perform(.release, on: lock, at: context.time) }) { _ in
