@@ -247,6 +247,10 @@ def test_a_subject_that_would_not_count_for_its_topic_is_refused(cluster):
     wait_until(lambda: admin.request("GET", f"/schemas/ids/{known}", subject="acme.a-value")[1].get("schema") == '"int"', 20,
                "a reader of all topics gets the tenant's schema")
 
+    change(cluster, "roles remove acme User:olga")
+    status, error = admin.request("GET", f"/schemas/ids/{known}", subject="acme.a-value")
+    assert status == 409 and "not a known writer" in error["message"], error
+
 
 def test_a_developer_works_within_its_prefix(cluster):
     change(cluster, "roles add shop User:developer --preset developer --prefix shop.")

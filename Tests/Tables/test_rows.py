@@ -109,6 +109,13 @@ def test_a_debezium_table_has_the_rows_of_the_database(lake):
     assert values(lake.rows(topic)) == [{"id": 1, "name": "Eve"}]
 
 
+def test_a_truncation_without_effect_counts_as_skipped(lake):
+    topic = lake.topic(2, mode="debezium")
+    encode = lake.avro(topic, avro("Envelope", after=["null", "int"], op="string"))
+    lake.write(topic, [{"key": "1", "value": encode({"after": 1, "op": "c"})}, {"value": encode({"after": None, "op": "t"})}])
+    lake.wait(topic, lambda: lake.status(topic)["skipped_records"] == "1", "the truncation is reported")
+
+
 def test_files_are_merged_and_the_replaced_ones_deleted(lake):
     topic = lake.topic(1, {"apus.table.partition.by": "none"})
     for count in range(1, 41):

@@ -52,7 +52,8 @@ extension Registry {
         return hint.topic.map { self.recordSubjects.has(key, topic: $0) } ?? false
     }
 
-    private func topicSubjects(with id: Int32, near hint: Subject) -> [Subject] {
+    /// The subjects other than `hint` that have the id and are named after its topic.
+    package func topicSubjects(with id: Int32, near hint: Subject) -> [Subject] {
         let namesakes = self.namesakes(of: hint).filter { self.has(id: id, under: $0) }
         guard hint.context == Subject.defaultContext, let topic = hint.topic else { return namesakes }
         return namesakes + self.recordSubjects.subjects(with: id, topic: topic)

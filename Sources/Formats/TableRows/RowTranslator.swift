@@ -23,6 +23,8 @@ package final class RowTranslator {
     package private(set) var deletes: [Int] = []
     /// The last row that stands for a truncation. It deletes itself and all earlier rows of the table.
     package private(set) var truncation: Int?
+    /// The error rows of truncations that have no effect, because the topic has several partitions.
+    package private(set) var skippedTruncations: Set<Int> = []
     /// The number of rows with `_kafka_error`.
     package private(set) var errorCount = 0
     private let columns: TableColumns
@@ -110,6 +112,7 @@ package final class RowTranslator {
         self.rows.removeAll()
         self.deletes = []
         self.truncation = nil
+        self.skippedTruncations = []
         self.errorCount = 0
         self.cancelledBytes = 0
         self.estimatedBytes = 0
@@ -189,6 +192,7 @@ package final class RowTranslator {
             return
         }
         guard self.hasOnePartition else {
+            self.skippedTruncations.insert(self.rows.rowCount)
             throw RowFault(
                 """
                 the source table was truncated, but its rows stay here, because the topic has several partitions; \
@@ -248,7 +252,9 @@ package final class RowTranslator {
                 plan = try known.get()
             } else {
                 plan = try self.makePlan(for: content.message, of: schema, source)
-                if let shape = plan.bind(to: self.columns, in: self.rows) { return .stop(.needsColumns(shape)) }
+                if let shape = plan.bind(to: self.columns, in: self.rows, isKeyed: self.mode != .append) {
+                    return .stop(.needsColumns(shape))
+                }
                 // A huge plan must not displace itself.
                 self.cachedWeight += min(plan.weight, Self.cachedWeightMax / 4)
                 source.plans[content.message] = .success(plan)

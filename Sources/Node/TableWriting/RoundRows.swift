@@ -6,6 +6,7 @@ import LogStorage
 import Parquet
 import SchemaFormats
 import TableRows
+import Tables
 import Translation
 
 /// Turns the batches of one round into files, one partition after the other. It does no I/O.
@@ -35,6 +36,7 @@ final class RoundRows {
     private var translator: RowTranslator
     private var spec: PartitionSpec
     private var groupCount = 0
+    private var skippedTruncationCounts: [PartitionIndex: Int] = [:]
 
     /// The memory for the rows of a row group.
     static let groupBytesMax = 16 << 20
@@ -55,6 +57,16 @@ final class RoundRows {
         self.spec = spec
         self.hash = hash
         self.output = output
+    }
+
+    /// What the files cover after `flush`. A truncation without effect counts as skipped, which raises a finding.
+    var ranges: [TableRange] {
+        self.cursors.compactMap { (cursor: PartitionCursor) -> TableRange? in
+            guard var range = cursor.range else { return nil }
+            let count = Int64(self.skippedTruncationCounts[cursor.partition] ?? 0)
+            range.skippedCount = range.skippedCount.addingClamped(count)
+            return range
+        }
     }
 
     /// Continues with more columns.
@@ -156,6 +168,8 @@ final class RoundRows {
             }
             let changes = self.changes[partition] ?? KeyChanges(hash: hash)
             self.changes[partition] = changes
+            let skipped: Set<Int> = self.translator.skippedTruncations.intersection(part.rows)
+            self.skippedTruncationCounts[partition, default: 0] += skipped.count
             var rows = part.rows
             if let truncation = self.translator.truncation {
                 changes.truncate()

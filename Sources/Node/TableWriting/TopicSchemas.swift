@@ -24,6 +24,8 @@ final class TopicSchemas {
     var awaitsCopies = false
     /// Whether all writers of the topic may read the subjects with this `resource`.
     var isOpenToWriters: (String) -> Bool = { _ in false }
+    /// Whether `isWriter` may miss a writer.
+    var hasGroupWriter = false
     private let subject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
@@ -54,6 +56,13 @@ final class TopicSchemas {
         }
         if let key = self.key(of: name) { return self.parse(key) }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
+        if case .id(let id) = name, self.hasGroupWriter,
+            !self.registry.topicSubjects(with: id, near: self.subject).isEmpty
+        {
+            return .refused(
+                "the creator of the topic's subject with \(name) is not a known writer; grant Write to that user, or delete the subject permanently"
+            )
+        }
         guard latest != nil else { return self.findUnderRecordName(name) }
         return .refused("the schema with \(name) is not registered under the subject \(self.subject)")
     }
@@ -62,9 +71,11 @@ final class TopicSchemas {
     /// so every writer must be allowed to read it.
     private func findUnderRecordName(_ name: SchemaFrame.Name) -> SchemaLookup {
         func isOpen(_ subject: Subject) -> Bool { self.isOpenToWriters(subject.resource) }
+        // One writer is enough to give an id another meaning.
+        func mayBeMeant(_ subject: Subject) -> Bool { self.isTrusted(subject) || isOpen(subject) }
         var result = SchemaLookup.bytes
         for key in self.candidates(for: name) {
-            if case .id = name, self.registry.alternative(to: key, near: self.subject, among: isOpen) != nil {
+            if case .id = name, self.registry.alternative(to: key, near: self.subject, among: mayBeMeant) != nil {
                 return .refused("several contexts have a schema with \(name); send GUIDs, or use TopicNameStrategy")
             }
             for use in self.registry.uses(of: key) where use.subject.topic == nil && use.subject.recordTopic == nil {

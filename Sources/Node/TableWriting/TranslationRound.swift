@@ -118,6 +118,7 @@ final class TranslationRound: @unchecked Sendable {
             catalog: services.catalog
         ) { services.access.isWriter($0, of: table.name) }
         schemas.isOpenToWriters = { services.access.writers(of: table.name, mayDescribe: $0) }
+        schemas.hasGroupWriter = services.access.hasGroupWriter(table.name)
         if !table.hasRegistry { schemas.freshness = .confirmed }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.hasWaited
         let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)
@@ -256,7 +257,7 @@ final class TranslationRound: @unchecked Sendable {
         self.job.services.readBytes.increment(by: self.readBytes)
         let files = self.output.take()
         let round = TableProposal(
-            generation: self.generation, ranges: self.rows.cursors.compactMap(\.range), added: files.map(\.file))
+            generation: self.generation, ranges: self.rows.ranges, added: files.map(\.file))
         guard !round.ranges.isEmpty else {
             precondition(files.isEmpty, "each row has moved a cursor")
             return self.end()

@@ -80,6 +80,7 @@ package struct RegistryAccess: Sendable {
         guard call.mayRead(key, near: hint, in: registry) else {
             throw APIError.denied("\(call.caller.principal) needs DESCRIBE on a topic of the schema with \(name)")
         }
+        try call.requireNoSkippedSubject(for: name, readAs: key, near: hint, in: registry)
         return (key, registry)
     }
 

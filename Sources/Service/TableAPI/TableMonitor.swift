@@ -146,7 +146,7 @@ package final class TableMonitor: FindingSource {
             samples: committed { Double($0.fileCount) })
         metrics.gauges(
             "apus_table_skipped_records",
-            "Offsets that were deleted before they became rows. Only the coordinator reports it.",
+            "Offsets that were deleted too early, or could not be applied. Only the coordinator reports it.",
             samples: committed { Double($0.skippedCount) })
     }
 

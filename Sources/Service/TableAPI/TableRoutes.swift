@@ -43,7 +43,7 @@ package struct TableRoutes: Sendable {
         o.field("location", text.orNull, "Its folder in the object store.") { status in
             status.summary.map { TableKey.folder(of: $0.topic.uuid) }
         }
-        o.field("skipped_records", number, "Offsets that were deleted before they became rows.") {
+        o.field("skipped_records", number, "Offsets that were deleted too early, or could not be applied.") {
             $0.summary?.skippedCount ?? 0
         }
         o.field("diverged_records", number, "Offsets that the topic has lost after they became rows.") {

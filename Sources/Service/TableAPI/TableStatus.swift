@@ -114,6 +114,10 @@ package struct TableStatus: Sendable {
             causes.append("Records were deleted or compacted before they became rows.")
             remedies.append(
                 "To prevent gaps, keep the table on, raise apus.table.hold.ms, and delete only records that it has.")
+            if self.config.mode == .debezium {
+                causes.append("Or the source table was truncated, and its rows stay because of several partitions.")
+                remedies.append("A truncation leaves a row whose _kafka_error says what to do.")
+            }
         }
         if summary.divergedCount > 0 {
             values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")

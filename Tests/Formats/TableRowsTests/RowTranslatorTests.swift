@@ -174,6 +174,16 @@ struct RowTranslatorTests {
         #expect(translator.errorCount == 1)
     }
 
+    @Test("without an envelope, only a keyed table clears the placeholder") func flatPlaceholders() throws {
+        let row = "{'id':1,'s':'__debezium_unavailable_value'}"
+        for isKeyed in [true, false] {
+            let table = TestTable()
+            table.mode = isKeyed ? .upsert : .append
+            try table.add(.avro, avroRecord(["id": "'int'", "s": "'string'"]), row)
+            try table.expect([isKeyed ? "{'id':1}" : row], with: [])
+        }
+    }
+
     @Test("Debezium's row is `after`, and `d` and tombstones delete") func debezium() throws {
         let table = TestTable()
         table.mode = .debezium
@@ -192,6 +202,8 @@ struct RowTranslatorTests {
             """,
             "{'_kafka_error':'the record has no key, which upserts need'}",
         ])
+        let skipped: Set<Int> = try table.translate().0.skippedTruncations
+        #expect(skipped == [3])
         let deletes = try table.translate().0.deletes
         #expect(deletes == [1, 2])
         #expect(table.outline == "id:int")

@@ -11,18 +11,24 @@ import Testing
 @Suite struct TopicSchemasTests {
     /// What the ids 1 and 2, and a value without an id, mean for `orders`. The subject has the id 1.
     private func verdicts(
-        _ subject: String, owner: String = "", _ freshness: TopicSchemas.Freshness, awaitsCopies: Bool = false
+        _ subject: String, owner: String = "", _ freshness: TopicSchemas.Freshness, awaitsCopies: Bool = false,
+        rival: String? = nil, hasGroupWriter: Bool = false
     ) throws -> String {
         var registry = Registry()
-        let stored = StoredSchema(format: .avro, text: #""string""#)
-        var registration = Registration(stored, under: Subject(subject), checkedAgainst: registry)
-        registration.owner = owner
-        let change = try registry.register(registration)
-        for record in change.records { registry.apply(record, at: registry.endOffset) }
+        var texts: [(String, String)] = [(subject, #""string""#)]
+        if let rival { texts.append((rival, #""int""#)) }
+        for (name, text) in texts {
+            let stored = StoredSchema(format: .avro, text: text)
+            var registration = Registration(stored, under: Subject(name), checkedAgainst: registry)
+            registration.owner = owner
+            let change = try registry.register(registration)
+            for record in change.records { registry.apply(record, at: registry.endOffset) }
+        }
         let schemas = TopicSchemas(topic: "orders", usesLatest: false, registry: registry, catalog: SchemaCatalog()) {
             $0 == Account(of: "writer")
         }
-        schemas.isOpenToWriters = { $0 != "staff.Salary" }
+        schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rival }
+        schemas.hasGroupWriter = hasGroupWriter
         schemas.freshness = freshness
         schemas.awaitsCopies = awaitsCopies
         let names: [SchemaFrame.Name?] = [.id(1), .id(2), nil]
@@ -47,6 +53,15 @@ import Testing
     @Test("the subject of a record's name counts if all writers may read it") func recordNames() throws {
         #expect(try self.verdicts("shop.Order", .confirmed) == "schema bytes bytes")
         #expect(try self.verdicts("staff.Salary", owner: "writer", .confirmed) == "refused bytes bytes")
+    }
+
+    @Test("an id is refused if one writer may mean another schema") func rivals() throws {
+        let ofWriter = try self.verdicts("shop.Order", owner: "writer", .confirmed, rival: ":.a:own.Item")
+        let ofStranger = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:own.Item")
+        let ofMember = try self.verdicts(":.a:orders-value", owner: "member", .confirmed, hasGroupWriter: true)
+        #expect(ofWriter == "refused bytes bytes")
+        #expect(ofStranger == "schema bytes bytes")
+        #expect(ofMember == "refused bytes bytes")
     }
 
     @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {

@@ -43,7 +43,7 @@ package struct TableRange: Equatable, Sendable {
     package var start: TablePosition?
     /// It is before `start` only if the log has diverged.
     package var end: TablePosition
-    /// The offsets that were deleted before the leader read them.
+    /// The offsets that were deleted before the leader read them, or that it could not apply.
     package var skippedCount: Int64
     /// The offsets by which the leader went back, because the log has lost their records.
     package var divergedCount: Int64

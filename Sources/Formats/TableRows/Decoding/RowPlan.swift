@@ -62,13 +62,14 @@ final class RowPlan {
     }
 
     /// Connects the steps to their columns. Returns the shape instead if the table must add it first.
-    func bind(to columns: TableColumns, in rows: RowBuffer) -> RowShape? {
+    func bind(to columns: TableColumns, in rows: RowBuffer, isKeyed: Bool) -> RowShape? {
         let row = self.envelope?.after ?? self.root
         let steps: [Step] = row.target.kind == .record ? Array(row.target.children.prefix(RowShape.fieldsMax)) : [row]
         let shape = RowShape(nodes: steps.map(\.node))
         guard let nodes = columns.assignment(of: shape) else { return shape }
         for (step, node) in zip(steps, nodes) { step.bind(to: node, in: rows) }
-        if self.envelope != nil { self.unchanged = UnchangedValues(among: steps.compactMap { $0.target.column }) }
+        // Placeholders also reach `upsert`, if a transformation has removed the envelope.
+        if isKeyed { self.unchanged = UnchangedValues(among: steps.compactMap { $0.target.column }) }
         if !nodes.allSatisfy(\.hasAllIDs) {
             self.overflow = rows.column(id: columns.overflowID)
             precondition(self.overflow != nil)
@@ -80,6 +81,7 @@ final class RowPlan {
     func read(_ payload: ByteSlice, _ tally: inout RowTally) throws -> Change {
         guard let envelope = self.envelope else {
             try self.decode(payload, &tally)
+            tally.reason = self.unchanged?.clear()
             return .write
         }
         let after = envelope.after.target

@@ -152,6 +152,11 @@ package final class AccessControl: Sendable {
         self.authorizer?.writers(of: topic, mayDescribe: other, in: self.metadata.current.image.accessControl) ?? true
     }
 
+    /// Whether the current ACLs grant Write on a topic to a group, which hides its writers from `isWriter`.
+    package func hasGroupWriter(_ topic: String) -> Bool {
+        self.metadata.current.image.accessControl.hasGroupWriter(topic)
+    }
+
     /// False until the first metadata is available. Only super users can be authorized until then.
     func canDecide(about caller: CallerIdentity) -> Bool {
         self.authorizer == nil || caller.isSuperUser || self.metadata.current.endOffset > 0

@@ -94,7 +94,8 @@ enum TablesCommand {
     private static func notes(of table: JSONValue) -> [String] {
         var notes: [String] = [table.shown("cause"), table.shown("remark")].filter { !$0.isEmpty }
         if table.shown("skipped_records") != "0" {
-            notes.append("up to \(table.shown("skipped_records")) records were deleted before they became rows")
+            notes.append(
+                "up to \(table.shown("skipped_records")) records were deleted too early or could not be applied")
         }
         if table.shown("diverged_records") != "0" {
             notes.append("up to \(table.shown("diverged_records")) rows are of records that the topic has lost")
