@@ -252,6 +252,18 @@ def test_a_subject_that_would_not_count_for_its_topic_is_refused(cluster):
     assert status == 409 and "not a known writer" in error["message"], error
 
 
+@pytest.mark.http
+def test_the_subject_of_a_stranger_causes_no_error(cluster):
+    admin = Registry(cluster)
+    change(cluster, "acls add --allow-principal Group:bank --operation write --topic bank",
+           "acls add --allow-principal User:olga --operation write --topic :.stranger: --resource-pattern-type prefixed")
+    admin.await_leader()
+    admin.register("bank.Name", {"schema": '"string"'})
+    known = bearer(cluster, []).register(":.stranger:bank-value", {"schema": '"double"'})
+    status, found = admin.request("GET", f"/schemas/ids/{known}", subject="bank-value")
+    assert status == 200 and found["schema"] != '"double"', found
+
+
 def test_a_developer_works_within_its_prefix(cluster):
     change(cluster, "roles add shop User:developer --preset developer --prefix shop.")
     developer = shell(cluster, "developer")

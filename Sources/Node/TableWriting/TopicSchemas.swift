@@ -24,8 +24,8 @@ final class TopicSchemas {
     var awaitsCopies = false
     /// Whether all writers of the topic may read the subjects with this `resource`.
     var isOpenToWriters: (String) -> Bool = { _ in false }
-    /// Whether `isWriter` may miss a writer.
-    var hasGroupWriter = false
+    /// Whether a group writes both the topic and the subjects with this `resource`. `isWriter` misses its members.
+    var hasGroupWriter: (String) -> Bool = { _ in false }
     private let subject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
@@ -56,8 +56,10 @@ final class TopicSchemas {
         }
         if let key = self.key(of: name) { return self.parse(key) }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
-        if case .id(let id) = name, self.hasGroupWriter,
-            !self.registry.topicSubjects(with: id, near: self.subject).isEmpty
+        if case .id(let id) = name,
+            self.registry.topicSubjects(with: id, near: self.subject).contains(where: {
+                self.hasGroupWriter($0.resource)
+            })
         {
             return .refused(
                 "the creator of the topic's subject with \(name) is not a known writer; grant Write to that user, or delete the subject permanently"

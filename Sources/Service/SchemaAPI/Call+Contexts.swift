@@ -41,7 +41,8 @@ extension Call {
     }
 
     /// Refuses a schema that is foreign to the topic, if `mayMean` has skipped a subject of the topic whose creator may
-    /// write through a group. The registry's clients cannot show a warning.
+    /// write through a group. The registry's clients cannot show a warning. That group must also write the subject, or any
+    /// tenant could cause this error by naming a subject of its own context after the topic.
     func requireNoSkippedSubject(
         for name: SchemaFrame.Name, readAs key: SchemaKey, near hint: Subject, in registry: Registry
     ) throws(APIError) {
@@ -49,8 +50,9 @@ extension Call {
         let skipped = registry.topicSubjects(with: key.id, near: hint).first { (subject: Subject) -> Bool in
             let other = SchemaKey(key.id, in: subject.context)
             return registry[other]?.fingerprint != registry[key]?.fingerprint && self.allows(.describe, on: subject)
+                && self.node.image.accessControl.hasGroupWriter(hint.resource, and: subject.resource)
         }
-        guard let skipped, self.node.image.accessControl.hasGroupWriter(hint.resource) else { return }
+        guard let skipped else { return }
         throw APIError(
             status: 409,
             "\(name) may mean the schema of '\(skipped.description.excerpt)', whose creator is not a known writer of the "

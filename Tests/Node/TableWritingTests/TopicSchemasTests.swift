@@ -28,7 +28,7 @@ import Testing
             $0 == Account(of: "writer")
         }
         schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rival }
-        schemas.hasGroupWriter = hasGroupWriter
+        schemas.hasGroupWriter = { _ in hasGroupWriter }
         schemas.freshness = freshness
         schemas.awaitsCopies = awaitsCopies
         let names: [SchemaFrame.Name?] = [.id(1), .id(2), nil]

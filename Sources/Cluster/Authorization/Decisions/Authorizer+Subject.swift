@@ -62,15 +62,23 @@ extension AccessControlList {
     }
 
     /// Whether an ACL grants Write on a topic to a group or to its role. Those that may write all topics do not count.
-    package func hasGroupWriter(_ topic: String) -> Bool {
+    package func hasGroupWriter(_ topic: String) -> Bool { !self.writingGroups(of: topic).isEmpty }
+
+    /// Whether one such group has Write on both names.
+    package func hasGroupWriter(_ topic: String, and other: String) -> Bool {
+        !self.writingGroups(of: topic).isDisjoint(with: self.writingGroups(of: other))
+    }
+
+    private func writingGroups(of topic: String) -> Set<ExactText> {
+        var groups: Set<ExactText> = []
         let ofAll: [String] = self.principals(granted: .write, on: .topic, AccessControlEntry.wildcard)
         for text in self.principals(granted: .write, on: .topic, topic) where !ofAll.contains(text) {
             guard let granted = Principal(text) else { continue }
             let isRole: Bool = granted.type == Principal.roleType
             let writers: [Principal] = isRole ? self.members(ofRole: granted.name) : [granted]
-            if writers.contains(where: { $0.type == Principal.groupType }) { return true }
+            for writer in writers where writer.type == Principal.groupType { groups.insert(ExactText(writer.name)) }
         }
-        return false
+        return groups
     }
 
     /// A group or role with a denial that would not apply to the subject without its groups; nil if there is none.

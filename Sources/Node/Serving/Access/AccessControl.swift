@@ -152,9 +152,9 @@ package final class AccessControl: Sendable {
         self.authorizer?.writers(of: topic, mayDescribe: other, in: self.metadata.current.image.accessControl) ?? true
     }
 
-    /// Whether the current ACLs grant Write on a topic to a group, which hides its writers from `isWriter`.
-    package func hasGroupWriter(_ topic: String) -> Bool {
-        self.metadata.current.image.accessControl.hasGroupWriter(topic)
+    /// Whether the current ACLs grant Write on both names to one group, whose members are hidden from `isWriter`.
+    package func hasGroupWriter(_ topic: String, and other: String) -> Bool {
+        self.metadata.current.image.accessControl.hasGroupWriter(topic, and: other)
     }
 
     /// False until the first metadata is available. Only super users can be authorized until then.
