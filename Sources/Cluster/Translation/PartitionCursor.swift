@@ -15,6 +15,8 @@ package struct PartitionCursor: Sendable {
         package var isMirror = false
         /// Compaction in this cluster may have removed records below.
         package var compactedEnd: Offset = 0
+        /// The markers of the transactions that the round can read are below.
+        package var highWatermark = TablePosition(offset: 0, epoch: .unknown)
 
         /// - Parameters:
         ///   - offsets: from the log start offset to the log end offset.
@@ -44,6 +46,9 @@ package struct PartitionCursor: Sendable {
     /// Gaps that begin below this offset are a loss.
     private var lossEnd: Offset
     private let isMirror: Bool
+    private let highWatermark: TablePosition
+    /// If the log loses records below, a transaction that the table has read may get another outcome.
+    private var markers: TablePosition?
 
     /// The earlier epochs in a position. They are few, because every commit stores them for each partition.
     private static let earlierCountMax = 4
@@ -60,13 +65,17 @@ package struct PartitionCursor: Sendable {
         self.gapsEnd = expectsGaps ? max(gapsEnd, Offset(1)) : Offset(0)
         self.lossEnd = expectsGaps ? Offset(0) : Offset(Int64.max)
         self.isMirror = log.isMirror
+        self.highWatermark = log.highWatermark
         self.history = []
         self.reached = [logStart]
         guard let start else { return }
         let history = Self.furthest(of: [start] + start.earlier)
         let shared = Self.sharedEnd(of: start, history: history, with: log)
-        if shared.offset < start.offset || shared.epoch < start.epoch {
-            self.divergedCount = max(start.offset - shared.offset, 1)
+        self.divergedCount = Self.lostCount(from: shared, to: start)
+        if let markers = start.markers, self.divergedCount == 0 {
+            let kept = Self.sharedEnd(of: markers, history: [markers], with: log)
+            self.divergedCount = Self.lostCount(from: kept, to: markers)
+            if self.divergedCount == 0 { self.markers = markers }
         }
         if shared.offset < logStart.offset {
             self.skipped = [shared.offset..<logStart.offset]
@@ -81,12 +90,18 @@ package struct PartitionCursor: Sendable {
 
     package var isAtEnd: Bool { self.offset >= self.endOffset }
 
-    /// What to propose; nil if the position stays.
+    /// What to propose; nil if the position stays and nothing is lost.
     package var range: TableRange? {
         var end = self.reached[self.reached.count - 1]
-        if let start = self.start, start.offset == end.offset, start.epoch == end.epoch { return nil }
+        if let start = self.start, start.offset == end.offset, start.epoch == end.epoch, self.divergedCount == 0 {
+            return nil
+        }
         let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
         end.earlier = Array(others.prefix(Self.earlierCountMax))
+        if let markers = self.markers, markers.offset > end.offset {
+            end.markersEnd = markers.offset
+            end.markersEpoch = markers.epoch
+        }
         // A backfill ends with the first round that catches up.
         if self.isMirror || !self.isAtEnd || end.offset + 1 < self.gapsEnd { end.gapsEnd = self.gapsEnd }
         // A shortened round has also counted gaps beyond its end.
@@ -101,6 +116,13 @@ package struct PartitionCursor: Sendable {
     /// Compaction may have removed records below `end` from the batches that follow.
     package mutating func noteCompaction(upTo end: Offset) {
         if end > self.gapsEnd { self.lossEnd = max(self.lossEnd, end) }
+    }
+
+    /// The next batch belongs to a transaction, whose marker the round may not reach.
+    package mutating func noteTransaction() {
+        // The high watermark of a new leader can be behind that of its predecessor.
+        if let markers = self.markers, markers.offset >= self.highWatermark.offset { return }
+        self.markers = self.highWatermark
     }
 
     /// All committed records below `offset` have rows. The last batch was of `epoch`.
@@ -131,6 +153,11 @@ package struct PartitionCursor: Sendable {
         self.reached.removeAll { $0.offset > offset }
         self.skipped.removeAll { $0.lowerBound > offset }
         self.advance(to: offset + 1, epoch: epoch)
+    }
+
+    private static func lostCount(from shared: TablePosition, to end: TablePosition) -> Int64 {
+        guard shared.offset < end.offset || shared.epoch < end.epoch else { return 0 }
+        return max(end.offset - shared.offset, 1)
     }
 
     /// The end of the records that the table and the log have in common.

@@ -96,6 +96,7 @@ final class RoundRows {
             guard batch.hasValidChecksum, header.baseOffset < header.nextOffset else {
                 return .damaged
             }
+            if header.isTransactional, !header.isControl { self.cursors[index].noteTransaction() }
             if header.isControl || chunk.aborted.transaction(of: header) != nil {
                 let count: Int64 = header.nextOffset - header.baseOffset
                 self.cursors[index].advance(to: header.nextOffset, epoch: header.leaderEpoch, foundCount: count)

@@ -90,7 +90,8 @@ final class TranslationRound: @unchecked Sendable {
                 continue
             }
             var ends: [LeaderEpoch: TablePosition] = [:]
-            let positions: [TablePosition] = start.map { [$0] + $0.earlier } ?? []
+            var positions: [TablePosition] = start.map { [$0] + $0.earlier } ?? []
+            if let markers = start?.markers { positions.append(markers) }
             for position in positions {
                 // A log without records of the newest epochs ends with its last one.
                 let last = source.epochs.epoch(of: source.offsets.upperBound) ?? position.epoch
@@ -102,6 +103,8 @@ final class TranslationRound: @unchecked Sendable {
             var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
             log.isMirror = source.isMirror
             log.compactedEnd = source.compactedEnd
+            let lastEpoch: LeaderEpoch? = source.epochs.epoch(of: source.highWatermark - 1)
+            log.highWatermark = TablePosition(offset: source.highWatermark, epoch: lastEpoch ?? .unknown)
             let cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
             guard !cursor.isAtEnd || cursor.range != nil else { continue }
             plan.cursors.append(cursor)

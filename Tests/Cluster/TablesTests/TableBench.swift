@@ -135,6 +135,7 @@ final class TableBench {
         end.offset += 10
         end.earlier = [TablePosition(offset: 1, epoch: 2)]
         end.gapsEnd = 9
+        end.markersEnd = 11
         let range = TableRange(partition: 0, leaderEpoch: 3, start: state.positions[0], end: end)
         return TableProposal(
             generation: state.generation, ranges: [range], added: [try self.file(rows: rows, deleting: target)])

@@ -50,6 +50,20 @@ import Translation
         #expect(cursor.range?.divergedCount == 3)
     }
 
+    @Test("a lost marker beyond the position is reported once") func lostMarker() throws {
+        var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(10), epochEnds: [:])
+        log.highWatermark = self.at(10, 1)
+        var first = PartitionCursor(0, from: self.at(0, 1), to: 4, in: log)
+        first.noteTransaction()
+        first.advance(to: 4, epoch: 1)
+        var second = self.open(first.range?.end, [1: self.at(10, 1)])
+        #expect(second.range == nil)
+        second.advance(to: 5, epoch: 1)
+        let lost = try #require(self.open(second.range?.end, [1: self.at(7, 1)]).range)
+        #expect(lost.divergedCount == 3)
+        #expect(lost.end == self.at(5, 1))
+    }
+
     @Test("a shortened range forgets the epochs and the skips after its end") func shortens() {
         let start = self.at(2, 1)
         var cursor = self.open(start, [1: self.at(10, 1)])

@@ -64,12 +64,16 @@ extension TablePosition: ReportPart {
         self.epoch = try LeaderEpoch(from: &reader)
         self.earlier = try reader.earlier() as [TablePosition]
         self.gapsEnd = try Offset(from: &reader)
+        self.markersEnd = try Offset(from: &reader)
+        self.markersEpoch = try LeaderEpoch(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
         (self.epoch as LeaderEpoch).encode(into: &writer)
         writer.put(earlier: self.earlier as [TablePosition])
         (self.gapsEnd as Offset).encode(into: &writer)
+        (self.markersEnd as Offset).encode(into: &writer)
+        (self.markersEpoch as LeaderEpoch).encode(into: &writer)
     }
 }
 

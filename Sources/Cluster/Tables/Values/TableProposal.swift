@@ -27,6 +27,15 @@ package struct TablePosition: Hashable, Sendable {
     package var earlier: [TablePosition] = []
     /// In a mirror or a backfill, how far the log was compacted before the table, and at least 1. Otherwise 0.
     package var gapsEnd: Offset = 0
+    /// The transactions that the table has read have their markers below this offset; 0 once `offset` has reached it.
+    package var markersEnd: Offset = 0
+    /// The leader epoch of the record before `markersEnd`.
+    package var markersEpoch: LeaderEpoch = .unknown
+
+    /// The position after those markers; nil if the table has passed them.
+    package var markers: TablePosition? {
+        self.markersEnd > self.offset ? TablePosition(offset: self.markersEnd, epoch: self.markersEpoch) : nil
+    }
 
     package init(offset: Offset, epoch: LeaderEpoch) {
         self.offset = offset
@@ -45,7 +54,7 @@ package struct TableRange: Equatable, Sendable {
     package var end: TablePosition
     /// The offsets that were deleted before the leader read them, or that it could not apply.
     package var skippedCount: Int64
-    /// The offsets by which the leader went back, because the log has lost their records.
+    /// The offsets that the log has lost after the table had read them, or had relied on their markers.
     package var divergedCount: Int64
 
     package init(

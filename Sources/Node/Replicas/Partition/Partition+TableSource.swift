@@ -13,6 +13,7 @@ extension Partition {
         package let offsets: Range<Offset>
         /// The records below are committed, and their transactions have ended.
         package let stableOffset: Offset
+        package let highWatermark: Offset
         package let epochs: LeaderEpochCache
         package let isMirror: Bool
         /// Compaction on this replica or in the store may have removed records below.
@@ -27,7 +28,7 @@ extension Partition {
             return TableSource(
                 leaderEpoch: state.replica.leaderEpoch, offsets: start..<max(start, state.log.logEndOffset),
                 stableOffset: state.replica.visibleEnd(.lastStable, lastStableOffset: state.lastStableOffset),
-                epochs: state.log.epochs,
+                highWatermark: state.replica.highWatermark, epochs: state.log.epochs,
                 isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted,
                 compactedEnd: max(state.log.compactedGapsEnd, state.agreement.manifest?.compactedEnd ?? 0))
         }

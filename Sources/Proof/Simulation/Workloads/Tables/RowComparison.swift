@@ -15,12 +15,15 @@ struct RowComparison {
     private let unknown: [Range<Offset>]
 
     /// The table's position is `end`, after a record of `epoch`. Committed records from the end of `log` to `claimedEnd`
-    /// were not observed.
-    init(end: Offset, epoch: LeaderEpoch, log: BatchList, claimedEnd: Offset, forks: [LogFork], ledger: RecordLedger) {
+    /// were not observed. A transaction that is open at one of `excusedStarts` may have either outcome.
+    init(
+        end: Offset, epoch: LeaderEpoch, log: BatchList, claimedEnd: Offset, forks: [LogFork],
+        excusedStarts: [Offset] = [], ledger: RecordLedger
+    ) {
         let batches = Self.batches(leadingTo: end, in: epoch, log: log, forks: forks)
         let found = ledger.rows(
             of: batches, isWhole: claimedEnd == log.endOffset && batches == log.batches,
-            forkStarts: forks.compactMap { $0.start })
+            forkStarts: excusedStarts)
         var unknown: [Range<Offset>] = found.unknown.filter { $0.lowerBound < end }
         let knownEnd: Offset = batches.last?.endOffset ?? 0
         if knownEnd < end { unknown.append(knownEnd..<end) }

@@ -100,9 +100,17 @@ final class TableCheck {
             guard position.offset <= end else {
                 throw Violation(self.invariant, "\(place), but the committed records end at \(end)")
             }
+            // The table must have reported a lost marker, or be bound to notice it in its next round.
+            let basis: TablePosition = position.markers ?? position
+            let excused: [Offset] = forks.compactMap { (fork: LogFork) -> Offset? in
+                guard let start = fork.start else { return nil }
+                let willNotice: Bool = basis.epoch < fork.epoch && basis.offset > start
+                return willNotice || summary.divergedCount > 0 ? start : nil
+            }
             let comparison = RowComparison(
                 end: position.offset, epoch: position.epoch, log: memory.committed[id] ?? BatchList(),
-                claimedEnd: memory.claimedEnd(id), forks: forks, ledger: memory.ledgers[id] ?? RecordLedger())
+                claimedEnd: memory.claimedEnd(id), forks: forks, excusedStarts: excused,
+                ledger: memory.ledgers[id] ?? RecordLedger())
             if comparison.isPartial { self.isBlind = true }
             let difference = comparison.difference(
                 of: self.table.rows[index] ?? [], isKeyed: self.isKeyed, lostCount: summary.divergedCount)
