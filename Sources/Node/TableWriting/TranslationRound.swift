@@ -90,7 +90,8 @@ final class TranslationRound: @unchecked Sendable {
                 continue
             }
             var ends: [LeaderEpoch: TablePosition] = [:]
-            let positions: [TablePosition] = start.map { [$0] + $0.earlier } ?? []
+            var positions: [TablePosition] = start.map { [$0] + $0.earlier } ?? []
+            if let markers = start?.markers { positions.append(markers) }
             for position in positions {
                 // A log without records of the newest epochs ends with its last one.
                 let last = source.epochs.epoch(of: source.offsets.upperBound) ?? position.epoch
@@ -105,6 +106,8 @@ final class TranslationRound: @unchecked Sendable {
             log.hold = source.hold
             log.time = job.services.loop.clock.wall
             log.stableEnd = source.stableOffset
+            let lastEpoch: LeaderEpoch? = source.epochs.epoch(of: source.highWatermark - 1)
+            log.highWatermark = TablePosition(offset: source.highWatermark, epoch: lastEpoch ?? .unknown)
             let cursor = PartitionCursor(id.partition, from: start, to: endOffset, in: log)
             guard !cursor.isAtEnd || cursor.range != nil else { continue }
             plan.cursors.append(cursor)
@@ -121,6 +124,7 @@ final class TranslationRound: @unchecked Sendable {
             catalog: services.catalog
         ) { services.access.isWriter($0, of: table.name) }
         schemas.isOpenToWriters = { services.access.writers(of: table.name, mayDescribe: $0) }
+        schemas.hasGroupWriter = { services.access.hasGroupWriter(table.name, and: $0) }
         if !table.hasRegistry { schemas.freshness = .confirmed }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.hasWaited
         let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)
@@ -264,7 +268,7 @@ final class TranslationRound: @unchecked Sendable {
         self.job.services.readBytes.increment(by: self.readBytes)
         let files = self.output.take()
         let round = TableProposal(
-            generation: self.generation, ranges: self.rows.cursors.compactMap(\.range), added: files.map(\.file))
+            generation: self.generation, ranges: self.rows.ranges, added: files.map(\.file))
         guard !round.ranges.isEmpty else {
             precondition(files.isEmpty, "each row has moved a cursor")
             return self.end()

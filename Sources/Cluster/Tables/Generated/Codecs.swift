@@ -65,6 +65,8 @@ extension TablePosition: ReportPart {
         self.earlier = try reader.earlier() as [TablePosition]
         self.gapsEnd = try Offset(from: &reader)
         self.heldSince = try Timestamp?(from: &reader)
+        self.markersEnd = try Offset(from: &reader)
+        self.markersEpoch = try LeaderEpoch(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
@@ -72,6 +74,8 @@ extension TablePosition: ReportPart {
         writer.put(earlier: self.earlier as [TablePosition])
         (self.gapsEnd as Offset).encode(into: &writer)
         (self.heldSince as Timestamp?).encode(into: &writer)
+        (self.markersEnd as Offset).encode(into: &writer)
+        (self.markersEpoch as LeaderEpoch).encode(into: &writer)
     }
 }
 
