@@ -59,7 +59,8 @@ import Translation
         var second = self.open(first.range?.end, [1: self.at(10, 1)])
         #expect(second.range == nil)
         second.advance(to: 5, epoch: 1)
-        let lost = try #require(self.open(second.range?.end, [1: self.at(7, 1)]).range)
+        let third = self.open(second.range?.end, [1: self.at(7, 1)])
+        let lost = try #require(third.range)
         #expect(lost.divergedCount == 3)
         #expect(lost.end == self.at(5, 1))
     }
