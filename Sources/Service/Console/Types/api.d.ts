@@ -1713,7 +1713,7 @@ declare namespace API {
     state: "starting" | "current" | "behind" | "waiting" | "off";
     /** Why the table waits. */
     cause: string | null;
-    /** A part of its config that has no effect. */
+    /** A part of its config that has no effect, or why keys may have two rows. */
     remark: string | null;
     /** Null if the table is off, or a leader has not reported. */
     lag_records: Int64 | null;
@@ -1726,7 +1726,7 @@ declare namespace API {
     committed_at: Time | null;
     /** Its folder in the object store. */
     location: string | null;
-    /** Offsets that were deleted before they became rows. */
+    /** Offsets that were deleted too early, or could not be applied. */
     skipped_records: Int64;
     /** Offsets that the topic has lost after they became rows. */
     diverged_records: Int64;
