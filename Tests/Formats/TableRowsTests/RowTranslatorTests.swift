@@ -137,6 +137,12 @@ struct RowTranslatorTests {
         #expect(translator.errorCount == 0)
     }
 
+    @Test("a JSON property without a type takes any value") func untyped() throws {
+        let table = TestTable()
+        try table.add(.json, "{'properties':{'a':{'items':{}},'b':{'properties':{'c':{}}}}}", "{'a':1,'b':true}")
+        #expect(try table.translate().0.errorCount == 0)
+    }
+
     @Test("Protobuf's null differs from an unset value") func nullValue() throws {
         let table = TestTable()
         let schema = "syntax='proto3'; import 'google/protobuf/struct.proto'; message M { google.protobuf.Value v=1; }"

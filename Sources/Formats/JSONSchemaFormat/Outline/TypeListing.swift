@@ -19,7 +19,11 @@ struct TypeListing {
         var next = 0
         while next < self.types.count, self.stepsLeft > 0 {
             let parts = self.sources[next]
-            let type = parts.isEmpty ? self.types[next] : self.valueType(of: parts)
+            // `properties` and `items` alone allow any type. Only a whole record is assumed to fit them.
+            let isTyped: Bool = parts.contains { (part: Subschema) -> Bool in
+                next == 0 || part.rules.plain.types != nil || part.connectType != nil || part.allowedTypes == .string
+            }
+            let type = isTyped ? self.valueType(of: parts) : self.types[next]
             self.types[next] = type
             next += 1
         }
