@@ -9,7 +9,7 @@ import signal
 import subprocess
 
 import pytest
-from cluster import in_background, log
+from cluster import in_background, is_listening, log
 from command_line import Shell
 from connect_workers import BROKER_CONFIGS, HAS_PASSWORD, Workers, install_plugins
 from managed import Client, managed_cluster
@@ -208,7 +208,7 @@ def test_connectors_continue_after_down_and_after_a_killed_supervisor(apus, brok
                 assert numbers(file) == list(range(200))
             finally:
                 supervisor.kill()
-        once.wait(lambda: once.pids() == [], "the workers end with their supervisor")
+        once.wait(lambda: once.pids() == [] and not is_listening(once.port), "the workers end with their supervisor")
         assert json.loads(once.up(*options, "--json").stdout)["principal"] == "User:once.connect"
         count_to(300)
         stored = once.shell.run("consume -t acme.once --from-beginning -e --isolation-level read_committed").stdout

@@ -62,6 +62,9 @@ class Lake:
         schema_id, parsed = self.register(topic, schema), fastavro.parse_schema(json.loads(schema["schema"]))
 
         def encode(value):
+            if parsed == "bytes":
+                # The registry's serializers write no length here.
+                return framed(schema_id, value)
             fastavro.schemaless_writer(output := io.BytesIO(), parsed, value)
             return framed(schema_id, output.getvalue())
 
@@ -136,9 +139,10 @@ class DirectoryStore:
         self.path, self.configs = path, [f"apus.cloud.store={path}"]
         path.mkdir(exist_ok=True)
 
-    def listing(self):
+    def listing(self, prefix):
         # Unlike rglob, os.walk skips a folder that the brokers delete meanwhile.
-        return {os.path.relpath(f"{folder}/{name}", self.path) for folder, _, names in os.walk(self.path) for name in names}
+        return [os.path.relpath(f"{folder}/{name}", self.path)
+                for folder, _, names in os.walk(f"{self.path}/{prefix}") for name in names]
 
     @contextlib.contextmanager
     def down(self):
@@ -154,8 +158,8 @@ class BucketStore:
         self.server, self.gate = server, gate
         self.configs = ["apus.cloud.store=s3://bucket/apus", f"apus.cloud.s3.endpoint={gate.url}"]
 
-    def listing(self):
-        return set(self.server.listing())
+    def listing(self, prefix):
+        return [prefix + key for key in self.server.listing(f"apus/{prefix}")]
 
     @contextlib.contextmanager
     def down(self):

@@ -64,7 +64,7 @@ def test_a_reader_gets_only_the_tables_that_the_acls_allow(lake):
     table = alice.table(mine)
     [own], [foreign] = ([task.file.file_path for task in each.scan().plan_files()] for each in (table, lake.readers.table(other)))
     assert not set(KEY.values()) & set(table.config.values())
-    backup = lake.wait(mine, lambda: [key for key in lake.store.listing() if key.startswith("backups/")], "a backup exists")[0]
+    backup = lake.wait(mine, lambda: lake.store.listing("backups/"), "a backup exists")[0]
     for url in foreign, f"{own.rsplit('/tables/', 1)[0]}/{backup}", f"{table.location()}/../../{backup}":
         assert status_of_get(table, url) in (400, 403, 404), url
     assert status_of_get(table, own, **{"s3.secret-access-key": "wrong"}) == 403

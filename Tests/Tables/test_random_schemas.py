@@ -90,7 +90,8 @@ def test_avro(lake, random):
     print(text := json.dumps(schema.json()))
     data, top = [schema.datum(random)[0] for _ in range(RECORDS)], schema.top["type"]
     records = list(map(lake.avro(topic, {"schema": text}), data))
-    cells = [avro_cell(top, datum, fastavro.schemaless_reader(io.BytesIO(record[5:]), schema.json()))
+    cells = [datum if schema.json() == "bytes"
+             else avro_cell(top, datum, fastavro.schemaless_reader(io.BytesIO(record[5:]), schema.json()))
              for datum, record in zip(data, records)]
     rows = translated(lake, topic, records)
     if top["kind"] != "record" and "value" in rows[0]:

@@ -124,7 +124,7 @@ def test_files_are_merged_and_the_replaced_ones_deleted(lake):
     folder = f"tables/{lake.readers.table(topic).metadata.table_uuid}/"
 
     def stored(suffix=""):
-        return [key for key in lake.store.listing() if key.startswith(folder) and key.endswith(suffix)]
+        return [key for key in lake.store.listing(folder) if key.endswith(suffix)]
 
     lake.wait(topic, lambda: len(stored(".parquet")) == lake.status(topic).get("files") < 16, "only merged files are left")
     assert len(lake.readers.table(topic).snapshots()) <= 10

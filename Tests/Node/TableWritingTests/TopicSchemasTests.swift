@@ -18,7 +18,8 @@ import Testing
         var texts: [(String, String)] = [(subject, #""string""#)]
         if let rival { texts.append((rival, #""int""#)) }
         for (name, text) in texts {
-            let stored = StoredSchema(format: .avro, text: text)
+            var stored = StoredSchema(format: .avro, text: text)
+            stored.fingerprint = KafkaUUID(high: 0, low: name == rival ? 2 : 1)
             var registration = Registration(stored, under: Subject(name), checkedAgainst: registry)
             registration.owner = owner
             let change = try registry.register(registration)
