@@ -60,7 +60,7 @@ class S3Server:
             # SeaweedFS holds one of its first puts back for many seconds.
             for number in range(5):
                 self.client.put_object(Bucket="bucket", Key=f"ready/{number}/object", Body=b"ready")
-        except botocore.exceptions.ClientError:
+        except (botocore.exceptions.ClientError, botocore.exceptions.ConnectionError):
             return False
         return True
 

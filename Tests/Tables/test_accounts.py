@@ -15,7 +15,9 @@ def test_an_account_gets_half_of_the_tables_that_others_leave_free(own_lake):
         topics = [NewTopic(f"acme.{number}", 1, 1, config={"apus.table": "append"}) for number in range(1000)]
         return sum(future.exception() is None for future in admin.create_topics(topics, validate_only=True).values())
 
-    assert [accepted(AdminClient(lake.cluster.settings("alice"))), accepted(lake.admin)] == [498, 997]
+    alice = AdminClient(lake.cluster.settings("alice"))
+    assert lake.wait("acme.first", lambda: accepted(alice), "the ACL has arrived") == 498
+    assert accepted(lake.admin) == 997
 
 
 def test_usage_counts_the_files_of_a_table(small_lake):
