@@ -43,6 +43,9 @@ package final class TableService: NodeComponent {
         var isRunning = false
         var driver: CommitDriver?
         var cursor = TableUpdate.Cursor.start
+        var pollCount = 0
+        /// The broker that has yet to answer the newest poll.
+        var polled: NodeID?
         var summaries: [TopicID: TableSummary] = [:]
         var notes: [TableNote] = []
         /// Why all tables wait, and since when.
@@ -132,6 +135,10 @@ package final class TableService: NodeComponent {
         }
     }
 
+    private var leader: NodeID? {
+        self.metadata.current.image.topic(named: InternalTopic.tables)?.partitions.first?.leader
+    }
+
     private func call(
         _ action: TableRequest.Action, _ topic: TopicID, _ done: @escaping @Sendable (TableResponse) -> Void
     ) {
@@ -148,7 +155,7 @@ package final class TableService: NodeComponent {
         _ kind: NodeCallKind, _ payload: ByteSlice, timeout: Interval, completion: @escaping Completion<Response>
     ) {
         let name = InternalTopic.tables
-        guard let leader = self.metadata.current.image.topic(named: name)?.partitions.first?.leader else {
+        guard let leader = self.leader else {
             return completion(
                 .failure(.unavailable("\(name) is created when offsets.topic.replication.factor brokers run")))
         }
@@ -172,10 +179,19 @@ package final class TableService: NodeComponent {
         }
     }
 
+    /// Replaces a poll that is under way.
     private func poll() {
+        let leader = self.leader
+        let number = self.shared.withLock { shared -> Int in
+            shared.polled = leader
+            shared.pollCount += 1
+            return shared.pollCount
+        }
         self.send(.tableUpdate, self.shared.withLock { $0.cursor }.payload, timeout: .seconds(5)) {
             (result: Result<TableUpdate, TableRefusal>) in
             self.tier.loop.execute {
+                guard self.shared.withLock({ $0.pollCount }) == number else { return }
+                self.shared.withLock { $0.polled = nil }
                 switch result {
                 case .success(let update): self.take(update)
                 case .failure(let refusal): self.noteOutage(refusal.description)
@@ -252,6 +268,8 @@ package final class TableService: NodeComponent {
         {
             self.creation.create(own: .init(flushed: InternalTopic.tables, replicationFactor: replicaCount))
         }
+        // A former coordinator may never answer, while its successor commits and deletes what this broker serves.
+        if let polled = self.shared.withLock({ $0.polled }), polled != self.leader { self.poll() }
         self.readLog { log in
             if self.shards.activePartitions.isEmpty || self.scope.isCancelled {
                 self.replaceDriver(with: nil)

@@ -44,6 +44,17 @@ struct TableScenarios {
         }
     }
 
+    @Test("Brokers follow the successor of a coordinator that is cut off", .enabled(if: isThorough))
+    func succession() throws {
+        try Scenario.run(Self.shape) { s in
+            s.start { TableWorkload($0, topics: [Self.topic("a", isKeyed: false)]) }
+            try s.pass(.seconds(2))
+            try s.inflict(.cutFromNodes(s.leader(of: TopicPartition(topic: InternalTopic.tables, partition: 0))))
+            try s.pass(.seconds(5))
+            try s.heal()
+        }
+    }
+
     @Test("The files of a deleted topic go, and the next topic of its name gets a new table", .enabled(if: isThorough))
     func drop() throws {
         let topic = Self.topic(TableWorkload.droppedName, isKeyed: false)
