@@ -129,7 +129,8 @@ OBSTACLES |= dict.fromkeys([
     "deleteConnector", "getConnectorConfig", "setConnectorConfig", "patchConnectorConfig", "getConnectorStatus",
     "getConnectorTaskStatus", "listConnectorTasks", "pauseConnector", "resumeConnector", "stopConnector", "restartConnector",
     "restartConnectorTask", "listConnectorTopics", "resetConnectorTopics", "getConnectorOffsets", "setConnectorOffsets",
-    "resetConnectorOffsets", "listConnectorPlugins", "getConnectorPlugin", "validateConnectorConfig"], 409)
+    "resetConnectorOffsets", "listConnectorPlugins", "getConnectorPlugin", "validateConnectorConfig",
+    "getConnectHealth"], 409)
 
 # These routes come last and in this order, because they take away what others need.
 LAST = {operation: index for index, operation in enumerate([

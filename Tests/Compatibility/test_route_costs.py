@@ -83,6 +83,7 @@ def measured(node):
 def tenants_node(apus, folder):
     """Alice and Dora own the names that begin with their own name and a dot. Carol has no ACL."""
     (folder / "sources").mkdir(parents=True)
+    (folder / "store").mkdir()
     port = free_port()
     users = jaas(PLAIN, **{f"user_{user}": secret for user, secret in SECRETS.items()})
     with serving(Node(apus, folder, port, [
@@ -93,6 +94,7 @@ def tenants_node(apus, folder):
         "apus.schema.registry.enable=true", "delegation.token.secret.key=t0ken-s3cret", "broker.rack=a",
         "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
         f"apus.mirror.credentials.dir={folder}/sources", f"apus.alert.allowed.urls=http://127.0.0.1:{port + MANAGEMENT}",
+        f"apus.cloud.store={folder}/store",
     ])) as node:
         node.admin, node.alice = Registry(node).await_leader(), Registry(node, "alice")
         node.admin("POST", "acls", {"acls": [
@@ -161,6 +163,8 @@ def prepare(node, route):
         route.example = dict.fromkeys(["id", "schema"], route.usual["schema_id"])
     elif "/tokens/" in route.template:
         route.example = {"id": alice("POST", "tokens", {})["id"]}
+    elif route.id == "getTable":
+        alice("PATCH", "configs", {"set": {"apus.table": "append"}}, type="topic", name="alice.t")
     elif route.id == "deleteSilence":
         route.example = {"id": alice("POST", "alerts/silences", {"rule": "alice.rule", "duration_seconds": 600})["id"]}
     elif route.id == "deleteMirror":

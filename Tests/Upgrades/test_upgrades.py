@@ -274,6 +274,12 @@ def use_store(cluster):
         assert consume(cluster.application, topic, len(records)) == records
 
 
+def use_table(cluster):
+    create_topics(cluster, cluster.new, {"app-table": ["apus.table=append", "apus.table.lag.ms=500"]})
+    produce(cluster.application, "app-table", [b"first", b"second"])
+    wait_until(lambda: Registry(cluster).request("GET", "tables/app-table")[1].get("rows") == "2", 60, "the table has both rows", 0.5)
+
+
 def await_uploads(cluster):
     wait_until(lambda: not list(cluster.folder.glob(f"*/data/app-tiered-0/{0:020}.log")), 30,
                "the first records of the tiered topic are only in the store", 0.5)
@@ -372,7 +378,7 @@ def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):
         else:
             shown = use_service(cluster, cluster.new)
             use_store(cluster)
-        for use in use_share_group, use_streams_group, use_registry, use_mirror:
+        for use in use_share_group, use_streams_group, use_registry, use_mirror, use_table:
             use(cluster)
         restart(cluster, load, cluster.controller()[0], cluster.kill)
         load.finish()
