@@ -68,9 +68,11 @@ final class ConnectSession {
             }
             if isChange { self.isChangePending = result.isChangePending }
             let response = try result.get()
-            // Only the message tells the two meanings of 409 apart.
-            let exists = response.body["message"]?.string?.hasSuffix("already exists") == true
-            guard response.status == 409, !exists, retries < Self.rebalanceRetriesMax else { return response }
+            // Only the message tells a rebalance from the other meanings of 409 and 500.
+            let message: String = response.body["message"]?.string ?? ""
+            let isUnderWay: Bool = response.status == 409 && !message.hasSuffix("already exists")
+            let isExpected: Bool = response.status == 500 && message.hasSuffix("a rebalance is expected")
+            guard isUnderWay || isExpected, retries < Self.rebalanceRetriesMax else { return response }
             retries += 1
             try await self.call.admin.cluster.sleep(for: Self.pause)
         }

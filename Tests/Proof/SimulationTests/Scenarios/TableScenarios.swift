@@ -46,7 +46,7 @@ struct TableScenarios {
 
     @Test("Brokers follow the successor of a coordinator that is cut off", .enabled(if: isThorough))
     func succession() throws {
-        try Scenario.run(Self.shape) { s in
+        try Scenario.run(Self.shape.with("apus.table.delete.delay.ms", "1000")) { s in
             s.start { TableWorkload($0, topics: [Self.topic("a", isKeyed: false)]) }
             try s.pass(.seconds(2))
             try s.inflict(.cutFromNodes(s.leader(of: TopicPartition(topic: InternalTopic.tables, partition: 0))))
