@@ -45,14 +45,10 @@ struct TableScenarios {
     }
 
     @Test("Brokers follow the successor of a coordinator that is cut off", .enabled(if: isThorough))
-    func succession() throws {
-        try Scenario.run(Self.shape.with("apus.table.delete.delay.ms", "1000")) { s in
-            s.start { TableWorkload($0, topics: [Self.topic("a", isKeyed: false)]) }
-            try s.pass(.seconds(2))
-            try s.inflict(.cutFromNodes(s.leader(of: TopicPartition(topic: InternalTopic.tables, partition: 0))))
-            try s.pass(.seconds(5))
-            try s.heal()
-        }
+    func succession() {
+        // Here the successor deletes a snapshot before a poll of its predecessor has timed out.
+        let outcome = SimulationRun(SeedPlan(seed: 240_174)).run()
+        #expect(outcome.violation == nil)
     }
 
     @Test("The files of a deleted topic go, and the next topic of its name gets a new table", .enabled(if: isThorough))
