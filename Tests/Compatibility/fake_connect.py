@@ -65,7 +65,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class FakeWorker(http.server.ThreadingHTTPServer):
     """`traces[name]` fails task 0 of a connector until the entry is removed. `changes` has all requests but reads.
 
-    Each of the next changes takes one of `faults`: "rebalance" refuses it, "timeout" and "silence" hide its success."""
+    Each of the next changes takes one of `faults`: "rebalance" and "expected rebalance" refuse it,
+    "timeout" and "silence" hide its success."""
 
     def __init__(self, password=None):
         super().__init__(("127.0.0.1", 0), Handler)
@@ -116,6 +117,8 @@ class FakeWorker(http.server.ThreadingHTTPServer):
         if method != "GET":
             self.changes.append(f"{method} {target}")
             fault = self.faults.pop(0) if self.faults else None
+        if fault == "expected rebalance":
+            return refusal(500, "Request cannot be completed because a rebalance is expected")
         if fault == "rebalance":
             return refusal(409, "Cannot complete request because of a conflicting operation (e.g. worker rebalance)")
         path, _, query = target.partition("?")

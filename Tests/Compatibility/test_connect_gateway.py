@@ -139,7 +139,7 @@ def test_an_error_names_its_key_and_quotes_no_secret(gateway):
     assert gateway("GET", f"{DB}/config")[1] == SHOWN | {"connector.class": "example.Removed", "host": None}
 
 
-@pytest.mark.parametrize(("fault", "tries"), [("rebalance", 2), ("timeout", 1), ("silence", 1)])
+@pytest.mark.parametrize(("fault", "tries"), [("rebalance", 2), ("expected rebalance", 2), ("timeout", 1), ("silence", 1)])
 def test_a_change_that_succeeds_is_reported_so(gateway, fault, tries):
     create = ("POST", "connectors", {"name": "db", "config": CONFIG})
     assert gateway(*create) == (409, {"error_code": 409, "message": "Connector db already exists"})
