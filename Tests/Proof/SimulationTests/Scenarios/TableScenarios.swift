@@ -46,7 +46,7 @@ struct TableScenarios {
 
     @Test("Brokers follow the successor of a coordinator that is cut off", .enabled(if: isThorough))
     func succession() {
-        // Here the successor deletes a snapshot before a poll of its predecessor has timed out.
+        // Here the successor deletes a snapshot before a broker's poll to the former coordinator has timed out.
         let outcome = SimulationRun(SeedPlan(seed: 240_174)).run()
         #expect(outcome.violation == nil)
     }
