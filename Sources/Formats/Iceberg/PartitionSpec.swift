@@ -64,14 +64,19 @@ package struct PartitionSpec: Hashable, Sendable {
     ///
     /// - Parameter rows: nil for all.
     package func split(_ buffer: RowBuffer, rows: [Int]? = nil) -> [(partition: TablePartition, rows: [Int])] {
+        let rows = rows ?? Array(0..<buffer.rowCount)
         let sources = self.fields.map { PartitionSource($0.transform, of: buffer.column(id: $0.sourceID)) }
+        let shared: [ColumnValue] = sources.compactMap { $0.valueOfAll(rowCount: buffer.rowCount) }
+        if shared.count == sources.count, !rows.isEmpty {
+            return [(TablePartition(specID: self.id, values: shared), rows)]
+        }
         var groups: [(partition: TablePartition, rows: [Int])] = []
         // Keys stand for the values, so that a row of a known partition allocates nothing.
         var indexes: [[UInt8]: Int] = [:]
         var key: [UInt8] = []
         var previousKey: [UInt8] = []
         var index = 0
-        for row in rows ?? Array(0..<buffer.rowCount) {
+        for row in rows {
             key.removeAll(keepingCapacity: true)
             let fits = sources.allSatisfy { $0.appendKey(of: row, to: &key) }
             if !fits { key.removeAll(keepingCapacity: true) }
@@ -147,6 +152,14 @@ private struct PartitionSource {
         }
         guard let source, let result = self.transform.apply(to: source, of: self.type) else { return nil }
         return result.fits(resultType) ? result : nil
+    }
+
+    /// The value that all rows share, if their extremes prove it: every transform but `bucket` keeps the order.
+    func valueOfAll(rowCount: Int) -> ColumnValue? {
+        if case .bucket = self.transform { return nil }
+        guard let rows = self.column?.extremeRows(rowCount: rowCount) else { return nil }
+        let value = self.value(of: rows.least)?.copied
+        return value == self.value(of: rows.greatest)?.copied ? value : nil
     }
 
     /// Returns whether the row fits a partition.

@@ -87,6 +87,17 @@ struct PartitionSpecTests {
         #expect(groups.map { $0.rows } == rows)
     }
 
+    @Test("a row between others of one partition keeps its own") func outlier() throws {
+        let apart: [[Int]] = [[0, 2], [1]]
+        for middle: ColumnValue? in [nil, .long(-1), .long(86_400_000_000), .long(.max)] {
+            #expect(try self.split(.day, .timestamptz, [.long(0), middle, .long(9)]).map { $0.rows } == apart)
+        }
+        // The least and the greatest number share a bucket in some of these.
+        for last in Int64(40)..<50 {
+            #expect(try self.split(.bucket(2), .long, (0...last).map { ColumnValue.long($0) }).count == 2)
+        }
+    }
+
     @Test("the config is parsed, and mistakes are refused") func config() throws {
         let terms = try PartitionTerm.parse(" DAY( t ),bucket(16 ,id), a.b").map { $0.description }
         #expect(terms == ["day(t)", "bucket(16, id)", "a.b"])

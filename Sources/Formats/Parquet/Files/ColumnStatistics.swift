@@ -161,6 +161,17 @@ struct ColumnSummary {
     }
 }
 
+extension Column {
+    /// The rows with the least and the greatest value. Nil unless each of `rowCount` rows has one integer of 64 bits.
+    package func extremeRows(rowCount: Int) -> (least: Int, greatest: Int)? {
+        guard self.values.physical == .int64, self.own.repetition == 0, self.own.count == rowCount, rowCount > 0
+        else { return nil }
+        let bytes = self.values.encoded
+        let found = Extremes(count: rowCount) { bytes.loadUnaligned(fromByteOffset: 8 * $0, as: Int64.self) }
+        return (found.leastIndex, found.greatestIndex)
+    }
+}
+
 /// Where the least and the greatest of some numbers are. The indexes are valid only without NaNs.
 private struct Extremes {
     var leastIndex = 0

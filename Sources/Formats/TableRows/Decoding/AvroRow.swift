@@ -52,17 +52,18 @@ final class AvroRow {
             try step.set(text: step.type.symbols[index], &tally)
         case .text, .json: try self.json(step, &reader, &tally)
         case .optional, .union:
-            let branch = step.children[try reader.index(below: step.children.count)]
-            if case .null = branch.kind { return }
-            step.open()
-            try self.value(branch, &reader, &tally)
+            try step.withChild(reader.index(below: step.children.count)) { branch in
+                if case .null = branch.kind { return }
+                step.open()
+                try self.value(branch, &reader, &tally)
+            }
         case .record:
             step.open()
-            for field in step.children {
+            for index in 0..<step.children.count {
                 do {
-                    try self.value(field, &reader, &tally)
+                    try step.withChild(index) { try self.value($0, &reader, &tally) }
                 } catch {
-                    throw RowFault.of(error).inside(member: field.member.name)
+                    throw RowFault.of(error).inside(member: step.children[index].member.name)
                 }
             }
         }
@@ -81,6 +82,7 @@ final class AvroRow {
         return try reader.take(size)
     }
 
+    @inline(never)
     private func elements(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
         let isMap = step.children.count == 2
         let element = step.children[isMap ? 1 : 0]

@@ -14,6 +14,9 @@ final class Step {
     /// The number of steps, with all descendants.
     let count: Int
     private(set) var column: Column?
+    /// `children` and `column` again, which keep these alive. Counting references would take longer than decoding.
+    private let uncountedChildren: [Unmanaged<Step>]
+    private var uncountedColumn: Unmanaged<Column>?
     /// For Debezium's envelope: whether the record had this struct, and the only byte of a string without a column.
     var wasOpened = false
     var letter: UInt8 = 0
@@ -31,6 +34,7 @@ final class Step {
         self.type = type
         self.kind = kind
         self.children = children
+        self.uncountedChildren = children.map { Unmanaged.passUnretained($0) }
         self.count = children.reduce(1) { $0 + $1.count }
     }
 
@@ -56,6 +60,7 @@ final class Step {
         let target = self.target
         target.column = rows.column(id: node.id)
         precondition(target.column != nil)
+        target.uncountedColumn = target.column.map { Unmanaged.passUnretained($0) }
         for (part, child) in zip(target.parts, node.children) { part.bind(to: child, in: rows) }
     }
 
@@ -106,39 +111,47 @@ final class Step {
 
     // MARK: Values
 
+    @inline(__always)
+    func withChild(_ index: Int, _ body: (Step) throws -> Void) rethrows {
+        try self.uncountedChildren[index]._withUnsafeGuaranteedRef(body)
+    }
+
+    /// Does nothing without a column.
+    @inline(__always)
+    private func withColumn(_ body: (Column) throws -> Void) rethrows {
+        try self.uncountedColumn?._withUnsafeGuaranteedRef(body)
+    }
+
     func open() {
         self.wasOpened = true
-        self.column?.open()
+        self.withColumn { $0.open() }
     }
 
     func addElement(_ tally: inout RowTally) throws {
         try tally.add(bytes: (self.count - 1) * RowTally.valueBytes)
-        self.column?.addElement()
+        self.withColumn { $0.addElement() }
     }
 
     // Optional chaining would not evaluate an argument that reads the payload, so decoders call these functions.
 
-    func set(boolean: Bool) { self.column?.setBoolean(boolean) }
+    func set(boolean: Bool) { self.withColumn { $0.setBoolean(boolean) } }
 
-    func set(long: Int64) { self.column?.setLong(long) }
+    func set(long: Int64) { self.withColumn { $0.setLong(long) } }
 
-    func set(float: Float) { self.column?.setFloat(float) }
+    func set(float: Float) { self.withColumn { $0.setFloat(float) } }
 
-    func set(double: Double) { self.column?.setDouble(double) }
+    func set(double: Double) { self.withColumn { $0.setDouble(double) } }
 
     func set(unscaled: UnsafeRawBufferPointer) throws { try self.column?.setDecimal(bigEndian: unscaled) }
 
     func set(int: Int64) throws {
         guard let value = Int32(exactly: int) else { throw RowFault("\(int) does not fit into 32 bits") }
-        self.column?.setInt(value)
+        self.withColumn { $0.setInt(value) }
     }
 
     func set(bytes: UnsafeRawBufferPointer) throws {
-        if let column = self.column {
-            try column.setBytes(bytes)
-        } else {
-            self.letter = bytes.count == 1 ? bytes[0] : 0
-        }
+        if self.column == nil { self.letter = bytes.count == 1 ? bytes[0] : 0 }
+        try self.withColumn { try $0.setBytes(bytes) }
     }
 
     /// Sets text that is not a part of the payload.
