@@ -28,12 +28,15 @@ final class PlainValues {
     var encoded: UnsafeRawBufferPointer { self.writer.withUnsafeBytes { $0 } }
 
     // The writer is big-endian, and Parquet is little-endian.
-    func append(bits32 bits: UInt32) { self.writer.writeUInt32(bits.byteSwapped) }
+    @inline(__always)
+    func append(bits32 bits: UInt32) { self.writer.writeInteger(bits.byteSwapped) }
 
+    @inline(__always)
     func append(bits64 bits: UInt64) { self.writer.writeInteger(bits.byteSwapped) }
 
     func append(boolean: Bool) { self.writer.writeBoolean(boolean) }
 
+    @inline(__always)
     func append(bytes: UnsafeRawBufferPointer) {
         if self.width == 0 {
             self.starts.append(self.writer.count)

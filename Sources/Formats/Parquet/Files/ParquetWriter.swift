@@ -49,12 +49,18 @@ package final class ParquetWriter {
         var chunks: [Thrift] = []
         var summaries: [ColumnSummary] = []
         var uncompressedSize = 0
-        var page = ByteWriter()
-        private var output = ByteStorage(capacity: 0)
+        var page: ByteWriter
+        private var output: ByteStorage
         private let context: OpaquePointer? = ZSTD_createCCtx()
 
         /// Compression takes most of the time of a translation, even at this level.
         private static let level: Int32 = 1
+
+        /// Memory costs time only when it is first written, so buffers that need not grow are the cheapest.
+        init(byteCount: Int) {
+            self.page = ByteWriter(capacity: byteCount)
+            self.output = ByteStorage(capacity: byteCount)
+        }
 
         deinit {
             ZSTD_freeCCtx(self.context)
@@ -95,7 +101,7 @@ package final class ParquetWriter {
             throw ParquetError(.tooLarge, "a row group exceeds \(ParquetFile.groupBytesMax) bytes")
         }
         let start = self.position
-        let group = Group()
+        let group = Group(byteCount: source.byteCount)
         let levels = Levels(rowCount: source.rowCount)
         for column in source.columns { self.writeColumn(column, below: levels, path: [], to: group) }
         // RowGroup: 1 columns, 2 total_byte_size, 3 num_rows, 5 file_offset, 6 total_compressed_size.

@@ -34,6 +34,8 @@ final class AvroRow {
         return writer.finish()
     }
 
+    /// It does not call itself, so that a field of a simple type needs no call.
+    @inline(__always)
     private func value(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
         switch step.kind {
         case .null: break
@@ -51,20 +53,28 @@ final class AvroRow {
             let index = try reader.index(below: step.type.symbols.count)
             try step.set(text: step.type.symbols[index], &tally)
         case .text, .json: try self.json(step, &reader, &tally)
-        case .optional, .union:
-            try step.withChild(reader.index(below: step.children.count)) { branch in
-                if case .null = branch.kind { return }
-                step.open()
-                try self.value(branch, &reader, &tally)
-            }
-        case .record:
+        case .optional, .union: try self.branch(step, &reader, &tally)
+        case .record: try self.fields(step, &reader, &tally)
+        }
+    }
+
+    @inline(never)
+    private func branch(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
+        try step.withChild(reader.index(below: step.children.count)) { branch in
+            if case .null = branch.kind { return }
             step.open()
-            for index in 0..<step.children.count {
-                do {
-                    try step.withChild(index) { try self.value($0, &reader, &tally) }
-                } catch {
-                    throw RowFault.of(error).inside(member: step.children[index].member.name)
-                }
+            try self.value(branch, &reader, &tally)
+        }
+    }
+
+    @inline(never)
+    private func fields(_ step: Step, _ reader: inout PayloadReader, _ tally: inout RowTally) throws {
+        step.open()
+        for index in 0..<step.children.count {
+            do {
+                try step.withChild(index) { try self.value($0, &reader, &tally) }
+            } catch {
+                throw RowFault.of(error).inside(member: step.children[index].member.name)
             }
         }
     }

@@ -149,6 +149,7 @@ final class Step {
         self.withColumn { $0.setInt(value) }
     }
 
+    @inline(__always)
     func set(bytes: UnsafeRawBufferPointer) throws {
         if self.column == nil { self.letter = bytes.count == 1 ? bytes[0] : 0 }
         try self.withColumn { try $0.setBytes(bytes) }
