@@ -96,6 +96,27 @@ def test_the_login_of_connectors_cannot_read_the_configs_of_the_workers(workers,
 
 
 @with_workers
+def test_connectors_do_not_share_a_given_login_with_their_workers(brokers, plugins, tmp_path):
+    given, file = Workers(brokers, "given", tmp_path, plugins), tmp_path / "out"
+    for user in "hosts", "tasks":
+        given.shell.run(f"users set {user}", input=f"{user}-password")
+    hosts, tasks = (brokers.client_file(user, "SCRAM-SHA-512", f"{user}-password", tls=True) for user in ("hosts", "tasks"))
+    options = ["--login-config", hosts, "--principal", "User:hosts"]
+    for more in [], ["--connector-login-config", hosts]:
+        assert "could read all secrets" in given.up(*options, *more, code=2).stderr
+    options += ["--connector-login-config", tasks]
+    for more in [], ["--connector-principal", "User:hosts"]:
+        assert "must differ" in given.up(*options, *more, code=2).stderr
+    file.touch()
+    with given.running(*options, "--connector-principal", "User:tasks"):
+        sink(given, "acme.given", file)
+        given.wait(lambda: numbers(file) == list(range(10)), "the sink reads with its own login")
+    for login, visible in (hosts, [True, False]), (tasks, [False, True]):
+        listed = Shell(brokers.program, "-b", brokers.tls, "--command-config", login).run("topics list").stdout
+        assert [name in listed for name in ("connect-given-configs", "acme.given")] == visible
+
+
+@with_workers
 def test_up_does_not_take_over_other_workers(workers, brokers, plugins, tmp_path):
     assert "are running" in workers.up(code=1).stderr
     assert "has other workers" in Workers(brokers, workers.name, tmp_path, plugins).up(code=1).stderr

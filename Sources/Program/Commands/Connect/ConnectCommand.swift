@@ -51,6 +51,10 @@ enum ConnectCommand {
             "The workers' login as Kafka's client configs, in place of a new SCRAM user."),
         OptionDeclaration("--principal", value: "PRINCIPAL", "The principal of --login-config, which gets the ACLs."),
         OptionDeclaration(
+            "--connector-login-config", value: "FILE", completion: .files,
+            "The connectors' login: the client configs that differ from --login-config."),
+        OptionDeclaration("--connector-principal", value: "PRINCIPAL", "The principal of --connector-login-config."),
+        OptionDeclaration(
             "--health-timeout", value: "SECONDS", "Restart a worker that is unhealthy for this long; default: 300."),
         .flag("--log-messages", "Log the messages and the output of plugins, which can quote secrets."),
         .flag("--open-port", "Set no password on the workers' port. Anyone who reaches it controls all connectors."),

@@ -13,7 +13,7 @@ struct WorkerLogin: Sendable {
     private(set) var connectorConfigs: [String: String] = [:]
     /// The principal of the connectors; nil to add no ACLs.
     private(set) var principal: String?
-    /// Nil if the workers share the login of their connectors.
+    /// The principal of the workers; nil if it is that of the connectors, because the listener has no logins.
     private(set) var workerPrincipal: String?
     /// Empty if the login exists already, or if the listener has none.
     private(set) var newUsers: [NewUser] = []
@@ -41,15 +41,15 @@ struct WorkerLogin: Sendable {
         }
         self.configs["bootstrap.servers"] = servers.joined(separator: ",")
         if let file = parsed.value("--login-config") {
-            for (key, value) in try Properties(file: file).values where Self.covers(key) { self.configs[key] = value }
-            self.principal = parsed.value("--principal")
+            try self.read(file, parsed)
         } else {
-            guard !parsed.isGiven("--principal") else { throw parsed.misuse("--principal needs --login-config") }
+            for option in ["--principal", "--connector-login-config", "--connector-principal"]
+            where parsed.isGiven(option) {
+                throw parsed.misuse("\(option) needs --login-config")
+            }
             try self.derive(name: name, connection, client)
         }
-        for (key, value) in self.configs where key.hasSuffix("store.location") {
-            self.configs[key] = ClusterCommand.absolute(value)
-        }
+        self.configs = Self.login(in: self.configs)
     }
 
     /// Whether a client config is part of a login.
@@ -58,6 +58,39 @@ struct WorkerLogin: Sendable {
     }
 
     static func randomPassword() -> String { String(decoding: ScramNonce.random(), as: UTF8.self) }
+
+    /// The configs that are part of a login, with absolute paths.
+    private static func login(in configs: [String: String]) -> [String: String] {
+        var login: [String: String] = [:]
+        for (key, value) in configs where Self.covers(key) {
+            login[key] = key.hasSuffix("store.location") ? ClusterCommand.absolute(value) : value
+        }
+        return login
+    }
+
+    /// Refuses a shared login, with which a connector could read the secrets of all others, and overwrite their offsets.
+    private mutating func read(_ file: String, _ parsed: ParsedCommand) throws {
+        let own: [String: String] = Self.login(in: try Properties(file: file).values)
+        for (key, value) in own { self.configs[key] = value }
+        self.connectorConfigs = Self.login(in: try Properties(file: parsed.value("--connector-login-config")).values)
+        let usesSASL: Bool = (own["security.protocol"] ?? "").uppercased().hasPrefix("SASL")
+        let prefix: String = usesSASL ? "sasl." : "ssl.keystore."
+        let hasLogin: Bool = usesSASL || own.keys.contains(where: { $0.hasPrefix(prefix) })
+        guard hasLogin || parsed.isGiven("--connector-principal") else {
+            self.principal = parsed.value("--principal")
+            return
+        }
+        guard self.connectorConfigs.contains(where: { $0.key.hasPrefix(prefix) && own[$0.key] != $0.value }) else {
+            throw parsed.misuse(
+                "connectors could read all secrets with the workers' login; name another with --connector-login-config")
+        }
+        guard parsed.isGiven("--principal") || parsed.isGiven("--connector-principal") else { return }
+        guard let workers = parsed.value("--principal"), let connectors = parsed.value("--connector-principal"),
+            workers != connectors
+        else { throw parsed.misuse("--principal and --connector-principal need each other, and must differ") }
+        self.workerPrincipal = workers
+        self.principal = connectors
+    }
 
     private mutating func derive(name: String, _ connection: ClusterConnection, _ client: ClientConfiguration) throws {
         if client.tls != nil, let authority = connection.options.authority {
