@@ -271,6 +271,7 @@ def test_what_does_not_decode_stays_bytes_and_a_header_can_name_the_schema(clust
 
 def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_writes_the_topic(cluster):
     name = topic(cluster)
+    register(cluster, f"{name}-unrelated-value", '"long"')
     subject, body = f":.{name}:{name}-value", {"schema": avro_record({"name": "refunded", "type": "int"})}
     allow(cluster, ResourceType.TOPIC, subject.removesuffix("-value"), AclOperation.WRITE)
     wait_until(lambda: call(cluster, "POST", f"/subjects/{subject}/versions", body, "alice")[0] == 200, 20, "the ACL applies")
@@ -283,6 +284,8 @@ def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_write
         return ["refunded" in json.dumps(answer) for answer in answers]
 
     assert uses() == [False] * 4
+    # The tenant may have had Write when the record was produced.
+    assert "may mean another schema" in decoded(cluster, name)[0]["warning"]
     allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
     wait_until(lambda: all(uses()), 20, "the subject of the topic's writer counts")
 

@@ -66,8 +66,12 @@ extension Call {
         guard case .id = name else { return nil }
         let other = registry.alternative(to: key, near: hint) { (subject: Subject) -> Bool in
             if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
+            guard self.allows(.describe, on: subject) else { return false }
+            // Records outlast the Write of their producer.
+            let namesTopic: Bool = subject.topic != nil || subject.recordTopic != nil
+            if namesTopic, !registry.isOfTopic(key, near: hint) { return true }
             // The creator may have joined such a group since, or its own Write may have moved to one.
-            return self.allows(.describe, on: subject) && self.node.image.accessControl.hasGroupWriter(hint.resource)
+            return self.node.image.accessControl.hasGroupWriter(hint.resource)
         }
         guard let other else { return nil }
         return
