@@ -58,7 +58,14 @@ final class TopicSchemas {
             self.awaitsLatest = true
             return .pending
         }
-        if let key = self.key(of: name) { return self.parse(key) }
+        if let key = self.key(of: name) {
+            func mayBeMeant(_ other: Subject) -> Bool { self.isTrusted(other) || self.hasGroupWriter(other.resource) }
+            if case .id = name, self.registry.alternative(to: key, near: self.subject, among: mayBeMeant) != nil {
+                return .refused(
+                    "the topic has schemas with \(name) in several contexts; send GUIDs, or use one context")
+            }
+            return self.parse(key)
+        }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
         if case .id(let id) = name,
             self.registry.topicSubjects(with: id, near: self.subject).contains(where: {

@@ -62,6 +62,21 @@ struct RowTranslatorTests {
         try table.expect(["{'a':1,'m':{'1':6},'p':{'x':7,'y':8}}"])
     }
 
+    @Test("a nested message whose index a map may have shifted gets no columns") func ambiguousMessage() throws {
+        let table = TestTable()
+        let schema = """
+            syntax='proto3';
+            message M { map<int32,int32> m=1; message Paid { int32 paid=1; } message Refund { int32 refund=1; } }
+            """
+        try table.add(.protobuf, schema)
+        table.add(payload: [4, 0, 0, 8, 5])
+        table.add(payload: [4, 0, 2, 8, 5])
+        let errors: [String] = try table.translate().0.rows.texts(.error)
+        let causes: [String] = errors.map { String($0.prefix(24)) }
+        #expect(causes == ["-", "the message is ambiguous"])
+        #expect(table.outline == "paid:int")
+    }
+
     @Test("JSON follows references, and keeps the bytes of a record with undeclared properties") func json() throws {
         let table = TestTable()
         let schema = """

@@ -73,6 +73,14 @@ import Testing
         #expect(ofMember == "refused bytes bytes")
     }
 
+    @Test("an id is refused if the topic has it in two contexts, unless its own subject has it") func contexts() throws
+    {
+        let ofTwo = try self.verdicts(":.a:orders-value", owner: "writer", .confirmed, rival: ":.b:orders-value")
+        let ofOwn = try self.verdicts("orders-value", owner: "writer", .confirmed, rival: ":.b:orders-value")
+        #expect(ofTwo == "refused refused refused")
+        #expect(ofOwn == "schema refused refused")
+    }
+
     @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {
         #expect(try self.verdicts("salaries-value", .confirmed) == "bytes bytes bytes")
         #expect(try self.verdicts(":.a:orders-value", owner: "writer", .confirmed) == "schema refused refused")

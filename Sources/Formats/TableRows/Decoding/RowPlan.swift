@@ -37,6 +37,9 @@ final class RowPlan {
             graph = avro.valueTypes
             self.reader = .avro(AvroRow(avro))
         case .protobuf(let protobuf):
+            if let ambiguity = protobuf.ambiguity(of: message) {
+                throw RowFault("the message is ambiguous: \(ambiguity), or use a top-level message")
+            }
             let layout = try protobuf.layout(of: message)
             graph = (layout.types, 0)
             self.reader = .protobuf(layout)
