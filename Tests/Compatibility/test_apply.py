@@ -255,6 +255,21 @@ def test_copied_topics_are_left_to_their_mirror(apus, broker, files, tmp_path):
         assert files.steps("--prune", "--yes") == ["update Topic", "delete Mirror"]
 
 
+def test_a_broker_without_services_names_the_copies(apus, broker, tmp_path):
+    with mirroring_broker(apus, tmp_path / "standby") as standby:
+        files = Files(standby, tmp_path)
+        mirror = Mirror(broker, standby, name=files.name)
+        copied = mirror.topic()
+        mirror.create()
+        mirror.await_ends(copied)
+        standby.node.stop()
+        config = standby.node.folder / "server.properties"
+        config.write_text("\n".join(line for line in config.read_text().splitlines() if not line.startswith(("apus.mirror", "apus.cloud"))))
+        standby.node.start()
+        files.declare("orders")
+        assert "a mirror manages it" in files.run("--dry-run", code=None).stdout
+
+
 def test_a_run_waits_for_the_quota_of_partitions(apus, tmp_path):
     with mirroring_broker(apus, tmp_path / "node", lambda port: ["controller.quota.window.num=2"]) as broker:
         broker.shell.run("quotas set --default-client controller_mutation_rate=5")

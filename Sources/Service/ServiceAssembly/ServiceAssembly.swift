@@ -86,6 +86,7 @@ package struct ServiceAssembly {
         let takesCommands =
             inspector != nil || self.host.coordinators.schemas.isEnabled
             || self.host.configuration.mirrorDirectory != nil || !connectURLs.isEmpty || showsTables
+        if !takesCommands { Mirrors.serveReadOnlyTopics(on: self.host.calls, metadata: self.host.metadata) }
         guard takesCommands || self.host.configuration.management.isEnabled else { return }
         let virtual = self.host.platform.clock.host == nil ? nil : self.host.platform.computing
         let node = APINode(

@@ -143,7 +143,7 @@ struct TopicDescription: Sendable {
             terminal.complain("warning: mirrors are not shown, because the broker did not list them: \(error.message)")
             return nil
         } catch {
-            // Kafka, earlier releases and some brokers that cannot mirror lack the route.
+            // Kafka and earlier releases lack the route.
             return nil
         }
     }
