@@ -419,6 +419,27 @@ def test_a_failed_topic_is_a_finding_until_it_fails_over(source, target, mirror)
     assert target.values(topic) == [b"old"]
 
 
+def test_deleted_records_that_may_not_be_copies_are_a_finding(source, target, mirror):
+    plain, proven = mirror.topic("plain"), mirror.topic("proven")
+    source.write(plain, [b"old"], enable_idempotence=False)
+    source.write(proven, [b"old"], enable_idempotence=True)
+    mirror.create()
+    for topic in (plain, proven):
+        mirror.await_ends(topic)
+    target.node.stop()
+    for topic in (plain, proven):
+        source.delete_records(topic, 0, 1)
+    target.node.start()
+
+    def findings():
+        status, result = Client(target).request("GET", "findings", state="open")
+        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: uncompared"]
+
+    wait_until(lambda: target.offsets(proven, EARLIEST) == [1], 15, "the deletion is copied", pause=0.3)
+    [finding] = wait_until(findings, 30, "the deletion is a finding", pause=0.3)
+    assert [topic in finding["value"] for topic in (plain, proven)] == [True, False]
+
+
 def test_a_failed_topic_stays_behind_after_a_restart(source, target, mirror):
     topic = mirror.topic()
     mirror.create()

@@ -209,7 +209,7 @@ private struct MirrorFindings: FindingSource {
 
     func observe(at time: Timestamp) -> [Observation]? {
         self.service.figures.withLock { $0 }.flatMap {
-            MirrorChecks($0.link, pace: self.pace).observe($0.report, image: self.service.mirrors.image)
+            MirrorChecks($0.link, pace: self.pace).observe($0.report, image: self.service.mirrors.image, at: time)
         }
     }
 }

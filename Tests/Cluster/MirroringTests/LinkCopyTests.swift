@@ -82,7 +82,6 @@ private final class Driver: CopyView {
         case .readTail: return "read tail"
         case .copySchemas: return "import"
         case .disconnect: return "disconnect"
-        case .log(.untrimmed(_, let first, let last)): return "untrimmed \(first)...\(last)"
         case .log: return "log"
         case .wake(let instant): return "wake in \((instant - self.now).milliseconds)"
         default: return "\(effect)"
@@ -122,7 +121,7 @@ struct LinkCopyTests {
         #expect(effects == ["start at 2", "append 0..<3"])
     }
 
-    @Test("a batch that keeps records below the source's start is copied and reported", arguments: [true, false])
+    @Test("a batch that would keep records below the source's start fails the copy", arguments: [true, false])
     func untrimmedBatch(isValid: Bool) throws {
         let whole = try RecordBatchView(at: ByteSlice(try batch(0, "abc")))
         let content: [UInt8] = isValid ? whole.records.array : [UInt8](repeating: 0, count: 30)
@@ -134,8 +133,9 @@ struct LinkCopyTests {
         let driver = Driver()
         driver.findLeader()
         let effects: [String] = driver.receive(fetched(answer))
-        #expect(effects.contains("append 0..<3"))
-        #expect(effects.contains("untrimmed 0...1") != isValid)
+        #expect(effects.contains("append 0..<3") == isValid)
+        driver.machine.account(MirrorReport(), now: driver.now)
+        #expect(driver.advance().contains("confirm") != isValid)
     }
 
     @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")

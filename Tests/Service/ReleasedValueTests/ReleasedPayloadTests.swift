@@ -113,7 +113,8 @@ struct ReleasedPayloadTests {
         topic.safeSince = 4
         try self.check(
             topic, is: "00026c00000000000000010000000000000002010a0a6d6972726f72696e67000800",
-            appending: "01010000ff00040e4d6972726f72546f7069632e30020300010e4d6972726f72546f7069632e31020300010e4d"
+            appending: "01010000ff00050b436f7079476170732e3002030000"
+                + "0e4d6972726f72546f7069632e30020300010e4d6972726f72546f7069632e31020300010e4d"
                 + "6972726f72546f7069632e3202030001")
         let followed = FollowedTopic(
             name: "t", sourceID: self.id.topicID, partitionCount: 2, configs: [.init("k", "v")])

@@ -349,11 +349,13 @@ extension CopyGaps: ReportPart {
         self.skips = try [Skip](from: &reader)
         self.unknownSchema = try String?(from: &reader)
         self.upstreamSkippedCount = try Int64(from: &reader)
+        self.uncomparedAt = try reader.tagged("CopyGaps.0", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.skips as [Skip]).encode(into: &writer)
         (self.unknownSchema as String?).encode(into: &writer)
         (self.upstreamSkippedCount as Int64).encode(into: &writer)
+        writer.put(self.uncomparedAt as Timestamp?, tagged: "CopyGaps.0")
     }
 }
 

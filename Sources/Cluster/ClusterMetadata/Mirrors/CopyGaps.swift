@@ -23,6 +23,9 @@ package struct CopyGaps: Hashable, Sendable {
     package var unknownSchema: String?
     /// The offsets that the earlier mirrors of a chain have skipped. Here they can look like gaps from compaction.
     package var upstreamSkippedCount: Int64 = 0
+    /// When a leader has last deleted records that it could not prove to be copies. If older metadata has undone a failover,
+    /// clients may have written them here.
+    package var uncomparedAt: Timestamp?
 
     /// They must fit into the value of a config, beside the reason of a failure.
     private static let skipsMax = 500
@@ -34,6 +37,7 @@ package struct CopyGaps: Hashable, Sendable {
         var merged = self
         merged.unknownSchema = self.unknownSchema ?? other.unknownSchema
         merged.upstreamSkippedCount = max(self.upstreamSkippedCount, other.upstreamSkippedCount)
+        if let time = other.uncomparedAt { merged.uncomparedAt = max(self.uncomparedAt ?? time, time) }
         for skip in other.skips {
             if let index = merged.skips.firstIndex(where: { $0.partition == skip.partition }) {
                 if skip.count > merged.skips[index].count { merged.skips[index] = skip }

@@ -31,8 +31,6 @@ package struct MirroredBatches: Equatable, Sendable {
     package private(set) var recordCount = 0
     /// Whether the source lacks a record among these offsets.
     private(set) var hasHoles = false
-    /// The offsets below the source's start that a batch keeps, because it cannot be rebuilt.
-    private(set) var untrimmed: Range<Offset>?
     private var pieces: [ByteSlice] = []
 
     /// Below the most that the object store takes as one batch.
@@ -46,7 +44,7 @@ package struct MirroredBatches: Equatable, Sendable {
     /// Takes the whole entries that end beyond `endOffset`. Batches of format 2 are changed where they are, so the answer must
     /// not be used afterwards.
     ///
-    /// It ends before a damaged entry, and throws only if that is the first.
+    /// It ends before a damaged entry, and throws only if that is the first, or if the batch at `start` cannot be rebuilt.
     ///
     /// - Parameter start: the source's log start offset. A batch that spans it loses the records below it. Our own log
     ///   start cannot hide them, because a new leader may have the batch without knowing that start.
@@ -81,8 +79,10 @@ package struct MirroredBatches: Equatable, Sendable {
                 do throws(RecordError) {
                     trimmed = try Self.trim(batch, below: start, scratch: scratch)
                 } catch {
-                    // This must not stop the copy. Our log start follows the source's in any case.
-                    self.untrimmed = header.baseOffset..<start
+                    throw RecordError(
+                        .invalidRecord,
+                        "the copy begins inside the batch at offset \(header.baseOffset), which cannot be rebuilt "
+                            + "(\(error.message)); delete the source's records below offset \(header.nextOffset)")
                 }
             }
             let kept = trimmed ?? batch

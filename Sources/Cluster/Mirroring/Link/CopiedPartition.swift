@@ -12,6 +12,10 @@ struct CopiedPartition {
     var rules: CopyRules
     private(set) var copy: PartitionCopy
     var problem: MirrorProblem?
+    /// Whether a comparison or a producer id has shown that our log ends with records of the source.
+    private var isKnownCopy = false
+    /// See `CopyGaps.uncomparedAt`.
+    private var uncomparedAt: Timestamp?
 
     /// Nil until the source's leader is known.
     var route: SourceRoute?
@@ -146,7 +150,9 @@ struct CopiedPartition {
             self.answeredAt = askedAt
             self.isAnswered = true
         }
-        return self.copy.answered(answer, self.rules, scratch: view.scratch, now: view.now, time: view.time)
+        let action = self.copy.answered(answer, self.rules, scratch: view.scratch, now: view.now, time: view.time)
+        if self.copy.phase == .copying { self.isKnownCopy = true }
+        return action
     }
 
     /// Nil if the partition has left the session, so that the empty response says nothing about it.
@@ -159,12 +165,15 @@ struct CopiedPartition {
         self.copy.sourceKeepsTombstones(for: kept, self.rules, time: time)
     }
 
-    mutating func located(start: Offset, _ log: MirroredLog, effects: inout [CopyEffect]) {
+    mutating func located(start: Offset, _ log: MirroredLog, time: Timestamp, effects: inout [CopyEffect]) {
         let before = self.copy
         self.copy.located(start: start, hasOpenTransaction: log.openTransaction != nil)
         let end = log.bounds.endOffset
         // The copy goes on, because a true copy looks the same after the source's retention has passed it.
-        if before.phase == .locating, self.copy.phase == .verifying, log.bounds.startOffset < end, start >= end {
+        if before.phase == .locating, self.copy.phase == .verifying, log.bounds.startOffset < end, start >= end,
+            !self.isKnownCopy
+        {
+            self.uncomparedAt = time
             effects.append(.log(.uncompared(self.id.name, first: log.bounds.startOffset, last: end - 1)))
         }
         if self.copy.skippedCount > before.skippedCount {
@@ -179,6 +188,9 @@ struct CopiedPartition {
         do {
             let bytes = try result.get()
             guard let tail = try RecordPrint.tail(of: bytes, link: self.rules.link, scratch: scratch) else { return }
+            var scanner = LogEntryScanner(bytes)
+            let last: RecordBatchView? = try scanner.next()?.asBatch(scratch: scratch)
+            if let last, last.header.producerID >= ProducerID.firstMirrored { self.isKnownCopy = true }
             let mayBeLocal = try self.rules.mayBeLocal(bytes, scratch: scratch)
             self.copy.prepared(endOffset: endOffset, tail: tail, mayBeLocal: mayBeLocal)
         } catch {
@@ -233,10 +245,13 @@ struct CopiedPartition {
             id: self.id, reason: reason, cause: self.copy.cause, isLate: self.copy.hasFailedLate, route: route)
     }
 
+    var hasGaps: Bool { self.copy.skippedCount > 0 || self.uncomparedAt != nil }
+
     /// Nil if the metadata shows all gaps.
     func unstoredGaps(unknownSchema: String?) -> CopyGaps? {
         var gaps = CopyGaps()
         gaps.unknownSchema = unknownSchema
+        gaps.uncomparedAt = self.uncomparedAt
         let skip = CopyGaps.Skip(
             partition: self.id.name.partition, count: self.copy.skippedCount, endOffset: self.copy.skippedEnd)
         if skip.count > 0 { gaps.skips = [skip] }

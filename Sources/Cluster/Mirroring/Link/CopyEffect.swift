@@ -36,8 +36,6 @@ package enum CopyNotice: Equatable {
     case uncompared(TopicPartition, first: Offset, last: Offset)
     /// The source has deleted records before they were copied.
     case skipped(TopicPartition, first: Offset, last: Offset)
-    /// Records below the source's start were copied, because their batch cannot be rebuilt.
-    case untrimmed(TopicPartition, first: Offset, last: Offset)
     case unknownSchema(TopicPartition, name: String, isCredible: Bool)
 }
 

@@ -79,7 +79,7 @@ extension LinkCopy {
     private mutating func storeGaps() {
         guard !self.reporting.isStoringGaps else { return }
         var unstored: [TopicID: CopyGaps] = [:]
-        let affected = self.partitions.filter { $0.value.copy.skippedCount > 0 || self.schemas.unknown[$0.key] != nil }
+        let affected = self.partitions.filter { $0.value.hasGaps || self.schemas.unknown[$0.key] != nil }
         for (name, partition) in affected.sorted(by: { $0.key < $1.key }) {
             guard let gaps = partition.unstoredGaps(unknownSchema: self.schemas.unknown[name]) else { continue }
             let topic = partition.id.partition.topicID

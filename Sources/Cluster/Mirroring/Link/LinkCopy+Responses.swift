@@ -99,7 +99,7 @@ extension LinkCopy {
             partition.copy.phase == phase
         else { return }
         guard let start, let log = view.log(of: id) else { return self.unroute(id.name, view) }
-        self.partitions[id.name]?.located(start: start, log, effects: &self.effects)
+        self.partitions[id.name]?.located(start: start, log, time: view.time, effects: &self.effects)
         if self.lines[node]?.locating.remove(id.name) != nil { self.place(id.name, view) }
     }
 
@@ -145,9 +145,6 @@ extension LinkCopy {
             self.lookup.backoff.reset()
             self.copied.bytes += Int64(batches.bytes.count)
             self.copied.records += Int64(batches.recordCount)
-            if let kept = batches.untrimmed {
-                self.effects.append(.log(.untrimmed(id.name, first: kept.lowerBound, last: kept.upperBound - 1)))
-            }
         }
         self.resume(id.name, view)
     }

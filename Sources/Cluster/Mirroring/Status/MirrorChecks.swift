@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 package import ClusterMetadata
 package import Inspection
 
@@ -14,7 +14,7 @@ package struct MirrorChecks {
 
     package init(_ link: MirrorLink, pace: Pace) { (self.link, self.pace) = (link, pace) }
 
-    package func observe(_ report: MirrorReport, image: MetadataImage) -> [Observation] {
+    package func observe(_ report: MirrorReport, image: MetadataImage, at time: Timestamp) -> [Observation] {
         let failed = image.mirrorTopics(of: self.link.name).filter { $0.mirror.state == .failed }
         // A failed topic falls behind because it has failed, which is a finding of its own.
         let failedIDs = Set(failed.map(\.topic.id))
@@ -23,6 +23,7 @@ package struct MirrorChecks {
         return [
             self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image), self.turn(image),
             self.progress(copying), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
+            self.uncompared(image, at: time),
         ].compactMap(\.self)
     }
 
@@ -50,6 +51,22 @@ package struct MirrorChecks {
             cause: "In \(Wording.topic(first.name)), \(first.reason).",
             remedy: "Delete the topic here to copy it anew, or keep it with 'apus mirror failover --topics'. If the "
                 + "cause is gone, use 'apus mirror resume'.", topics: topics.map(\.name))
+    }
+
+    /// It ends after a day, because the deletion cannot be undone.
+    private func uncompared(_ image: MetadataImage, at time: Timestamp) -> Observation? {
+        let since: Int64 = time.rawValue - self.pace.minutes(24 * 60).milliseconds
+        var topics: [String] = []
+        for (topic, mirror) in image.mirrorTopics(of: self.link.name) {
+            if let deletedAt = mirror.gaps.uncomparedAt, deletedAt.rawValue > since { topics.append(topic.name) }
+        }
+        guard !topics.isEmpty else { return nil }
+        return self.observation(
+            "uncompared", .warning, value: "records of \(Self.listed(topics)) deleted without a comparison",
+            cause: "The source had deleted all their offsets, so the mirror could not prove that they were copies.",
+            remedy: "If older metadata has undone a failover, the records written here since then are lost: fail over "
+                + "again, and find their offsets in the log line 'a mirror deletes records'. Otherwise do nothing.",
+            topics: topics)
     }
 
     private func brokers(_ image: MetadataImage) -> Observation? {

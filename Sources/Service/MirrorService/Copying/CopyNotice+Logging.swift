@@ -16,11 +16,6 @@ extension CopyNotice {
             log.warn(
                 "the source of a mirror has deleted records before they were copied",
                 ["partition": LogValue(partition), "from": LogValue(first), "to": LogValue(last)])
-        case .untrimmed(let partition, let first, let last):
-            log.warn(
-                "a mirror has copied records before its start, because their batch is invalid or too large to rebuild; "
-                    + "if consumers see them after a failover, remove them with 'apus topics delete-records'",
-                ["partition": LogValue(partition), "from": LogValue(first), "to": LogValue(last)])
         case .unknownSchema(let partition, let name, true):
             log.warn(
                 "a mirror copies records that name a schema which its source does not show",
