@@ -54,6 +54,9 @@ def test_a_broker_that_is_down_is_removed_only_without_replicas(release):
     smaller = [*SMALL, "--set", "decommissioned={101}"]
     assert release.upgrade(*smaller, check=False).returncode == 1
     assert "broker 101, which has replicas" in release.runner.output("kafka-guard")
+    release.kubectl("scale", "statefulset/kafka-broker-zone-a", "--replicas=1")
+    assert release.upgrade(*smaller, check=False).returncode == 1
+    assert "broker 101, which does not run but has replicas" in release.runner.output("kafka-guard")
     release.apus("topics", "delete", "-t", "records-0", "-b", f"{release.nodes()[BROKER]['status']['podIP']}:9092")
     release.wait_for(lambda: release.upgrade(*smaller, check=False).returncode == 0, "the empty broker is removed")
 
@@ -62,7 +65,7 @@ def test_an_install_over_old_claims_omits_no_broker(release):
     release.install(*SMALL, *zones(("zone-a", 100, 2)), "--wait")
     release.wait_until_current()
     release.uninstall()
-    assert release.install(*SMALL, check=False).returncode == 1
+    assert release.install(*SMALL, "--set", "decommissioned={101}", check=False).returncode == 1
     assert "data-kafka-broker-zone-a-101" in release.runner.output("kafka-guard")
 
 

@@ -16,6 +16,7 @@ package struct ReleaseChange: Sendable {
         case abandonedClaim(broker: Int, pod: String)
         case hasReplicas(broker: Int, count: Int)
         case unknownReplicas(broker: Int)
+        case absentWithReplicas(broker: Int, count: Int)
     }
 
     /// - Parameter brokers: the names of their pods. A broker in a renamed zone gets a new volume, so it counts as removed.
@@ -41,19 +42,31 @@ package struct ReleaseChange: Sendable {
         return removed
     }
 
-    /// The brokers with a volume claim that are neither in the change nor in a zone that has a StatefulSet.
-    private func unusedClaims(of release: Release) -> [(id: Int, name: String)] {
-        var unused: [(id: Int, name: String)] = []
+    /// The brokers with a volume claim that are gone already, as after `kubectl scale`, and that the change leaves out.
+    package func absent(from release: Release) -> [Int] {
+        let removed: [Int] = self.removed(from: release).map { $0.id }
+        let omitted: [Int] = self.omittedClaims(of: release).map { $0.id }
+        // The replicas of an id that runs in another zone are not on this claim.
+        return omitted.filter { id in !removed.contains(id) && !release.sets.contains { $0.ids.contains(id) } }
+    }
+
+    private func omittedClaims(of release: Release) -> [(id: Int, name: String)] {
+        var omitted: [(id: Int, name: String)] = []
         for name in release.claimedBrokers where !self.brokers.contains(name) {
             guard let suffix = name.split(separator: "-").last, let id = Int(suffix) else { continue }
-            if !release.sets.contains(where: { $0.pod(id) == name }) { unused.append((id: id, name: name)) }
+            omitted.append((id: id, name: name))
         }
-        return unused
+        return omitted
+    }
+
+    /// The brokers with a volume claim that are neither in the change nor in a zone that has a StatefulSet.
+    private func unusedClaims(of release: Release) -> [(id: Int, name: String)] {
+        self.omittedClaims(of: release).filter { claim in !release.sets.contains { $0.pod(claim.id) == claim.name } }
     }
 
     /// Empty if the change may begin.
     ///
-    /// - Parameter replicaCounts: what the removed brokers, or the active controller for them, have answered, by id.
+    /// - Parameter replicaCounts: those of the removed and the absent brokers by id, if a node has told them.
     package func refusals(for release: Release, record: ClusterRecord?, replicaCounts: [Int: Int]) -> [Refusal] {
         var refusals: [Refusal] = []
         if let existing = record?.clusterID ?? release.sets.first?.clusterID, existing != self.clusterID {
@@ -72,8 +85,14 @@ package struct ReleaseChange: Sendable {
         let removed = self.removed(from: release)
         if record != nil, release.sets.allSatisfy({ $0.isController }) {
             // After an uninstall, only the claims tell which brokers the cluster has, and no node can be asked.
-            for (id, name) in self.unusedClaims(of: release) where !self.decommissioned.contains(id) {
+            for (id, name) in self.unusedClaims(of: release) where replicaCounts[id] == nil {
                 if !removed.contains(where: { $0.id == id }) { refusals.append(.abandonedClaim(broker: id, pod: name)) }
+            }
+        }
+        // Without an answer, the leftover claim of an emptied broker must not block the repair of the controllers.
+        for id in self.absent(from: release) {
+            if let count = replicaCounts[id], count > 0 {
+                refusals.append(.absentWithReplicas(broker: id, count: count))
             }
         }
         for (id, pod) in removed {

@@ -59,7 +59,21 @@ struct ReleaseChangeTests {
         #expect(refusals(release, listed: [101]) == [.unknownReplicas(broker: 101)])
         release.pods = [:]
         #expect(refusals(release, listed: []) == [.abandonedClaim(broker: 101, pod: "a-101")])
-        #expect(refusals(release, listed: [101]).isEmpty)
+        #expect(refusals(release, listed: [101]) == [.abandonedClaim(broker: 101, pod: "a-101")])
+    }
+
+    @Test("a broker that was removed by hand stays out only without replicas") func removedByHand() {
+        var release = Release.sample()
+        // A zone that was scaled down, a deleted zone, and the former zone of a running broker.
+        release.claimedBrokers = ["a-102", "gone-300", "former-200"]
+        let change = ReleaseChange(
+            clusterID: "id", controllerCount: 3, brokers: ["a-100", "a-101", "b-200"], decommissioned: [102, 300])
+        let expected: [ReleaseChange.Refusal] = [
+            .absentWithReplicas(broker: 102, count: 1), .absentWithReplicas(broker: 300, count: 2),
+        ]
+        #expect(
+            change.refusals(for: release, record: self.record, replicaCounts: [102: 1, 200: 5, 300: 2]) == expected)
+        #expect(change.refusals(for: release, record: self.record, replicaCounts: [102: 0]).isEmpty)
     }
 
     @Test("the id and the controllers are fixed, also after an uninstall") func identity() {

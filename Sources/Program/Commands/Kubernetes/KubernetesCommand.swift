@@ -122,6 +122,9 @@ private enum GuardCommand {
         for (id, pod) in change.removed(from: release) where ids.contains(id) {
             counts[id] = ReleaseClient.replicaCount(of: id, pod: pod, in: release)
         }
+        for id in change.absent(from: release) {
+            counts[id] = ReleaseClient.replicaCount(of: id, pod: nil, in: release)
+        }
         let refusals = change.refusals(for: release, record: record, replicaCounts: counts)
         for refusal in refusals { terminal.complain(Self.explain(refusal)) }
         if !refusals.isEmpty, parsed.has("--rollback") {
@@ -146,7 +149,10 @@ private enum GuardCommand {
                 + "decommissioned"
         case .abandonedClaim(let id, let pod):
             "these values omit broker \(id), whose volume claim data-\(pod) may have records; restore it in zones, "
-                + "or add the id to decommissioned if you have decommissioned it"
+                + "and remove it when the cluster runs; delete the claim only if you have decommissioned the broker"
+        case .absentWithReplicas(let id, let count):
+            "these values omit broker \(id), which does not run but has replicas (\(count)); keep its volume claim and "
+                + "restore it in zones, or run 'apus brokers decommission \(id)'"
         case .hasReplicas(let id, let count):
             "these values remove broker \(id), which has replicas (\(count)); run 'apus brokers decommission \(id)'"
         case .unknownReplicas(let id):
