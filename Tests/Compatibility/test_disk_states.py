@@ -258,6 +258,7 @@ TABLE = [
     *rows(METADATA, {"missing": missing, "empty": directory}, refusal="is missing or empty", usual=True),
     *rows(METADATA, {"a file": empty, "a broken link": broken_link}, refusal="must be a directory"),
     Row(METADATA, "a link", linked),
+    Row("a/flushed-offset", "a link", linked, refusal="is a link"),
     *rows(f"{METADATA}/quorum-state", {"missing": missing, **SPELLED}),
     *rows(f"{METADATA}/quorum-state", {**DAMAGED, "a directory": directory, "a broken link": broken_link},
           refusal="quorum-state"),

@@ -3,6 +3,7 @@
 import json
 import shutil
 import signal
+import subprocess
 
 import pytest
 from cluster import wait_until
@@ -178,6 +179,21 @@ def test_an_emptied_static_voter_reports_its_vote(site):
     site.start(0, 1)
     wait_until(lambda: site.reason(1, "/health") is None, 20, "the two have a leader")
     assert "committed metadata may be lost" in (site.folder / "1.log").read_text()
+    assert (site.disk(1, 1) / ".apus_metadata_loss").exists()
+
+
+@pytest.mark.parametrize("site", ["dynamic"], indirect=True)
+def test_damage_without_a_proof_of_flushes_is_a_lasting_finding(site):
+    for node in (0, 1, 2):
+        site.end(node)
+        site.prepare(node, *CONFIGS, "apus.inspection.enable=true", "apus.inspection.interval.ms=2000")
+    (site.disk(1, 1) / "flushed-offset").unlink()
+    segment = site.disk(1, 1) / "__cluster_metadata-0" / f"{0:020}.log"
+    segment.write_bytes(segment.read_bytes().replace(b"orders", b"others"))
+    site.start(0, 1, 2)
+    site.end(1)
+    site.start(1)
+    wait_until(lambda: "committed metadata may be lost" in site.attempt("apus inspect --json").stdout, 60, "a finding", 0.5)
 
 
 def test_a_majority_that_a_mistaken_recovery_has_ended_can_go_on(site):
@@ -246,6 +262,8 @@ def test_a_mirror_whose_failover_is_lost_keeps_what_was_written_here(apus, tmp_p
         node.stop()
         shutil.rmtree(log)
         older.rename(log)
+        refused = subprocess.run([apus, "server", config], capture_output=True, text=True, timeout=30, check=False)
+        assert refused.returncode == 1 and "an older copy" in refused.stdout + refused.stderr
         config.write_text(config.read_text().replace("quorum.voters=0@", "quorum.bootstrap.servers="))
         node.run("quorum", "inspect", "-c", config, "-o", report)
         made = json.loads(node.run("quorum", "recover", report, "--json").stdout)

@@ -39,6 +39,7 @@ package struct NodeHealthChecks: Sendable {
                     broker: self.node, path: directory.path, totalBytes: total, usableBytes: usable,
                     millisecondsLeft: self.disks.timeLeft(of: directory, now: now)))
         }
+        if let path = sample.metadataLossPath { health.observations.append(self.metadataLoss(markedBy: path)) }
         health.observations += self.limits(sample) + self.certificates(sample, at: time)
         health.observations += self.lasting(sample.transactions, now: now)
             .sorted { $0.isHanging != $1.isHanging ? $0.isHanging : $0.partition < $1.partition }
@@ -85,6 +86,16 @@ package struct NodeHealthChecks: Sendable {
         seen.consequences = shown.map { "\(Wording.partition($0)): this log is not served" }
         seen.topics = Set(shown.map(\.topic)).sorted()
         return seen
+    }
+
+    private func metadataLoss(markedBy path: String) -> Observation {
+        Observation(
+            check: LossCheck.name, subject: "\(self.subject) metadata log", severity: .warning,
+            value: "committed metadata may be lost",
+            cause: "The node has cut damaged records from its metadata log, or has voted with an empty log. That is "
+                + "harmless at its first start, or if the other voters kept their leader. Its log names the offset.",
+            remedy: "Check the latest changes of topics, configs and ACLs. If some are missing, stop all nodes, and "
+                + "compare them with apus quorum inspect. Delete \(path) to end this finding.")
     }
 
     private func limits(_ sample: NodeSample) -> [Observation] {

@@ -77,10 +77,11 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.logDirectories = configuration.roles.contains(.broker) ? configuration.log.directories : []
         do throws(LogError) {
             try Self.checkNotReplaced(disks.directory)
+            let mayVote = configuration.roles.contains(.controller)
             self.metadataLog = try LogStorage.MetadataLog.open(
                 in: disks.directory, configuration: Self.logConfiguration(configuration),
-                now: loop.clock.wall, seed: 1, mayVote: configuration.roles.contains(.controller),
-                report: log.recoveryReporter(partition: LogStorage.MetadataLog.folderName))
+                now: loop.clock.wall, seed: 1, mayVote: mayVote,
+                report: Self.recoveryReporter(in: disks.directory, mayVote: mayVote, log: log))
             self.bootstrapRecords = try BootstrapRecords.read(disks.directory)
         } catch {
             throw StartError(.storage, error.message)

@@ -48,6 +48,16 @@ extension LogDirectory {
         }
     }
 
+    /// An empty file that says that a controller may have forgotten committed metadata. Only an operator deletes it.
+    package static func metadataLossPath(in directory: String) -> String { "\(directory)/.apus_metadata_loss" }
+
+    /// Survives a power loss when it returns.
+    package func writeMetadataLossMark() throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.replaceContents(of: Self.metadataLossPath(in: self.path), with: [])
+        }
+    }
+
     /// An empty file that keeps a node from starting after another quorum has ended its own. It goes with the metadata log.
     package var replacedMarkPath: String { "\(self.path)/\(MetadataLog.folderName)/quorum-replaced" }
 

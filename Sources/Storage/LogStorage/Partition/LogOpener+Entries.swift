@@ -79,8 +79,7 @@ extension LogOpener {
         guard entry.size != nil else { return entry.isLink ? "it is a link to no file" : "it is not a regular file" }
         switch entry.meaning {
         // These are only read, or replaced by a rename.
-        case .numbered(_, .log), .numbered(_, .producerSnapshot): return nil
-        case .state where entry.name != FlushedOffset.name: return nil
+        case .numbered(_, .log), .numbered(_, .producerSnapshot), .state: return nil
         default: return entry.isLink ? "it is a link, and the log would write through it" : nil
         }
     }

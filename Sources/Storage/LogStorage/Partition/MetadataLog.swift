@@ -13,6 +13,9 @@ package final class MetadataLog {
     package private(set) var snapshots: [SnapshotID]
     private let directory: LogDirectory
     private var mayVote = false
+    /// Whether `FlushedOffset` is that of a removed log. It stays until this empty log joins a quorum, because an operator
+    /// may answer a refused start with an older copy.
+    private var hasFormerProof = false
     /// The file of `FlushedOffset`. It stays open, so that a lack of descriptors cannot fail a flush.
     private var flushedFile: OpenFile?
     /// The paths of the snapshots that were deleted since `takeDeletedSnapshots`.
@@ -45,6 +48,9 @@ package final class MetadataLog {
         let folder = "\(directory.path)/\(Self.folderName)"
         let fileSystem = directory.fileSystem
         let exists = try LogError.storage { () throws(FileSystemError) in try fileSystem.attributes(folder) != nil }
+        let proof = FlushedOffset.path(beside: folder)
+        let isLink = try LogError.storage { () throws(FileSystemError) in try fileSystem.isLink(proof) }
+        if isLink { throw LogError(.corruptFile, "\(proof) is a link, and the node would write through it; remove it") }
         if !exists {
             guard let name = PartitionFolder(name: Self.folderName) else {
                 preconditionFailure("the name of the metadata log is valid")
@@ -56,7 +62,8 @@ package final class MetadataLog {
             folder: folder, configuration: configuration, seed: seed,
             report: { if $0.kind != .showsDeletedRecords { report($0) } })
         origin.mayHaveGaps = false
-        if mayVote { try Self.checkFlushedRecords(origin, in: directory, now: now) }
+        var hasFormerProof = false
+        if mayVote { hasFormerProof = try Self.checkFlushedRecords(origin, in: directory, now: now) }
         let (snapshots, deleted) = try Self.snapshots(in: folder, fileSystem)
         if let newest = snapshots.last { try Self.checkSnapshot("\(folder)/\(newest.fileName)", fileSystem) }
         let log = try PartitionLog.open(origin, cache: directory.cache, now: now)
@@ -71,25 +78,31 @@ package final class MetadataLog {
         let opened = MetadataLog(log: log, folder: folder, snapshots: snapshots, directory: directory)
         opened.deletedSnapshots = deleted
         opened.mayVote = mayVote
-        if !mayVote { try opened.forgetFlushed() }
+        opened.hasFormerProof = hasFormerProof
+        if !mayVote || (hasFormerProof && opened.log.logEndOffset > 0) { try opened.forgetFlushed() }
         return opened
     }
 
     /// A voter that forgets records which it has acknowledged can elect a leader that lacks committed metadata.
+    ///
+    /// - Returns: whether a new log has replaced the log that was flushed.
     private static func checkFlushedRecords(
         _ origin: PartitionLog.Origin, in directory: LogDirectory, now: Timestamp
-    ) throws(LogError) {
+    ) throws(LogError) -> Bool {
         let flushed = try LogError.storage { () throws(FileSystemError) in
             try FlushedOffset.read(folder: origin.folder, directory.fileSystem)
         }
         let files = try LogFiles(folder: origin.folder, fileSystem: directory.fileSystem)
-        guard let flushed, flushed.offset > (files.snapshots.last?.offset ?? 0) else { return }
+        guard let flushed, flushed.offset > (files.snapshots.last?.offset ?? 0) else { return false }
         var opener = LogOpener(origin: origin, cache: directory.cache, now: now)
         let (end, cause) = try opener.soundEnd(ofSegments: files.segments)
-        guard end < flushed.offset else { return }
+        guard end < flushed.offset else { return false }
+        let start: Offset = files.segments.first ?? 0
+        if end == start, try QuorumState.read(folder: origin.folder, directory) == nil { return true }
         throw LogError(
             .corruptFile,
-            "the metadata log \(origin.folder) is damaged: it was flushed up to offset \(flushed.offset), but cannot be "
+            "the metadata log \(origin.folder) is damaged, or an older copy: "
+                + "\(FlushedOffset.path(beside: origin.folder)) shows offset \(flushed.offset), but the log cannot be "
                 + "read from offset \(end) on (\(cause)). If the other voters have a leader, replace the metadata "
                 + "directory like a lost disk; otherwise leave the files in place, and use 'apus quorum recover'")
     }
@@ -132,9 +145,12 @@ package final class MetadataLog {
     package func noteFlushed() throws(LogError) {
         let offset = self.log.recoveryPoint
         guard self.mayVote, let last = self.log.epochs.entries.last(where: { $0.startOffset < offset }) else { return }
-        let path = "\(self.folder)/\(FlushedOffset.name)"
+        let path = FlushedOffset.path(beside: self.folder)
         try LogError.storage { () throws(FileSystemError) in
-            if self.flushedFile == nil { self.flushedFile = try self.directory.fileSystem.open(path, .createIfAbsent) }
+            if self.flushedFile == nil {
+                self.flushedFile = try self.directory.fileSystem.open(path, .createIfAbsent)
+                try self.directory.fileSystem.synchronizeDirectory(self.directory.path)
+            }
             try self.flushedFile?.write(FlushedOffset(offset: offset, epoch: last.epoch).bytes, at: 0)
         }
     }
@@ -144,6 +160,7 @@ package final class MetadataLog {
         try LogError.storage { () throws(FileSystemError) in
             try FlushedOffset.clear(folder: self.folder, self.directory.fileSystem)
         }
+        self.hasFormerProof = false
     }
 
     /// Removes the records from `offset` on. The removal survives a power loss when this returns.
@@ -242,6 +259,7 @@ package final class MetadataLog {
 
     /// Replaces the quorum state. It survives a power loss when this returns.
     package func write(_ state: QuorumState) throws(LogError) {
+        if self.hasFormerProof { try self.forgetFlushed() }
         try state.write(folder: self.folder, self.directory)
     }
 }

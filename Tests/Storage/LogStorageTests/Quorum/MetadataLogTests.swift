@@ -67,6 +67,26 @@ struct MetadataLogTests {
         #expect(try self.open().log.logEndOffset == 0)
     }
 
+    @Test("a voter refuses an older copy of its log, unless an empty log has joined since", arguments: [false, true])
+    func olderCopy(hasJoined: Bool) throws {
+        let log = try self.flushedLog()
+        let copy = self.fileSystem.files(under: log.folder).map { ($0, self.fileSystem.content(of: $0) ?? []) }
+        try log.log.append(5, epoch: 2)
+        try log.log.flush()
+        try log.noteFlushed()
+        self.fileSystem.restartAfterKill()
+        try self.fileSystem.removeTree(log.folder)
+        let empty = try self.open(mayVote: true)
+        if hasJoined { try empty.write(QuorumState(leaderID: 0, leaderEpoch: 3, votedID: -1, voters: [0, 2])) }
+        self.fileSystem.restartAfterKill()
+        for (path, bytes) in copy { try self.fileSystem.replaceContents(of: path, with: bytes) }
+        if hasJoined {
+            #expect(try self.open(mayVote: true).log.logEndOffset == 100)
+        } else {
+            #expect(throws: LogError(.corruptFile, "")) { _ = try self.open(mayVote: true) }
+        }
+    }
+
     @Test("a voter starts after a truncation and a power loss", arguments: 0..<30)
     func tornTail(seed: Int) throws {
         let log = try self.flushedLog()
