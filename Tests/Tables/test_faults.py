@@ -8,6 +8,7 @@ from random import Random
 import pytest
 from cluster import paused
 from confluent_kafka import Producer
+from confluent_kafka.admin import NewPartitions
 from lake import column
 from mirrors import numbered
 from records import deliver
@@ -173,10 +174,28 @@ def test_a_restored_cluster_continues_its_tables(small_lake):
         known = set(node.store.glob("backups/metadata/*"))
         lake.topic(mode="off")
         lake.wait(local, lambda known=known: set(node.store.glob("backups/metadata/*")) - known, "a backup has the topics")
+    backups = {path: path.read_bytes() for path in node.store.glob("backups/metadata/*")}
+
+    def grow(values):
+        lake.admin.create_partitions([NewPartitions(local, 2)])[local].result()
+        lake.wait(local, lambda: lake.shell.partitions(local, "leader") == [0, 0], "the topic has grown")
+        lake.write(local, [{"partition": 1, "value": value} for value in values])
+
+    grow([b"x"])
+    lake.catch_up(local)
     node.lose_disk()
+    for path in node.store.glob("backups/metadata/*"):
+        path.unlink()
+    for path, content in backups.items():
+        path.write_bytes(content)
     node.cloud("restore", "--brokers", "0")
     node.start()
     # The local topic has lost its records, and uses their offsets again.
     for topic in cloud, local:
         lake.write(topic, [b"c", b"d", b"e"])
-        assert sorted(column(lake.rows(topic), "_kafka_raw")) == [b"a", b"b", b"c", b"d", b"e"]
+    set_config(lake.admin, local, apus_table="off")
+    lake.wait(local, lambda: lake.status(local).get("state") == "off", "the table is off")
+    grow([b"y", b"z"])
+    set_config(lake.admin, local, apus_table="append")
+    for topic, values in (cloud, b"abcde"), (local, b"abcdexyz"):
+        assert b"".join(sorted(column(lake.rows(topic), "_kafka_raw"))) == values

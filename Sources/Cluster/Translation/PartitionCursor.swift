@@ -16,8 +16,10 @@ package struct PartitionCursor: Sendable {
         package var isMirror = false
         /// Compaction in this cluster may have removed records below.
         package var compactedEnd: Offset = 0
-        /// How long compaction waits for the table; nil if the topic is not compacted.
-        package var hold: Interval?
+        /// How long compaction waits for the table. It counts for every topic, because `compact` may have been removed since.
+        package var hold = Interval.zero
+        /// `TableConfig.holdChange`
+        package var holdChange: Int64 = 0
         package var time: Timestamp = 0
         /// The end of the records that can be read at `time`. The round may end before it.
         package var stableEnd: Offset = 0
@@ -35,9 +37,9 @@ package struct PartitionCursor: Sendable {
 
         /// Returns `since` if compaction still waits for the records of that time.
         func held(since: Timestamp?) -> Timestamp? {
-            guard let since, let hold = self.hold else { return nil }
+            guard let since else { return nil }
             let waited: Int64 = max(self.time.rawValue.subtractingClamped(since.rawValue), 0)
-            return waited < hold.milliseconds ? since : nil
+            return waited < self.hold.milliseconds ? since : nil
         }
     }
 
@@ -46,8 +48,9 @@ package struct PartitionCursor: Sendable {
     /// The round reads no batch that begins here or later.
     package let endOffset: Offset
     private let start: TablePosition?
-    /// How far former rounds have read each epoch, the newest first.
-    private var history: [TablePosition]
+    /// The ends of the epochs before this round's start, in the leader's log.
+    private var history: [TablePosition] = []
+    private var abandoned: [TablePosition] = []
     /// Where this round began, and then how far it has read each epoch.
     private var reached: [TablePosition]
     private var skipped: [Range<Offset>] = []
@@ -65,6 +68,8 @@ package struct PartitionCursor: Sendable {
 
     /// The earlier epochs in a position. They are few, because every commit stores them for each partition.
     private static let earlierCountMax = 4
+    /// Only a partition that has lost records stores abandoned epochs.
+    private static let abandonedCountMax = 32
 
     /// - Parameter start: the committed position; nil for a new table.
     package init(_ partition: PartitionIndex, from start: TablePosition?, to endOffset: Offset, in log: Log) {
@@ -76,28 +81,14 @@ package struct PartitionCursor: Sendable {
         let gapsEnd: Offset = start?.gapsEnd ?? log.compactedEnd
         let expectsGaps: Bool = start == nil || log.isMirror || gapsEnd > 0
         self.gapsEnd = expectsGaps ? max(gapsEnd, Offset(1)) : Offset(0)
-        let heldSince: Timestamp? = log.held(since: start == nil ? log.time : start?.heldSince)
-        let hasLapsed: Bool = start != nil && log.hold != nil && heldSince == nil
+        let noted: Timestamp? = start?.holdChange == log.holdChange ? start?.heldSince : nil
+        let heldSince: Timestamp? = log.held(since: start == nil ? log.time : noted)
+        let hasLapsed: Bool = start != nil && heldSince == nil
         self.lossEnd = expectsGaps && !hasLapsed ? Offset(0) : Offset(Int64.max)
         self.heldSince = heldSince
         self.log = log
-        self.history = []
         self.reached = [logStart]
-        guard let start else { return }
-        let history = Self.furthest(of: [start] + start.earlier)
-        let shared = Self.sharedEnd(of: start, history: history, with: log)
-        self.divergedCount = Self.lostCount(from: shared, to: start)
-        if let markers = start.markers, self.divergedCount == 0 {
-            let kept = Self.sharedEnd(of: markers, history: [markers], with: log)
-            self.divergedCount = Self.lostCount(from: kept, to: markers)
-            if self.divergedCount == 0 { self.markers = markers }
-        }
-        if shared.offset < logStart.offset {
-            self.skipped = [shared.offset..<logStart.offset]
-        } else {
-            self.history = history
-            self.reached = [shared]
-        }
+        if let start { self.resume(from: start) }
     }
 
     /// The next offset to read.
@@ -113,6 +104,8 @@ package struct PartitionCursor: Sendable {
         }
         let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
         end.earlier = Array(others.prefix(Self.earlierCountMax))
+        end.abandoned = self.abandoned
+        if end.epoch < 0, end.offset > 0 { end.epochMax = self.leaderEpoch }
         if let markers = self.markers, markers.offset > end.offset {
             end.markersEnd = markers.offset
             end.markersEpoch = markers.epoch
@@ -121,6 +114,7 @@ package struct PartitionCursor: Sendable {
         let isCaughtUp: Bool = self.isAtEnd && end.offset >= self.log.stableEnd
         if self.gapsEnd > 0, self.log.isMirror || !isCaughtUp || end.offset + 1 < self.gapsEnd {
             end.gapsEnd = self.gapsEnd
+            end.holdChange = self.log.holdChange
             end.heldSince = isCaughtUp ? self.log.held(since: self.log.time) : self.heldSince
         }
         // A shortened round has also counted gaps beyond its end.
@@ -174,6 +168,42 @@ package struct PartitionCursor: Sendable {
         self.advance(to: offset + 1, epoch: epoch)
     }
 
+    /// Counts what the log has lost since `start`, and moves to the first record that the table has never read.
+    private mutating func resume(from start: TablePosition) {
+        let log = self.log
+        let logStart: Offset = log.offsets.lowerBound
+        let history = Self.furthest(of: [start] + start.earlier)
+        let shared = Self.sharedEnd(of: start, history: history, with: log)
+        self.divergedCount = Self.lostCount(from: shared, to: start)
+        if let oldest = history.last, shared.epoch < oldest.epoch {
+            // The log has none of the position's epochs, so the two may have diverged at any earlier offset.
+            self.divergedCount = max(self.divergedCount, start.offset.rawValue)
+            if logStart < shared.offset { self.skipped = [logStart..<shared.offset] }
+        }
+        if let markers = start.markers, self.divergedCount == 0 {
+            let kept = Self.sharedEnd(of: markers, history: [markers], with: log)
+            self.divergedCount = Self.lostCount(from: kept, to: markers)
+            if self.divergedCount == 0 { self.markers = markers }
+        }
+        let lost: [TablePosition] = history.filter { $0.epoch >= 0 && $0.offset > shared.offset }
+        self.abandoned = Array(Self.furthest(of: start.abandoned + lost).prefix(Self.abandonedCountMax))
+        var passed: [TablePosition] = history.filter { $0.offset <= shared.offset }
+        var next = shared
+        for read in start.abandoned.reversed() {
+            guard let end = log.epochEnds[read.epoch], end.epoch == read.epoch else { continue }
+            let offset: Offset = min(read.offset, end.offset)
+            guard offset > max(next.offset, logStart) else { continue }
+            passed.append(next)
+            next = TablePosition(offset: offset, epoch: read.epoch)
+        }
+        if next.offset < logStart {
+            self.skipped = [next.offset..<logStart]
+        } else {
+            self.history = passed.filter { $0.epoch < next.epoch }
+            self.reached = [next]
+        }
+    }
+
     private static func lostCount(from shared: TablePosition, to end: TablePosition) -> Int64 {
         guard shared.offset < end.offset || shared.epoch < end.epoch else { return 0 }
         return max(end.offset - shared.offset, 1)
@@ -182,7 +212,13 @@ package struct PartitionCursor: Sendable {
     /// The end of the records that the table and the log have in common.
     private static func sharedEnd(of start: TablePosition, history: [TablePosition], with log: Log) -> TablePosition {
         var shared = TablePosition(offset: min(start.offset, log.offsets.upperBound), epoch: start.epoch)
-        guard start.epoch >= 0 else { return shared }
+        guard start.epoch >= 0 else {
+            // Records of a later leader below the position have reused their offsets.
+            if start.epochMax >= 0, let end = log.epochEnds[start.epochMax] {
+                shared.offset = min(shared.offset, max(end.offset, log.offsets.lowerBound))
+            }
+            return shared
+        }
         for read in history {
             let end = log.epochEnds[read.epoch] ?? TablePosition(offset: log.offsets.upperBound, epoch: read.epoch)
             shared = TablePosition(offset: min(read.offset, end.offset), epoch: end.epoch)

@@ -31,6 +31,8 @@ package final class RowTranslator {
     private let kafka: KafkaColumns
     private let mode: Mode
     private let hasOnePartition: Bool
+    /// Nil unless the table is keyed.
+    private let placeholder: UnchangedValues.Placeholder?
     private let values: Values
     private let bytesMax: Int
     private let lookup: (SchemaFrame.Name?) -> SchemaLookup
@@ -91,15 +93,17 @@ package final class RowTranslator {
     /// - Parameters:
     ///   - bytesMax: the last row can pass it by up to 40 MiB.
     ///   - hasOnePartition: whether truncations apply. Records of different partitions have no order.
+    ///   - placeholder: Debezium's `unavailable.value.placeholder`; nil for its default.
     ///   - lookup: gets nil for a value that names no schema. Its results are cached, except `pending`.
     package init(
         columns: TableColumns, mode: Mode, values: Values, bytesMax: Int, hasOnePartition: Bool = false,
-        lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup
+        placeholder: String? = nil, lookup: @escaping (SchemaFrame.Name?) -> SchemaLookup
     ) throws(ParquetError) {
         let rows = try RowBuffer(fields: columns.fields)
         self.rows = rows
         self.kafka = KafkaColumns(of: rows)
         self.hasOnePartition = hasOnePartition
+        self.placeholder = mode == .append ? nil : UnchangedValues.Placeholder(placeholder)
         self.columns = columns
         self.mode = mode
         self.values = values
@@ -252,7 +256,7 @@ package final class RowTranslator {
                 plan = try known.get()
             } else {
                 plan = try self.makePlan(for: content.message, of: schema, source)
-                if let shape = plan.bind(to: self.columns, in: self.rows, isKeyed: self.mode != .append) {
+                if let shape = plan.bind(to: self.columns, in: self.rows, placeholder: self.placeholder) {
                     return .stop(.needsColumns(shape))
                 }
                 // A huge plan must not displace itself.

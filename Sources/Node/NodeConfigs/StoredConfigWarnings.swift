@@ -40,7 +40,8 @@ package final class StoredConfigWarnings: NodeComponent {
         }
         for topic in changed.filter({ $0.kind == .topic }).sorted() where warnings.count < Self.linesMax {
             for (name, text) in image.configuration(of: topic).sorted(by: { $0.key < $1.key }) {
-                guard name != MirrorTopic.key, let problem = ConfigTable.topic.problem(of: name, text) else { continue }
+                guard name != MirrorTopic.key, name != TableConfig.holdChangeKey else { continue }
+                guard let problem = ConfigTable.topic.problem(of: name, text) else { continue }
                 let remedy = "apus configs delete --topic \(topic.name) \(name)"
                 warnings.append(Warning(isIgnored: true, problem: problem, remedy: remedy))
             }

@@ -37,6 +37,9 @@ final class RoundRows {
     private var spec: PartitionSpec
     private var groupCount = 0
     private var skippedTruncationCounts: [PartitionIndex: Int] = [:]
+    /// Of the topic.
+    private let partitionCount: Int
+    private var withMovedKeys: Set<PartitionIndex> = []
 
     /// The memory for the rows of a row group.
     static let groupBytesMax = 16 << 20
@@ -44,14 +47,17 @@ final class RoundRows {
     private static let fileBytesMax = 24 << 20
     private static let groupCountMax = 16
     private static let keyCountMax = 500_000
+    /// Growth moves at least half of all keys, so a sample of each row group finds it.
+    private static let sampleCount = 64
     /// The table partitions of a row group. With fewer, a table with some hundred buckets would get a few rows in each commit.
     static let partitionCountMax = 1000
 
     /// - Parameter hash: nil unless the table is keyed.
     init(
         _ cursors: [PartitionCursor], translator: RowTranslator, spec: PartitionSpec, hash: KeyHash?,
-        output: OutputFiles
+        output: OutputFiles, partitionCount: Int
     ) {
+        self.partitionCount = partitionCount
         self.cursors = cursors
         self.translator = translator
         self.spec = spec
@@ -65,6 +71,7 @@ final class RoundRows {
             guard var range = cursor.range else { return nil }
             let count = Int64(self.skippedTruncationCounts[cursor.partition] ?? 0)
             range.skippedCount = range.skippedCount.addingClamped(count)
+            range.hasMovedKeys = self.withMovedKeys.contains(cursor.partition)
             return range
         }
     }
@@ -167,6 +174,7 @@ final class RoundRows {
             guard let partition = part.partition.kafkaPartition else {
                 throw TableWait("a keyed table must be partitioned by _kafka_partition")
             }
+            if self.hasMovedKeys(part.rows, in: partition) { self.withMovedKeys.insert(partition) }
             let changes = self.changes[partition] ?? KeyChanges(hash: hash)
             self.changes[partition] = changes
             let skipped: Set<Int> = self.translator.skippedTruncations.intersection(part.rows)
@@ -187,6 +195,19 @@ final class RoundRows {
         if self.output.count > OutputFiles.openCountMax || self.output.byteCount >= Self.fileBytesMax {
             self.isFull = true
         }
+    }
+
+    /// Compares with the default partitioners of Java and librdkafka. The metadata does not say whether a topic has grown.
+    private func hasMovedKeys(_ rows: [Int], in partition: PartitionIndex) -> Bool {
+        var fitsMurmur = true
+        var fitsCRC = true
+        for index in stride(from: 0, to: rows.count, by: rows.count / Self.sampleCount + 1) {
+            guard let key = self.column(.key).bytes(row: rows[index]), !key.isEmpty else { continue }
+            let chosen = KeyPartitioner.partition(of: ByteSlice(copying: key), count: self.partitionCount)
+            if chosen != partition { fitsMurmur = false }
+            if Int(CRC32.checksum(of: key)) % self.partitionCount != Int(partition.rawValue) { fitsCRC = false }
+        }
+        return !fitsMurmur && !fitsCRC
     }
 
     /// Ends the round with a row. The cursors after its partition have no rows in files yet.

@@ -51,7 +51,8 @@ final class TableJob: Sendable {
         let partitions: [PartitionIndex]
         /// Whether the cluster has a schema registry.
         let hasRegistry: Bool
-        let hasOnePartition: Bool
+        /// Of the whole topic.
+        let partitionCount: Int
 
         var ids: [TopicIDPartition] { self.partitions.map { TopicIDPartition(topicID: self.id, partition: $0) } }
     }

@@ -94,7 +94,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
             guard !partitions.isEmpty else { continue }
             led[topic.id] = TableJob.Table(
                 id: topic.id, name: name, config: image.tableConfig(ofTopic: name), partitions: partitions,
-                hasRegistry: hasRegistry, hasOnePartition: topic.partitionIndexes.count == 1)
+                hasRegistry: hasRegistry, partitionCount: topic.partitions.count)
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {

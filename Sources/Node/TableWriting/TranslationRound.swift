@@ -90,13 +90,11 @@ final class TranslationRound: @unchecked Sendable {
                 continue
             }
             var ends: [LeaderEpoch: TablePosition] = [:]
-            var positions: [TablePosition] = start.map { [$0] + $0.earlier } ?? []
-            if let markers = start?.markers { positions.append(markers) }
-            for position in positions {
+            for epoch in start?.epochs ?? [] {
                 // A log without records of the newest epochs ends with its last one.
-                let last = source.epochs.epoch(of: source.offsets.upperBound) ?? position.epoch
-                let end = source.epochs.end(of: min(position.epoch, last), logEndOffset: source.offsets.upperBound)
-                if end.endOffset >= 0 { ends[position.epoch] = TablePosition(offset: end.endOffset, epoch: end.epoch) }
+                let last = source.epochs.epoch(of: source.offsets.upperBound) ?? epoch
+                let end = source.epochs.end(of: min(epoch, last), logEndOffset: source.offsets.upperBound)
+                if end.endOffset >= 0 { ends[epoch] = TablePosition(offset: end.endOffset, epoch: end.epoch) }
             }
             var endOffset = source.stableOffset
             if let waited { endOffset = min(endOffset, waited[id.partition] ?? 0) }
@@ -104,6 +102,7 @@ final class TranslationRound: @unchecked Sendable {
             log.isMirror = source.isMirror
             log.compactedEnd = source.compactedEnd
             log.hold = source.hold
+            log.holdChange = job.table.config.holdChange
             log.time = job.services.loop.clock.wall
             log.stableEnd = source.stableOffset
             let lastEpoch: LeaderEpoch? = source.epochs.epoch(of: source.highWatermark - 1)
@@ -131,7 +130,7 @@ final class TranslationRound: @unchecked Sendable {
         let translator = try Self.translator(state.columns, table, schemas)
         self.rows = RoundRows(
             plan.cursors, translator: translator, spec: state.spec,
-            hash: table.config.isKeyed ? services.keys.hash : nil, output: output)
+            hash: table.config.isKeyed ? services.keys.hash : nil, output: output, partitionCount: table.partitionCount)
         self.job = job
         self.plan = plan
         self.schemaWait = schemaWait
@@ -159,7 +158,8 @@ final class TranslationRound: @unchecked Sendable {
             }
         return try RowTranslator(
             columns: columns, mode: mode, values: values, bytesMax: RoundRows.groupBytesMax,
-            hasOnePartition: table.hasOnePartition, lookup: { schemas.find($0) })
+            hasOnePartition: table.partitionCount == 1, placeholder: table.config.placeholder,
+            lookup: { schemas.find($0) })
     }
 
     // MARK: - Reading

@@ -122,7 +122,7 @@ package struct TableStatus: Sendable {
             }
         }
         if summary.divergedCount > 0 {
-            values.append("has rows of about \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
+            values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
             causes.append("An unclean election or a restore has shortened the log.")
             remedies.append("Tell rows with the same offset apart by _kafka_epoch.")
         }

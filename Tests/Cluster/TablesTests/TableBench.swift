@@ -139,6 +139,7 @@ final class TableBench {
         var end = TablePosition(offset: state.positions[0]?.offset ?? 0, epoch: 3)
         end.offset += 10
         end.earlier = [TablePosition(offset: 1, epoch: 2)]
+        end.abandoned = [TablePosition(offset: 4, epoch: 2)]
         end.gapsEnd = 9
         end.markersEnd = 11
         let range = TableRange(partition: 0, leaderEpoch: 3, start: state.positions[0], end: end)

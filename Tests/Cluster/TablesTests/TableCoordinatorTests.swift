@@ -239,20 +239,15 @@ struct TableCoordinatorTests {
         try bench.expect([first, second], upTo: 20)
     }
 
-    @Test("the positions record that the table was off, also for the next coordinator")
-    func lapsedHold() throws {
-        let bench = try TableBench()
+    @Test("moved keys stay reported, also by the next coordinator")
+    func movedKeys() throws {
+        let bench = try TableBench(mode: "upsert")
         var proposal = try bench.proposal()
-        proposal.ranges[0].end.heldSince = Timestamp(5)
-        let file = try bench.commit(proposal)
+        proposal.ranges[0].hasMovedKeys = true
+        try bench.commit(proposal)
+        try bench.commit()
         try bench.elect()
-        #expect(try bench.state().positions[0] == proposal.ranges[0].end)
-        try bench.set("apus.table", "off")
-        bench.wait(0)
-        try bench.set("apus.table", "append")
-        try bench.elect()
-        #expect(try bench.state().positions[0]?.heldSince == nil)
-        try bench.expect([file], upTo: 10)
+        #expect(bench.remark?.hasPrefix("some keys are not in the partitions") == true)
     }
 
     @Test("an idle or frozen table deletes an orphan, and then commits nothing", arguments: ["append", "off"])
@@ -399,5 +394,10 @@ struct TableCoordinatorTests {
         bench.wait(1)
         #expect(bench.objects.isEmpty)
         #expect(bench.records.last?.value == nil)
+        // The next coordinator finds a put that has arrived after the drop.
+        bench.objects[file.description] = ByteSlice.empty
+        try bench.elect()
+        bench.wait(1000)
+        #expect(bench.objects.isEmpty)
     }
 }

@@ -20,6 +20,7 @@ import Translation
     @Test("a new table begins at the log start, and an idle one proposes nothing") func beginning() {
         var first = TableRange(partition: 0, leaderEpoch: 9, start: nil, end: self.at(7, -1))
         first.end.gapsEnd = 1
+        first.end.epochMax = 9
         #expect(self.open(nil, logStart: 7, [:]).range == first)
         #expect(self.open(first.end, logStart: 7, [:]).range == nil)
         #expect(self.open(self.at(8, 1), [1: self.at(10, 1)]).range == nil)
@@ -27,7 +28,8 @@ import Translation
 
     @Test("a table goes on after retention has passed it, and counts the loss") func skips() {
         let start = self.at(8, 1)
-        let expected = TableRange(partition: 0, leaderEpoch: 9, start: start, end: self.at(30, -1), skippedCount: 22)
+        var expected = TableRange(partition: 0, leaderEpoch: 9, start: start, end: self.at(30, -1), skippedCount: 22)
+        expected.end.epochMax = 9
         #expect(self.open(start, logStart: 30, [1: self.at(30, 1)]).range == expected)
     }
 
@@ -37,9 +39,35 @@ import Translation
         cursor.advance(to: 8, epoch: 2)
         let range = try #require(cursor.range)
         #expect(range.divergedCount == 5)
-        #expect(range.end == self.at(8, 2, self.at(10, 1)))
+        var end = self.at(8, 2, self.at(5, 1))
+        end.abandoned = [self.at(10, 1)]
+        #expect(range.end == end)
         let returned = self.open(range.end, [1: self.at(12, 1), 2: self.at(12, 1)])
         #expect(returned.offset.rawValue == 10)
+        #expect(returned.range?.divergedCount == 3)
+        let again = self.open(returned.range?.end, [1: self.at(5, 1), 2: self.at(9, 2)])
+        #expect(again.offset.rawValue == 8)
+        #expect(again.range?.divergedCount == 5)
+    }
+
+    @Test("records that return after many epochs are not read again, and the counts stay upper bounds")
+    func lateReturn() throws {
+        var cursor = self.open(self.at(50, 1), [1: self.at(5, 1)])
+        var ends: [LeaderEpoch: TablePosition] = [1: self.at(60, 1)]
+        for number in Int32(2)...7 {
+            cursor.advance(to: cursor.offset + 1, epoch: LeaderEpoch(number))
+            ends[LeaderEpoch(number)] = self.at(60, 1)
+        }
+        let range = try #require(self.open(cursor.range?.end, ends).range)
+        #expect(range.end.offset.rawValue == 50)
+        #expect(range.divergedCount == 11)
+        #expect(range.skippedCount == 7)
+    }
+
+    @Test("a table that has read nothing yet notices that a restore has reused the offsets below it") func restored() {
+        let start = self.open(nil, logStart: 30, [:]).range?.end
+        #expect(self.open(start, [9: self.at(30, 8)]).range == nil)
+        #expect(self.open(start, [9: self.at(0, 9)]).offset.rawValue == 0)
     }
 
     @Test("a leader that never saw the position's epoch begins where the table left the common one") func missedEpochs()
@@ -80,6 +108,7 @@ import Translation
     {
         var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
         log.isMirror = isMirror
+        log.hold = Interval.seconds(1)
         log.compactedEnd = compactedEnd
         var cursor = PartitionCursor(0, from: start, to: 100, in: log)
         cursor.noteCompaction(upTo: compactedEnd)
@@ -100,11 +129,12 @@ import Translation
 
     @Test("after a lapse of the hold, a leader that has compacted nothing counts gaps until it catches up")
     func lapsedHold() {
-        func read(from start: TablePosition?, to end: Offset, at time: Timestamp) -> TableRange? {
+        func read(from start: TablePosition?, to end: Offset, at time: Timestamp, change: Int64 = 7) -> TableRange? {
             var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
             log.isMirror = true
             log.hold = Interval.milliseconds(50)
             log.time = time
+            log.holdChange = change
             log.stableEnd = 40
             var cursor = PartitionCursor(0, from: start, to: end, in: log)
             cursor.advance(to: end, epoch: 1, foundCount: 1)
@@ -117,10 +147,13 @@ import Translation
         let later = read(from: caughtUp?.end, to: 50, at: 200)
         let counts: [Int64] = [first, held, overdue, caughtUp, later].compactMap { $0?.skippedCount }
         #expect(counts == [0, 0, 9, 9, 0])
+        let switched = read(from: first?.end, to: 20, at: 101, change: 8)
+        #expect(switched?.skippedCount == 9)
     }
 
     @Test("copied gaps count only if compaction has passed the table, also after a promotion") func mirrorGaps() {
-        let start = self.at(10, 1)
+        var start = self.at(10, 1)
+        start.heldSince = Timestamp(0)
         let own = self.round(from: start, to: 20, compactedEnd: 10)
         let copied = self.round(from: start, to: 20, compactedEnd: 10, isMirror: true)
         let promoted = self.round(from: copied?.end, to: 30, compactedEnd: 20)

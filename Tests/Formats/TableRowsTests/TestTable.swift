@@ -12,6 +12,7 @@ final class TestTable {
     var mode = RowTranslator.Mode.append
     var values = RowTranslator.Values.registry
     var hasOnePartition = false
+    var placeholder: String?
     var unframed = SchemaLookup.bytes
     private(set) var columns = TableColumns()
     private(set) var schemas: [AnySchema] = []
@@ -54,7 +55,7 @@ final class TestTable {
         while true {
             let translator = try RowTranslator(
                 columns: self.columns, mode: self.mode, values: self.values, bytesMax: bytesMax,
-                hasOnePartition: self.hasOnePartition, lookup: { self.lookUp($0) })
+                hasOnePartition: self.hasOnePartition, placeholder: self.placeholder, lookup: { self.lookUp($0) })
             let stop = try translator.append(batch, partition: 3, from: start, scratch: scratch)
             guard case .needsColumns(let shape)? = stop?.cause else { return (translator, stop) }
             let isNew = added.insert(shape).inserted

@@ -44,7 +44,7 @@ import Translation
         let rows = RoundRows(
             cursors, translator: translator, spec: PartitionSpec(id: 1, fields: [field]),
             hash: isKeyed ? self.hash : nil,
-            output: output)
+            output: output, partitionCount: 2)
         return (rows, output)
     }
 
@@ -93,6 +93,16 @@ import Translation
         later.compactedEnd = 11
         _ = try rows.take(later, at: 1)
         #expect(rows.cursors[1].range?.skippedCount == 3)
+    }
+
+    @Test("keys from before a topic grew are noticed, but not those that librdkafka has placed") func movedKeys() throws
+    {
+        let (rows, _) = try self.round(isKeyed: true)
+        _ = try rows.take(self.chunk(self.batch("abcdefghijklmnopqrstuvwxyz", at: 0)), at: 0)
+        _ = try rows.take(self.chunk(self.batch("abchijkpqrsxyz", at: 0)), at: 1)
+        try rows.flush()
+        let found: [Bool] = rows.ranges.map { $0.hasMovedKeys }
+        #expect(found == [true, false])
     }
 
     @Test("a full round ends within a batch, after its last row") func full() throws {

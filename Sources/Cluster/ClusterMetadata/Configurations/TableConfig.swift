@@ -21,6 +21,10 @@ package struct TableConfig: Hashable, Sendable {
     package var retentionMilliseconds: Int64
     /// How long retention and compaction wait for the table; nil for no limit.
     package var hold: Interval?
+    /// The metadata offset at which the table was last switched off or got another hold; 0 if never.
+    package var holdChange: Int64
+    /// Debezium's `unavailable.value.placeholder`; nil for its default.
+    package var placeholder: String?
 
     package static let key = "apus.table"
     package static let valuesKey = "apus.table.values"
@@ -28,6 +32,8 @@ package struct TableConfig: Hashable, Sendable {
     package static let lagKey = "apus.table.lag.ms"
     package static let retentionKey = "apus.table.retention.ms"
     package static let holdKey = "apus.table.hold.ms"
+    /// Only the controller writes it, and clients do not see it.
+    package static let holdChangeKey = "apus.table.hold.change"
     /// The partitioning of keyed tables, with which each file belongs to one leader.
     package static let keyedPartitioning = "_kafka_partition"
 
@@ -44,6 +50,8 @@ package struct TableConfig: Hashable, Sendable {
         self.retentionMilliseconds = number(Self.retentionKey, 0...Int64.max) ?? -1
         let hold: Int64 = number(Self.holdKey, (-1)...Int64.max) ?? 604_800_000
         self.hold = hold < 0 ? nil : Interval.milliseconds(hold)
+        self.holdChange = number(Self.holdChangeKey, 0...Int64.max) ?? 0
+        self.placeholder = configs["apus.table.placeholder"]
         if self.isKeyed {
             self.partitionBy = Self.keyedPartitioning
             self.retentionMilliseconds = -1

@@ -72,6 +72,10 @@ extension Controller {
             try Self.checkProtection(among: whole.assigned, in: draft.image)
             try Self.checkStorage(of: topic, changingFrom: current, to: configuration, in: draft.image)
             try Self.checkTable(of: topic.name, changingFrom: current, to: configuration, in: &draft)
+            if Self.interruptsTableHold(changingFrom: current, to: configuration) {
+                let offset: Int64 = draft.image.lastOffset.rawValue
+                records.insert(resource.record(key: TableConfig.holdChangeKey, value: String(offset)), at: 0)
+            }
         }
         guard draft.records.count + records.count <= RecordDraft.userRecordsMax else {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")

@@ -2,10 +2,19 @@ import ApusCore
 import ClusterMetadata
 
 extension Controller {
+    /// Whether compaction may pass the table, or may have passed it. Leaders must learn that even if the change is undone.
+    static func interruptsTableHold(changingFrom old: [String: String], to new: [String: String]) -> Bool {
+        let (before, after) = (TableConfig(old), TableConfig(new))
+        return before.isOn && (!after.isOn || after.hold != before.hold)
+    }
+
     /// Checks the table of a topic with new configs. It can always be switched off.
     static func checkTable(
         of topic: String, changingFrom old: [String: String], to new: [String: String], in draft: inout RecordDraft
     ) throws(ControllerError) {
+        guard new[TableConfig.holdChangeKey] == old[TableConfig.holdChangeKey] else {
+            throw ControllerError(.invalidConfig, "Unknown topic config name: \(TableConfig.holdChangeKey)")
+        }
         guard new[TableConfig.key] != nil else { return }
         let (before, after) = (TableConfig(old), TableConfig(new))
         guard after.isOn else { return }

@@ -48,6 +48,7 @@ extension Controller {
         try Self.checkUnprotected(topic, in: draft.image)
         var configs = draft.image.configuration(of: .topic(topic.name))
         configs[MirrorTopic.key] = nil
+        configs[TableConfig.holdChangeKey] = nil
         // The default storage may have changed since the topic was created.
         if configs[CloudConfigKey.storage] == nil { configs[CloudConfigKey.storage] = "local" }
         let creation = CreateTopicsRequest.CreatableTopic(

@@ -48,7 +48,9 @@ package struct ConfigurationChange: Equatable, Sendable {
         }
         // The kind of a topic and its state as a mirror are not the client's to change, so it need not repeat them.
         // A client that does not know the protection must not lift it by leaving it out.
-        let lasting: [String] = [CloudConfigKey.storage, MirrorTopic.key, DeletionProtection.key]
+        let lasting: [String] = [
+            CloudConfigKey.storage, MirrorTopic.key, DeletionProtection.key, TableConfig.holdChangeKey,
+        ]
         let kept = Set(target.configs.map(\.name) + (self.resource.kind == .topic ? lasting : []))
         let deleted = self.previous.keys.sorted().filter { !kept.contains($0) }
         self.entries = target.configs.map { Entry(key: $0.name, value: $0.value) } + deleted.map { Entry(key: $0) }

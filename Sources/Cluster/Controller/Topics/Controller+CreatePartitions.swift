@@ -53,6 +53,13 @@ extension Controller {
         return result
     }
 
+    /// A restore loses the partitions that are newer than its backup. If they came back with their old epochs, a table would
+    /// take their new records for those that it has.
+    private static func firstLeaderEpoch(in topic: TopicImage, of image: MetadataImage) -> LeaderEpoch {
+        guard image.firstRestoredProducerID != nil, let first = topic.partitions.first else { return 0 }
+        return LeaderEpoch(first.leaderEpoch.rawValue / MetadataLeap.epochs * MetadataLeap.epochs)
+    }
+
     mutating func addPartitions(
         _ request: CreatePartitionsRequest.CreatePartitionsTopic, to draft: inout RecordDraft,
         charge: inout PartitionChangeUsage.Charge
@@ -113,7 +120,10 @@ extension Controller {
                     present: topic.partitions, in: draft.image)
         }
         try self.charge(additional, to: &charge)
-        for (index, state) in states.enumerated() {
+        let epoch = Self.firstLeaderEpoch(in: topic, of: draft.image)
+        for index in states.indices {
+            var state = states[index]
+            state.leaderEpoch = epoch
             let partition = PartitionIndex(Int32(present + index))
             draft.append(.partition(state.record(topic: topic.id, partition: partition)))
         }

@@ -106,6 +106,8 @@ package struct TableLedger: Equatable, Sendable {
     var lostAt: Timestamp?
     /// Of the topic, when the table was created.
     var firstPartitionCount: Int64 = 0
+    /// Whether any committed range had moved keys.
+    var hasMovedKeys = false
 
     /// Its value is the payload in Base64.
     static let property = "apus.state"

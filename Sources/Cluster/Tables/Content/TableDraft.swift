@@ -45,6 +45,7 @@ struct TableDraft {
             ledger.skippedCount = ledger.skippedCount.addingClamped(range.skippedCount)
             ledger.divergedCount = ledger.divergedCount.addingClamped(range.divergedCount)
             if range.skippedCount > 0 || range.divergedCount > 0 { ledger.lostAt = time }
+            if range.hasMovedKeys { ledger.hasMovedKeys = true }
         }
         self.content.ledger = ledger
     }

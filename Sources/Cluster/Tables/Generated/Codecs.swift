@@ -67,6 +67,9 @@ extension TablePosition: ReportPart {
         self.heldSince = try Timestamp?(from: &reader)
         self.markersEnd = try Offset(from: &reader)
         self.markersEpoch = try LeaderEpoch(from: &reader)
+        self.abandoned = try reader.earlier() as [TablePosition]
+        self.epochMax = try LeaderEpoch(from: &reader)
+        self.holdChange = try Int64(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
@@ -76,6 +79,9 @@ extension TablePosition: ReportPart {
         (self.heldSince as Timestamp?).encode(into: &writer)
         (self.markersEnd as Offset).encode(into: &writer)
         (self.markersEpoch as LeaderEpoch).encode(into: &writer)
+        writer.put(earlier: self.abandoned as [TablePosition])
+        (self.epochMax as LeaderEpoch).encode(into: &writer)
+        (self.holdChange as Int64).encode(into: &writer)
     }
 }
 
@@ -89,6 +95,7 @@ extension TableLedger: ReportPart {
         self.divergedCount = try Int64(from: &reader)
         self.lostAt = try Timestamp?(from: &reader)
         self.firstPartitionCount = try Int64(from: &reader)
+        self.hasMovedKeys = try Bool(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.mode as String).encode(into: &writer)
@@ -99,6 +106,7 @@ extension TableLedger: ReportPart {
         (self.divergedCount as Int64).encode(into: &writer)
         (self.lostAt as Timestamp?).encode(into: &writer)
         (self.firstPartitionCount as Int64).encode(into: &writer)
+        (self.hasMovedKeys as Bool).encode(into: &writer)
     }
 }
 
@@ -207,6 +215,7 @@ extension TableRange: ReportPart {
         self.end = try TablePosition(from: &reader)
         self.skippedCount = try Int64(from: &reader)
         self.divergedCount = try Int64(from: &reader)
+        self.hasMovedKeys = try Bool(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.partition as PartitionIndex).encode(into: &writer)
@@ -215,6 +224,7 @@ extension TableRange: ReportPart {
         (self.end as TablePosition).encode(into: &writer)
         (self.skippedCount as Int64).encode(into: &writer)
         (self.divergedCount as Int64).encode(into: &writer)
+        (self.hasMovedKeys as Bool).encode(into: &writer)
     }
 }
 

@@ -48,8 +48,6 @@ struct TableKeeper: Sendable {
     /// The expected files that the last listing lacked, in order.
     private var missing: [TableKey] = []
     private var hasSeenTopic = false
-    /// Compaction was free to pass the table, and the positions may not say so yet.
-    private var hasHoldLapsed = false
     private var random: SeededRandom
 
     /// A commit takes time for each file. This many merged files hold about 4 TB.
@@ -101,10 +99,14 @@ struct TableKeeper: Sendable {
         return cause == nil && remark == nil ? nil : TableNote(topic: self.topic, cause: cause, remark: remark)
     }
 
-    /// The controller allows more partitions for a mirror, and while the table is off.
+    /// The controller allows more partitions for a mirror, before the table exists, and while it is off.
     private func growth(of topic: TopicImage) -> String? {
         guard let ledger = self.content?.ledger, ledger.isKeyed else { return nil }
-        guard Int64(topic.partitions.count) > ledger.firstPartitionCount else { return nil }
+        guard Int64(topic.partitions.count) > ledger.firstPartitionCount else {
+            guard ledger.hasMovedKeys else { return nil }
+            return "some keys are not in the partitions that clients choose by default; if the topic has grown or its "
+                + "partitioner has changed, a key keeps its old row too, until its old partition gets a tombstone"
+        }
         return
             "the topic has grown from \(ledger.firstPartitionCount) to \(topic.partitions.count) partitions, so a key "
             + "that moved keeps its old row too; a tombstone in its old partition deletes that row"
@@ -147,7 +149,6 @@ struct TableKeeper: Sendable {
         guard let topic = context.image.topic(id: self.topic) else { return self.advanceDrop(context) }
         self.hasSeenTopic = true
         let config = context.image.tableConfig(ofTopic: topic.name)
-        if !config.isOn || config.hold == Interval.zero { self.hasHoldLapsed = true }
         let cause = config.isOn ? self.cause(config, now: context.now) : "the table is off"
         if let cause { self.refuseAll(cause) }
         if let content = self.content { self.answerReads(content, topic, context) }
@@ -157,10 +158,6 @@ struct TableKeeper: Sendable {
             if self.sweep == nil { self.load(context) }
         case .open(let content):
             if !config.isOn { self.slowJobs = SlowJobs() }
-            let hasLapsed: Bool = exchange(&self.hasHoldLapsed, with: false)
-            if hasLapsed, content.ledger.positions.values.contains(where: { $0.heldSince != nil }) {
-                return self.commitLapse(content, context)
-            }
             if let due = self.renewal, due <= context.now, self.sweep == nil,
                 !self.slowJobs.postponesGeneration(at: context.now)
             {
@@ -293,13 +290,6 @@ struct TableKeeper: Sendable {
         let limit = context.time.rawValue - context.deleteDelay.milliseconds
         draft.content.metadata.expire(keeping: 1 + content.metadata.snapshots.count(where: { $0.timestampMs > limit }))
         if content.metadata.snapshots.count > 1 { self.hasChanged = true }
-        self.commit(draft, calls: [], context)
-    }
-
-    /// Tells later leaders that any gap in the unread records may be a loss.
-    private mutating func commitLapse(_ content: TableContent, _ context: TableContext) {
-        var draft = TableDraft(content)
-        for partition in content.ledger.positions.keys { draft.content.ledger.positions[partition]?.heldSince = nil }
         self.commit(draft, calls: [], context)
     }
 

@@ -23,16 +23,29 @@ package struct TablePosition: Hashable, Sendable {
     package var offset: Offset
     /// The leader epoch of the record before `offset`; it may be unknown.
     package var epoch: LeaderEpoch
-    /// How far the table has read a few earlier epochs, for a leader that never saw `epoch`. These have no `earlier`.
+    /// The ends of a few earlier epochs in the same log, for a leader that never saw `epoch`. These have no `earlier`.
     package var earlier: [TablePosition] = []
+    /// How far the table had read the epochs that lost records. Another unclean election can bring those back.
+    package var abandoned: [TablePosition] = []
+    /// While `epoch` is unknown, the highest that it can be.
+    package var epochMax: LeaderEpoch = .unknown
     /// In a mirror or a backfill, how far the log was compacted before the table, and at least 1. Otherwise 0.
     package var gapsEnd: Offset = 0
-    /// In a compacted mirror or backfill, when the unread records began to wait at the earliest. Nil once the hold has lapsed.
+    /// In a mirror or a backfill, when the unread records began to wait at the earliest. Nil once the hold has lapsed.
     package var heldSince: Timestamp?
+    /// `TableConfig.holdChange` at that time.
+    package var holdChange: Int64 = 0
     /// The transactions that the table has read have their markers below this offset; 0 once `offset` has reached it.
     package var markersEnd: Offset = 0
     /// The leader epoch of the record before `markersEnd`.
     package var markersEpoch: LeaderEpoch = .unknown
+
+    /// The epochs whose ends a leader compares with its log.
+    package var epochs: [LeaderEpoch] {
+        let others: [TablePosition] = self.earlier + self.abandoned
+        let own: [LeaderEpoch] = [self.epoch, self.epochMax, self.markersEpoch]
+        return own + others.map { $0.epoch }
+    }
 
     /// The position after those markers; nil if the table has passed them.
     package var markers: TablePosition? {
@@ -58,6 +71,8 @@ package struct TableRange: Equatable, Sendable {
     package var skippedCount: Int64
     /// The offsets that the log has lost after the table had read them, or had relied on their markers.
     package var divergedCount: Int64
+    /// Whether a keyed table has found keys that clients would now send to another partition.
+    package var hasMovedKeys = false
 
     package init(
         partition: PartitionIndex, leaderEpoch: LeaderEpoch, start: TablePosition?, end: TablePosition,

@@ -26,6 +26,9 @@ enum TopicConfigs {
             "apus.table.partition.by", .string, "day(_kafka_timestamp)", .medium,
             "The partitioning of an append table: columns and Iceberg's transforms, separated by commas, or none."),
         ConfigKey(
+            "apus.table.placeholder", .string, "__debezium_unavailable_value", .low,
+            "Debezium's unavailable.value.placeholder. A table with upserts stores null and an error in its place."),
+        ConfigKey(
             "apus.table.retention.ms", .long, "-1", valid: .atLeast(-1), .medium,
             "How long an append table keeps rows; -1 means forever. Only whole files are dropped."),
         ConfigKey(

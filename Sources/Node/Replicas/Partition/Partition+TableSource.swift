@@ -18,8 +18,8 @@ extension Partition {
         package let isMirror: Bool
         /// Compaction on this replica or in the store may have removed records below.
         package let compactedEnd: Offset
-        /// How long compaction waits for the table; nil if the topic is not compacted.
-        package let hold: Interval?
+        /// How long compaction waits for the table.
+        package let hold: Interval
     }
 
     /// Nil unless this replica leads. Reads no files.
@@ -34,7 +34,7 @@ extension Partition {
                 highWatermark: state.replica.highWatermark, epochs: state.log.epochs,
                 isMirror: state.policy.writers == .mirror || state.policy.writers == .mirrorUntilPromoted,
                 compactedEnd: max(state.log.compactedGapsEnd, state.agreement.manifest?.compactedEnd ?? 0),
-                hold: state.policy.log.cleanupPolicy.contains(.compact) ? hold : nil)
+                hold: hold)
         }
     }
 }

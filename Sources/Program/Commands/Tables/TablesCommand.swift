@@ -98,7 +98,7 @@ enum TablesCommand {
                 "up to \(table.shown("skipped_records")) records were deleted too early or could not be applied")
         }
         if table.shown("diverged_records") != "0" {
-            notes.append("about \(table.shown("diverged_records")) rows are of records that the topic has lost")
+            notes.append("up to \(table.shown("diverged_records")) rows are of records that the topic has lost")
         }
         return notes
     }

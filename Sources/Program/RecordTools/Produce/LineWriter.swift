@@ -3,6 +3,7 @@ import Dispatch
 import EventLoop
 package import KafkaClient
 package import KafkaPrimitives
+import KafkaRecords
 import Synchronization
 
 /// Converts lines to records on the producer's loop. The reading thread waits while too many records are in flight.

@@ -75,6 +75,22 @@ struct TableConfigTests {
         }
     }
 
+    @Test("The metadata remembers that a table was off or had another hold")
+    func holdChanges() throws {
+        var test = try Self.cluster()
+        _ = try test.enroll(1, with: Self.features)
+        let on: [String: String] = ["apus.table": "append"]
+        let steps: [[String: String]] = [on, [:], on, ["apus.table": "append", "apus.table.hold.ms": "0"], on]
+        var changes: [Bool] = []
+        for configs in steps {
+            let before: Int64 = test.image.tableConfig(ofTopic: "a.b").holdChange
+            let isAccepted = try test.accepts("a.b", configs)
+            #expect(isAccepted)
+            changes.append(test.image.tableConfig(ofTopic: "a.b").holdChange != before)
+        }
+        #expect(changes == [false, true, false, true, true])
+    }
+
     @Test("A topic with upserts keeps its partitions", arguments: ["append", "upsert", "debezium"])
     func growth(mode: String) throws {
         var test = try Self.cluster()

@@ -33,6 +33,20 @@ struct RowComparisonTests {
         #expect(check.difference(of: [rows[2]], isKeyed: false, lostCount: 0) == "lacks \(rows[0])")
     }
 
+    @Test("Several forks excuse no repeat, no low count, and no old row in place of one that was never lost")
+    func severalForks() {
+        let (old, new) = (self.row(0, key: 1), self.row(1, key: 2, epoch: 3))
+        let (kept, replaced) = (self.row(1, key: 3), self.row(2, key: 2))
+        let epochs: [LeaderEpoch] = [1, 2, 3]
+        let check = self.comparison([old, new], forks: epochs.map { LogFork(cutAt: 1, epoch: $0, committedEnd: 3) })
+        let repeated = check.difference(of: [old, new, kept, kept], isKeyed: false, lostCount: 2)
+        let counted = check.difference(of: [old, new, kept, replaced], isKeyed: false, lostCount: 1)
+        let ordered = check.difference(of: [old, replaced], isKeyed: true, lostCount: 2)
+        #expect(repeated == "has \(kept) twice")
+        #expect(counted == "keeps 2 lost rows, but reports 1")
+        #expect(ordered == "has \(replaced) in place of \(new)")
+    }
+
     @Test("The row of a lost record needs a report, and a later upsert must replace it")
     func lostRecords() {
         let (old, new) = (self.row(0, key: 1), self.row(1, key: 2, epoch: 1))

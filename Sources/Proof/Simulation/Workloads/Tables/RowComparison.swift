@@ -43,9 +43,7 @@ struct RowComparison {
         var found: Set<Row> = []
         var byKey: [UInt64: Row] = [:]
         for row in rows {
-            // A second election can bring back records of an epoch that the position no longer lists.
-            let mayRepeat = reported.count > 1 && Self.isLost(row, in: reported)
-            if !found.insert(row).inserted, !mayRepeat { return "has \(row) twice" }
+            if !found.insert(row).inserted { return "has \(row) twice" }
             if isKeyed, let other = byKey.updateValue(row, forKey: row.record.key) { return "has \(row) and \(other)" }
         }
         var newest: [UInt64: Row] = [:]
@@ -66,10 +64,7 @@ struct RowComparison {
             guard Self.isLost(row, in: reported) else { return "must not have \(row)" }
             keptCount += 1
         }
-        // When lost records return, the table cannot count those that they replace.
-        if self.forks.count == 1, keptCount > lostCount {
-            return "keeps \(keptCount) lost rows, but reports \(lostCount)"
-        }
+        if keptCount > lostCount { return "keeps \(keptCount) lost rows, but reports \(lostCount)" }
         for row in self.expected where !found.contains(row) {
             guard isKeyed else { return "lacks \(row)" }
             guard newest[row.record.key] == row, row.record.value != nil, byKey[row.record.key] == nil else { continue }
@@ -84,16 +79,24 @@ struct RowComparison {
         return forks.contains { $0.givesUp(batch) }
     }
 
-    /// Whether the table can have read `row` after `other`. It takes three forks to return to a later epoch.
+    /// Whether the table can have read `row` after `other`.
     private func mayFollow(_ row: Row, _ other: Row) -> Bool {
-        if self.forks.count > 2 || row.epoch > other.epoch { return true }
-        return row.epoch == other.epoch && row.record.offset > other.record.offset
+        if row.epoch == other.epoch { return row.record.offset > other.record.offset }
+        if row.epoch > other.epoch { return true }
+        guard self.forks.count > 2 else { return false }
+        // A fork must have lost `other` and brought `row` back, and a later one must have lost `row` again.
+        var rest: ArraySlice<LogFork> = self.forks[...]
+        for lost in [other, row] {
+            guard let index = rest.firstIndex(where: { Self.isLost(lost, in: [$0]) }) else { return false }
+            rest = rest[(index + 1)...]
+        }
+        return true
     }
 
     /// Whether a tombstone that is unknown or lost can have followed the newest known record of a key.
     private func mayBeDeleted(_ row: Row, reported: [LogFork]) -> Bool {
         if self.unknown.contains(where: { $0.lowerBound > row.record.offset }) { return true }
-        for fork in reported where row.epoch < fork.epoch || self.forks.count > 2 {
+        for fork in reported where row.epoch < fork.epoch || Self.isLost(row, in: reported) {
             var lost: [Row] = []
             for batch in fork.lostBatches { lost += self.ledger.rows(in: batch) ?? [] }
             let offsetCount: Int64 = fork.lost.upperBound - fork.lost.lowerBound

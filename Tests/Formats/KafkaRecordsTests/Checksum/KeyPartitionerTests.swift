@@ -1,6 +1,6 @@
 import ApusCore
-import KafkaClient
 import KafkaPrimitives
+import KafkaRecords
 import Testing
 
 @Suite struct KeyPartitionerTests {
