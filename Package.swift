@@ -186,8 +186,8 @@ let targets: [Target] =
             target(
                 "TableRows",
                 [
-                    "ApusCore", "AvroFormat", "JSONSchemaFormat", "KafkaPrimitives", "KafkaRecords", "Parquet",
-                    "Protobuf", "ProtobufFormat", "SchemaFormats", "SchemaLanguage",
+                    "ApusCore", "AvroFormat", "Digests", "JSONSchemaFormat", "KafkaPrimitives", "KafkaRecords",
+                    "Parquet", "Protobuf", "ProtobufFormat", "SchemaFormats", "SchemaLanguage",
                 ]),
         ])
     + room(

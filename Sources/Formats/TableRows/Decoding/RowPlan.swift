@@ -65,14 +65,16 @@ final class RowPlan {
     }
 
     /// Connects the steps to their columns. Returns the shape instead if the table must add it first.
-    func bind(to columns: TableColumns, in rows: RowBuffer, isKeyed: Bool) -> RowShape? {
+    func bind(to columns: TableColumns, in rows: RowBuffer, placeholder: UnchangedValues.Placeholder?) -> RowShape? {
         let row = self.envelope?.after ?? self.root
         let steps: [Step] = row.target.kind == .record ? Array(row.target.children.prefix(RowShape.fieldsMax)) : [row]
         let shape = RowShape(nodes: steps.map(\.node))
         guard let nodes = columns.assignment(of: shape) else { return shape }
         for (step, node) in zip(steps, nodes) { step.bind(to: node, in: rows) }
         // Placeholders also reach `upsert`, if a transformation has removed the envelope.
-        if isKeyed { self.unchanged = UnchangedValues(among: steps.compactMap { $0.target.column }) }
+        if let placeholder {
+            self.unchanged = UnchangedValues(placeholder, among: steps.compactMap { $0.target.column })
+        }
         if !nodes.allSatisfy(\.hasAllIDs) {
             self.overflow = rows.column(id: columns.overflowID)
             precondition(self.overflow != nil)
