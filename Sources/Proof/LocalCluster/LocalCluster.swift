@@ -136,7 +136,7 @@ package struct LocalCluster: Sendable {
         var grown = self
         grown.layout.nodeCount = count
         grown.layout.extraProperties =
-            self.layout.sharedProperties(in: String(decoding: FileText.narrowed(Array(first)), as: UTF8.self))
+            self.layout.sharedProperties(in: FileText.properties(Array(first)))
             + extraProperties
         for node in self.layout.nodeCount..<count {
             try grown.checkPorts(of: node)

@@ -86,14 +86,15 @@ final class FolderMoveTests {
         #expect(copy.config("broker.rack", of: 0) == #"üü\ü🐦"#)
     }
 
-    @Test("gives a new broker the values of a file in UTF-16")
-    func growthFromWideFile() throws {
-        try self.create("a", ["num.partitions=7"], isOld: false)
+    @Test(
+        "gives a new broker the values of a file in UTF-16 or Latin-1", arguments: [String.Encoding.utf16, .isoLatin1])
+    func growth(encoding: String.Encoding) throws {
+        try self.create("a", ["ssl.key.password=grüße"], isOld: false)
         var cluster = try LocalCluster(opening: "\(self.root)/a", program: "/bin/true")
         let file = cluster.propertiesFile(of: 0)
-        try String(contentsOfFile: file, encoding: .utf8).write(toFile: file, atomically: false, encoding: .utf16)
+        try String(contentsOfFile: file, encoding: .utf8).write(toFile: file, atomically: false, encoding: encoding)
         try cluster.grow(to: 2, extraProperties: [])
-        #expect(cluster.config("num.partitions", of: 1) == "7")
+        #expect(cluster.config("ssl.key.password", of: 1) == "grüße")
     }
 
     @Test("is refused until it has the object store of its original")

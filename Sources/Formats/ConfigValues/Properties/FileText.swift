@@ -51,7 +51,18 @@ package enum FileText {
 
     /// A properties file in UTF-16 or UTF-32 as one in ASCII with the same values. Other files are unchanged.
     package static func narrowed(_ bytes: [UInt8]) -> [UInt8] {
-        guard let text = self.wide(bytes) else { return bytes }
+        self.wide(bytes).map { self.ascii($0) } ?? bytes
+    }
+
+    /// The text of a properties file, which has the same values when it is saved as UTF-8.
+    package static func properties(_ bytes: [UInt8]) -> String {
+        self.withoutMarks(self.narrowed(bytes)).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            .map { (line: ArraySlice<UInt8>) -> String in
+                String(validating: line, as: UTF8.self) ?? self.latin1(self.ascii(self.latin1(line)))
+            }.joined(separator: "\n")
+    }
+
+    private static func ascii(_ text: String) -> [UInt8] {
         var result: [UInt8] = []
         var isEscaped = false
         for scalar in text.unicodeScalars {
