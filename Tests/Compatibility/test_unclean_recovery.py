@@ -82,6 +82,22 @@ def test_the_only_replica_reports_a_lost_disk_but_no_crash(own_cluster: Cluster,
 
 
 @pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
+def test_a_power_loss_of_the_only_replica_is_a_finding_after_another_restart(own_cluster: Cluster) -> None:
+    shell = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}")
+    shell.run("topics create -t orders --replica-assignment 1 -c min.insync.replicas=1")
+    own_cluster.await_topic("orders")
+    shell.run("produce -t orders", input="record\n")
+    own_cluster.kill(1)
+    file = own_cluster.folder / "1" / "data" / "log-incidents"
+    file.write_text(file.read_text().replace("boot ", "boot earlier"))
+    own_cluster.start(1)
+    shell.run("produce -t orders", input="record\n")
+    assert own_cluster.leave(1) == 0
+    own_cluster.start(1)
+    wait_until(lambda: "'orders'[0]: from offset 1" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
+
+
+@pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
 def test_a_removed_replica_keeps_the_log_that_a_report_waits_for(own_cluster: Cluster) -> None:
     shell, data = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}"), own_cluster.folder / "1" / "data"
     shell.run("topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c unclean.leader.election.enable=true")

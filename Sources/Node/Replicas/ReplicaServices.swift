@@ -1,5 +1,5 @@
-import ApusCore
-import ClusterMetadata
+package import ApusCore
+package import ClusterMetadata
 package import Configuration
 package import EventLoop
 package import Replication
@@ -44,6 +44,8 @@ package final class ReplicaServices: Sendable {
     let producerTally = ProducerTally()
     /// The reports of the image that the replicas follow. Fetchers need them before the image is published.
     let lossReports = Mutex(LossReportStore())
+    /// Set by `ReplicaAssigner` before it opens a log.
+    let store = Mutex<LogStore?>(nil)
     package let suspicions = PeerSuspicions()
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()
@@ -84,8 +86,16 @@ package final class ReplicaServices: Sendable {
         set { self.knownStoreAge.withLock { $0 = newValue } }
     }
 
+    /// Makes an incident a finding. Uses no file: it survives a power loss once a thread of the disk has written it.
+    package func report(_ kind: LogIncident.Kind, in partition: Partition, from offset: Offset) {
+        let incident = LogIncident(kind, in: partition.topicPartition, from: offset, at: self.clock.wall)
+        guard let store = self.store.withLock({ $0 }), store.note(incident) else { return }
+        self.storageWork.perform(on: partition) { store.saveIncidents() }
+    }
+
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
+        self.store.withLock { $0 = nil }
         self.recordDeletions.abandon()
         self.effects.proposals.abandon()
         for disk in self.storageWork.disks { disk.writer.abandon() }

@@ -6,8 +6,8 @@ enum LossCheck {
     static let name = "data-loss"
 
     /// Nothing can undo a loss, so its finding ends this long after the last news of it.
-    private static let minutes: Int64 = 60
-    private static let consequencesMax = 10
+    static let minutes: Int64 = 60
+    static let consequencesMax = 10
 
     static func observation(in image: MetadataImage, at time: Timestamp, pace: Pace) -> Observation? {
         let reports = image.lossReports.all

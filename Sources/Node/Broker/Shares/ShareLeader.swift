@@ -255,6 +255,7 @@ package final class ShareLeader: NodeComponent {
             let end = queue.replica.leaderBounds(.logEnd)?.log.endOffset, start <= end,
             let skipped = self.state.withLock({ $0.overruns.skipped(by: queue.key, stored, among: start..<end) })
         else { return }
+        self.source.replication.report(.skippedJobs, in: queue.replica, from: skipped.lowerBound)
         self.log.warn(
             "a share group may skip records that were written after a crash of their only replica; unless you have "
                 + "moved it past them, reset its offsets",

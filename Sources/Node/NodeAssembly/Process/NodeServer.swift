@@ -42,9 +42,7 @@ package final class NodeServer: Sendable {
     package init(
         configuration: BrokerConfiguration, logs: LogSink, services: @escaping ServiceHost.Assembly,
         controllerServices: @escaping ControllerHost.Assembly
-    )
-        throws(StartError)
-    {
+    ) throws(StartError) {
         self.configuration = configuration
         self.log = logs.logger("node")
         FreedMemory.returnToSystem()
@@ -89,6 +87,7 @@ package final class NodeServer: Sendable {
         platform.memoryBytes = ControlGroups.usableMemory
         platform.freeBytes = { ControlGroups.freeMemory }
         platform.diskPools = self.diskPools
+        platform.bootID = Self.bootID
         if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud, log: self.log) }
         self.objectStore = platform.objectStore
         let ending = NodeEnding()
@@ -128,6 +127,16 @@ package final class NodeServer: Sendable {
         }
         self.node.metrics.gauge("apus_io_threads", "Threads for blocking disk I/O.") {
             Double(sizing.counts.ioThreadCount)
+        }
+    }
+
+    private static var bootID: String {
+        do {
+            let bytes = try InputFile.contents(of: "/proc/sys/kernel/random/boot_id", bytesMax: 100)
+            return String(decoding: bytes.prefix(while: { $0 != UInt8(ascii: "\n") }), as: UTF8.self)
+        } catch {
+            // Only the checkpoints can then show a power loss.
+            return ""
         }
     }
 

@@ -52,6 +52,7 @@ package final class ReplicaAssigner: Sendable {
         self.placements = DirectoryAssignmentSender(services: services, log: services.log)
         self.mover = ReplicaMover(
             loop: loop, services: services, store: store, placements: self.placements, seed: ~seed)
+        services.store.withLock { $0 = store }
         store.cordon(services.dynamic.withLock { $0.cordonedDirectories })
     }
 
@@ -71,6 +72,7 @@ package final class ReplicaAssigner: Sendable {
         if self.store.hasUntouchedLogs { self.openFound(changed, image) }
         var round = Round(image)
         for id in changed { self.apply(id, &round) }
+        self.store.saveIncidents()
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
         self.applyConfigurations(
@@ -231,7 +233,8 @@ package final class ReplicaAssigner: Sendable {
         let policy = self.topics.policy(of: name.topic, image)
         let partition = try self.store.open(
             id, name: name, directoryID: state.directory(of: self.localID), localID: self.localID, policy: policy,
-            standing: ReplicaStanding(of: self.localID, in: state), time: time, seed: seed,
+            standing: ReplicaStanding(of: self.localID, in: state), isOnlyReplica: state.replicas.count == 1,
+            time: time, seed: seed,
             effectHandler: self.services.effects)
         if policy.log.storage != .local, self.tier == nil {
             self.services.log.error(
@@ -265,6 +268,8 @@ package final class ReplicaAssigner: Sendable {
                 self.services.log.debug("cannot open log yet", ["error": LogValue("\(error)")])
             }
         }
+        // Lowering the high watermarks removes the evidence of a loss.
+        self.store.saveIncidents()
         let opened: [Partition] = found.joined().compactMap { self.services.replicas[$0.id] }
         do throws(LogError) {
             try self.store.lowerHighWatermarks(of: opened)

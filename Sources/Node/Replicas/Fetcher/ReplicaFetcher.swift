@@ -449,7 +449,10 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         _ truncate: @escaping @Sendable () -> FollowerProgress
     ) {
         let end = partition.progress.log.endOffset
-        self.performOffLoop(on: partition, truncate) { progress in
+        self.performOffLoop(on: partition) {
+            guard let store = self.services.store.withLock({ $0 }) else { return truncate() }
+            return store.truncate(partition, failures: self.services.storageWork.failures, truncate)
+        } then: { progress in
             if progress.error == .noError {
                 self.log.info(
                     "truncated log",

@@ -29,7 +29,7 @@ extension LogStore {
     /// Blocks on the disk. In each directory that works, the breaches survive a power loss when this returns.
     package func write(_ breaches: SavedBreaches) { self.writeText(breaches.text, named: Self.breachesName) }
 
-    private func readTexts(named name: String) -> [String] {
+    func readTexts(named name: String) -> [String] {
         var texts: [String] = []
         self.forEachFile(named: name) { (path, files) throws(FileSystemError) in
             let bytes = try files.contents(of: path, maxBytes: Self.textBytesMax) ?? .empty
@@ -38,7 +38,7 @@ extension LogStore {
         return texts
     }
 
-    private func writeText(_ text: String, named name: String) {
+    func writeText(_ text: String, named name: String) {
         self.forEachFile(named: name) { (path, files) throws(FileSystemError) in
             try files.replaceContents(of: path, with: Array(text.utf8))
         }
@@ -49,7 +49,7 @@ extension LogStore {
             do throws(FileSystemError) {
                 try work("\(place.directory.path)/\(name)", place.directory.fileSystem)
             } catch {
-                self.log.warn("cannot use a file about the object store", ["error": LogValue("\(error)")])
+                self.log.warn("cannot use a file of a log directory", ["error": LogValue("\(error)")])
             }
         }
     }

@@ -14,6 +14,11 @@ package final class LogStore: Sendable {
     /// unless all log directories contain the same epoch.
     package let previousBrokerEpoch: BrokerEpoch
     let log: Logger
+    /// Identifies the run of the kernel. Nil in virtual time, where no incidents are kept.
+    let bootID: String?
+    let incidentState = Mutex(IncidentState())
+    /// Held while the incidents are written, and acquired before their state.
+    let savingIncidents = Mutex(())
     /// The index of the log directory of each open partition.
     private let places = Mutex<[TopicIDPartition: Int]>([:])
     /// The number of open partitions by the index of their log directory.
@@ -61,7 +66,7 @@ package final class LogStore: Sendable {
     /// - Throws: if no log directory works, one is not formatted for this node, or their contents are ambiguous.
     package init(
         directories: [LogDirectory], offlinePaths: [String] = [], clusterID: String, nodeID: NodeID,
-        hasNoMetadata: Bool = false, log: Logger
+        hasNoMetadata: Bool = false, bootID: String? = nil, log: Logger
     ) throws(LogError) {
         var offline = offlinePaths
         var failure: LogError?
@@ -97,6 +102,7 @@ package final class LogStore: Sendable {
         let isComplete = offline.isEmpty && !Self.hasLostLogs(opened, log: log) && !Self.hasOrphanedFuture(opened)
         let logs = opened.map(\.logs)
         self.log = log
+        self.bootID = bootID
         self.directories = opened
         self.checkpointing = opened.map { _ in CheckpointLock() }
         self.offlinePaths = offline
@@ -111,6 +117,7 @@ package final class LogStore: Sendable {
         for place in opened {
             for folder in place.deleted { self.delete(folder, in: place.directory) }
         }
+        self.readIncidents()
     }
 
     /// The common epoch of all clean shutdown files. A replaced disk has none, and a disk that was not used in the last
@@ -126,7 +133,8 @@ package final class LogStore: Sendable {
     /// - Throws: after an I/O error, the log directory is marked as failed.
     package func open(
         _ id: TopicIDPartition, name: TopicPartition, directoryID: KafkaUUID?, localID: NodeID, policy: TopicPolicy,
-        standing: ReplicaStanding = .eligible, time: Timestamp, seed: UInt64, effectHandler: any ReplicaEffectHandler
+        standing: ReplicaStanding = .eligible, isOnlyReplica: Bool = false, time: Timestamp, seed: UInt64,
+        effectHandler: any ReplicaEffectHandler
     ) throws(LogError) -> Partition {
         // The log of a cloud partition is only a cache, so it does not matter where an earlier one is.
         let mayStartEmpty = policy.log.storage == .cloud || standing == .arriving
@@ -144,7 +152,7 @@ package final class LogStore: Sendable {
         do throws(LogError) {
             return try self.open(
                 id, name: name, in: place, at: index, localID: localID, policy: policy, standing: standing,
-                time: time, seed: seed, effectHandler: effectHandler)
+                isOnlyReplica: isOnlyReplica, time: time, seed: seed, effectHandler: effectHandler)
         } catch {
             if error.code == .storage { self.fail(index, error) } else { self.unopened.withLock { _ = $0.insert(id) } }
             throw error
@@ -156,7 +164,7 @@ package final class LogStore: Sendable {
 
     private func open(
         _ id: TopicIDPartition, name: TopicPartition, in place: Opened, at index: Int, localID: NodeID,
-        policy: TopicPolicy, standing: ReplicaStanding, time: Timestamp, seed: UInt64,
+        policy: TopicPolicy, standing: ReplicaStanding, isOnlyReplica: Bool, time: Timestamp, seed: UInt64,
         effectHandler: any ReplicaEffectHandler
     ) throws(LogError) -> Partition {
         let folder = PartitionFolder(name)
@@ -191,10 +199,12 @@ package final class LogStore: Sendable {
             try place.directory.markAsRecreated(folder)
         }
         let isClean = isKnown && place.isClean && !isPromoted
+        let report = self.reporter(
+            of: name, storage: policy.log.storage, isRepaired: !isClean && !isOnlyReplica, at: time)
         let log = try place.directory.openLog(
             folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isClean,
-            isNew: !exists, seed: seed, now: time, report: self.log.recoveryReporter(partition: folder.name))
+            isNew: !exists, seed: seed, now: time, report: report)
         // After a crash, the checkpoint may be older than a truncation or a retrieval that put dirty records below it.
         if isClean, let end = place.compactedEnds[name] { log.compacted(to: end) }
         try log.deferChanges()
@@ -206,6 +216,7 @@ package final class LogStore: Sendable {
             highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
             log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
         partition.directoryIndex.store(index, ordering: .relaxed)
+        if isOnlyReplica { self.checkEnd(of: partition, policy.log, in: place, at: time) }
         return partition
     }
 
@@ -417,6 +428,31 @@ package final class LogStore: Sendable {
                 try place.directory.write(offsets, .highWatermark)
             }
         }
+    }
+
+    /// Performs a follower's truncation. If that removes committed records and leaves no tail for `trustedHighWatermark`, as in a
+    /// compacted log, it lowers the checkpointed high watermark. That survives a power loss unless an error is logged.
+    func truncate(_ partition: Partition, failures: LogFailures, _ work: () -> FollowerProgress) -> FollowerProgress {
+        let before = partition.checkpoint.highWatermark
+        let progress = work()
+        guard progress.tail == nil, progress.highWatermark < before else { return progress }
+        do throws(LogError) {
+            try self.forEachInService { (index, place) throws(LogError) in
+                guard self.directoryIndex(of: partition.id) == index else { return }
+                try self.checkpointing[index].edit { () throws(LogError) in
+                    var offsets = try place.directory.offsets(.highWatermark, reportingTo: self.log)
+                    guard let stored = offsets[partition.topicPartition], stored > progress.highWatermark else {
+                        return
+                    }
+                    offsets[partition.topicPartition] = progress.highWatermark
+                    try place.directory.write(offsets, .highWatermark)
+                }
+            }
+        } catch {
+            self.log.error("cannot write checkpoint files", ["error": LogValue(error)])
+            failures.report(nil)
+        }
+        return progress
     }
 
     /// Removes the offsets of deleted logs from the checkpoint files, before a new log with the name of one of them is

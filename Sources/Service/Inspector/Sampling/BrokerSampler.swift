@@ -51,6 +51,7 @@ package final class BrokerSampler: Sendable {
         let (clients, traffic) = (self.clients.withLock { $0 }, self.traffic.totals)
         (sample.topClients, sample.oldClients) = (clients?.top ?? [], clients?.old ?? [])
         (sample.totals.bytesIn, sample.totals.bytesOut) = (Int64(traffic.bytesIn), Int64(traffic.bytesOut))
+        sample.incidents = self.store.incidents
         sample.totals.batches = self.metrics.sum("apus_produced_batches_total")
         // A frozen file system takes no write, but still answers the flush of a directory.
         for (labels, seconds) in self.metrics.samples(of: "apus_log_directory_stalled_seconds") {

@@ -1,0 +1,66 @@
+import ApusCore
+import ClusterMetadata
+
+/// Reports the recent `LogIncident`s of a broker, with one finding for each kind.
+enum IncidentCheck {
+    static func observations(of incidents: [LogIncident], on node: String, at time: Timestamp, pace: Pace)
+        -> [Observation]
+    {
+        let start: Timestamp = time - pace.minutes(LossCheck.minutes).milliseconds
+        return LogIncident.Kind.allCases.compactMap { kind -> Observation? in
+            let recent = incidents.filter { $0.kind == kind && $0.time > start }
+            guard !recent.isEmpty else { return nil }
+            let ofUsers = recent.filter { !InternalTopic.isInternal($0.partition.topic) }
+            let others = recent.filter { InternalTopic.isInternal($0.partition.topic) }
+            let shown = (ofUsers + others).prefix(LossCheck.consequencesMax)
+            let bound = recent.count >= LogIncidents.countMax ? "at least " : ""
+            let texts = Self.texts(of: kind)
+            var seen = Observation(
+                check: LossCheck.name, subject: "\(node) \(kind.rawValue)", severity: .warning,
+                value: "\(texts.value) in \(bound)\(Wording.count(recent.count, "partition"))",
+                cause: "\(texts.cause) The broker's log has the details.", remedy: texts.remedy)
+            seen.consequences = shown.map { "\(Wording.partition($0.partition)): from offset \($0.offset)" }
+            seen.topics = Set(shown.map(\.partition.topic)).sorted()
+            return seen
+        }
+    }
+
+    private static func texts(of kind: LogIncident.Kind) -> (value: String, cause: String, remedy: String) {
+        switch kind {
+        case .lostEnd:
+            return (
+                "acknowledged records may be lost",
+                "The machine of the only replica stopped before a flush. New records reuse the lost offsets.",
+                "Reset the groups that had read beyond these offsets, or they skip new records. Add replicas."
+            )
+        case .missingRecords:
+            return (
+                "records are missing", "At the start, a segment was gone or too short.",
+                "Restore the segment from a backup, or copy the partition from another replica."
+            )
+        case .undeletedRecords:
+            return (
+                "deleted records are visible again", "The checkpoint of the log directory lacked their deletion.",
+                "Delete the records again."
+            )
+        case .lostSnapshot:
+            return (
+                "retries may be stored twice, and aborted records may be read as committed",
+                "The first producer snapshot of a tiered log was lost, and had no spare.",
+                "If the topic has transactions, copy the partition from another replica."
+            )
+        case .doubtfulRetry:
+            return (
+                "acknowledged batches may have been dropped as retries",
+                "They had the sequence numbers of stored batches, but other timestamps.",
+                "If nodes were started from older disks, check that these offsets have the producers' records."
+            )
+        case .skippedJobs:
+            return (
+                "a share group may skip records",
+                "After a crash of the only replica, new records got offsets that the group had finished.",
+                "Reset the group to these offsets, unless you have moved it past them."
+            )
+        }
+    }
+}

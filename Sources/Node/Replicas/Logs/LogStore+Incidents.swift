@@ -1,0 +1,88 @@
+import ApusCore
+package import ClusterMetadata
+import LogStorage
+import Synchronization
+import Telemetry
+
+/// The file `log-incidents` of each log directory, which Kafka ignores. It has a line `boot ID` for the run of the kernel that
+/// last opened the logs, and the `LogIncidents`.
+extension LogStore {
+    struct IncidentState: Sendable {
+        var incidents = LogIncidents()
+        /// Whether the page cache of the previous process is gone.
+        var hasRebooted = false
+        var isUnsaved = false
+    }
+
+    private static let incidentsName = "log-incidents"
+
+    /// Includes those of earlier processes.
+    package var incidents: [LogIncident] { self.incidentState.withLock { $0.incidents.all } }
+
+    /// Blocks on the disk.
+    func readIncidents() {
+        guard let bootID = self.bootID else { return }
+        let text = self.readTexts(named: Self.incidentsName).joined(separator: "\n")
+        let boots = text.split(whereSeparator: \.isNewline).filter { $0.hasPrefix("boot ") }
+        let isSameBoot = boots.contains("boot \(bootID)")
+        let state = IncidentState(
+            incidents: LogIncidents(text: text), hasRebooted: !boots.isEmpty && !isSameBoot, isUnsaved: !isSameBoot)
+        self.incidentState.withLock { $0 = state }
+    }
+
+    /// Uses no file. Returns whether a call of `saveIncidents` has become due.
+    @discardableResult
+    func note(_ incident: LogIncident) -> Bool {
+        guard self.bootID != nil else { return false }
+        return self.incidentState.withLock { state -> Bool in
+            guard state.incidents.add(incident), !state.isUnsaved else { return false }
+            state.isUnsaved = true
+            return true
+        }
+    }
+
+    /// Blocks on the disk if there is news. In each directory that works, it survives a power loss when this returns.
+    func saveIncidents() {
+        guard let bootID = self.bootID, self.incidentState.withLock({ $0.isUnsaved }) else { return }
+        self.savingIncidents.withLock { _ in
+            let incidents = self.incidentState.withLock { state -> LogIncidents in
+                state.isUnsaved = false
+                return state.incidents
+            }
+            self.writeText("boot \(bootID)\n\(incidents.text)", named: Self.incidentsName)
+        }
+    }
+
+    /// Notes that the only replica of a partition may have lost its end. `kill -9` alone loses no acknowledged record.
+    func checkEnd(of partition: Partition, _ configuration: LogConfiguration, in place: Opened, at time: Timestamp) {
+        guard self.bootID != nil, configuration.storage != .cloud, let end = partition.recoveredEnd else { return }
+        let name = partition.topicPartition
+        let committed: Offset = place.highWatermarks[name] ?? 0
+        let hasRebooted = self.incidentState.withLock { $0.hasRebooted }
+        guard end < committed || (hasRebooted && configuration.flushMessages > 1) else { return }
+        self.log.warn(
+            "the only replica may have lost its last records; reset the groups that had read them",
+            ["partition": LogValue(name), "from": LogValue(end)])
+        self.note(LogIncident(.lostEnd, in: name, from: end, at: time))
+    }
+
+    /// Returns a function that logs the notices of a log's opening, and notes those that an operator must act on.
+    ///
+    /// - Parameter isRepaired: whether the log has crashed, and gets what it lacks from another replica.
+    func reporter(
+        of name: TopicPartition, storage: LogConfiguration.Storage, isRepaired: Bool, at time: Timestamp
+    ) -> @Sendable (RecoveryNotice) -> Void {
+        let report = self.log.recoveryReporter(partition: PartitionFolder(name).name)
+        return { [weak self] (notice: RecoveryNotice) in
+            report(notice)
+            guard let self, storage != .cloud, let offset = notice.firstOffset else { return }
+            if notice.kind == .forgetsProducers {
+                self.note(LogIncident(.lostSnapshot, in: name, from: offset, at: time))
+            } else if notice.kind == .missesRecords, !isRepaired {
+                self.note(LogIncident(.missingRecords, in: name, from: offset, at: time))
+            } else if notice.kind == .showsDeletedRecords, !isRepaired {
+                self.note(LogIncident(.undeletedRecords, in: name, from: offset, at: time))
+            }
+        }
+    }
+}
