@@ -41,6 +41,8 @@ package struct NodeHealthChecks: Sendable {
         }
         if let path = sample.metadataLossPath { health.observations.append(self.metadataLoss(markedBy: path)) }
         health.observations += self.limits(sample) + self.certificates(sample, at: time)
+        health.observations += IncidentCheck.observations(
+            of: sample.incidents, on: self.subject, at: time, pace: self.pace)
         health.observations += self.lasting(sample.transactions, now: now)
             .sorted { $0.isHanging != $1.isHanging ? $0.isHanging : $0.partition < $1.partition }
             .prefix(Self.transactionsMax).map { Self.observation(of: $0, at: time) }

@@ -1,4 +1,5 @@
 package import ApusCore
+package import ClusterMetadata
 
 /// What a node measures of itself for each inspection.
 package struct NodeSample: Sendable {
@@ -85,6 +86,7 @@ package struct NodeSample: Sendable {
     /// The share of the time since the last measurement in which the busiest event loop ran.
     package var loopShare = 0.0
     package var transactions: [Transaction] = []
+    package var incidents: [LogIncident] = []
     /// When the certificates expire, by listener.
     package var certificates: [String: Timestamp] = [:]
     package var totals = Totals()
