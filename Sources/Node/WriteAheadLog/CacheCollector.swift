@@ -40,6 +40,7 @@ struct CacheCollector: Sendable {
     /// - Parameter manifest: nil if the topic was deleted.
     private func evaluate(_ id: TopicIDPartition, by manifest: Manifest?, completion: @escaping @Sendable () -> Void) {
         self.inquiry.settle(id, by: manifest)
+        guard self.inquiry.owners?.knowsStoreAge == true else { return completion() }
         let identity = self.tier.storeID
         let isUnclean = manifest.map { self.tier.allowsUncleanElection(of: $0.topic) } ?? false
         let hasSeenOlderStore = self.inquiry.hasSeenOlderStore

@@ -1,4 +1,5 @@
 import ApusCore
+import FileSystem
 import KafkaPrimitives
 import NodeAssembly
 import ObjectStore
@@ -46,6 +47,30 @@ struct OlderCopyScenarios {
             #expect(s.manifest(of: events)?.endOffset == 40)
             try s.pass(.seconds(2))
             #expect(!self.strayFiles(on: 1, s).isEmpty)
+        }
+    }
+
+    @Test("A log that has lost its mark is kept beside an older store, also if the stamps are read late")
+    func lostMark() throws {
+        try Scenario.run(self.lone) { s in
+            let events = try s.topic("events", on: [1], self.cached)
+            try s.write(5, to: events)
+            try s.inflict(.olderStore)
+            try s.write(5, to: events)
+            // The copy lacks a stamp after this.
+            try s.pass(.seconds(2))
+            try s.inflict(.kill(1))
+            try s.node(1).disk.remove("/logs/events-0/store-mark")
+            let listing = s.hold(.list, "stamps/", of: 1)
+            try s.heal()
+            try s.wait(for: listing)
+            try s.pass(.seconds(2))
+            try s.release(listing)
+            try self.waitForProblem(on: 1, ending: "to go on with what the store has", s)
+            try s.pass(.seconds(2))
+            #expect(!self.strayFiles(on: 1, s).isEmpty)
+            s.copyNewerObjectsBack()
+            #expect(try s.replica(of: events, on: s.leader(of: events))?.logEndOffset == 10)
         }
     }
 

@@ -82,6 +82,9 @@ package struct FormerOwners: Sendable {
     /// Whether the store has lost this broker's stamp since it was informed. That ends when the stamp is back.
     package var isRolledBack: Bool { self.report.storeAge == .rolledBack }
 
+    /// Whether closed logs may be reviewed. Until then, a stamp may still show that they must all be kept.
+    package var knowsStoreAge: Bool { self.isInformed || self.isStoreOlder }
+
     package var hasInformedPeer: Bool { !self.informants.isEmpty }
 
     /// A new stamp would hide an older store from the next start, so it waits until the store has the claimed records again.

@@ -55,9 +55,14 @@ extension LogStore {
     /// Notes the checkpoint in the mark of a cache that was found at the start, before the cache is set aside. That survives
     /// `kill -9` when this returns.
     ///
-    /// - Returns: false if the cache was never served.
+    /// A cache with records and without a mark may have lost it. It gets an empty mark, which claims nothing, but keeps the
+    /// log if the store turns out to be older.
+    ///
+    /// - Returns: false if the cache has neither a mark nor records.
     func closeCache(_ name: TopicPartition, in place: Opened) throws(LogError) -> Bool {
-        guard var mark = try place.directory.storeMark(of: PartitionFolder(name)) else { return false }
+        let found = try place.directory.storeMark(of: PartitionFolder(name))
+        if found == nil, try !place.directory.hasBatches(in: PartitionFolder(name)) { return false }
+        var mark = found ?? StoreMark()
         mark.close(at: place.highWatermarks[name], isFinal: place.isClean)
         try place.directory.setStoreMark(mark, of: PartitionFolder(name))
         return true

@@ -14,6 +14,17 @@ extension LogDirectory {
         }
     }
 
+    /// Whether a log that is not open has a segment with any bytes.
+    package func hasBatches(in folder: PartitionFolder) throws(LogError) -> Bool {
+        let path = self.path(of: folder)
+        return try LogError.storage { () throws(FileSystemError) in
+            for entry in try self.fileSystem.list(path) where SegmentFileName.parse(entry.name)?.kind == .log {
+                if try self.fileSystem.attributes("\(path)/\(entry.name)")?.size != 0 { return true }
+            }
+            return false
+        }
+    }
+
     package func isCache(_ folder: PartitionFolder) throws(LogError) -> Bool {
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.attributes("\(self.path(of: folder))/\(Self.cacheMarkName)") != nil
