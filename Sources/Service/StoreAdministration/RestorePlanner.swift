@@ -61,7 +61,7 @@ package struct RestorePlanner {
         guard let version = self.old.metadataVersion else {
             throw DamagedObject(key: self.backup.key, reason: "it has no metadata.version")
         }
-        var metadata = self.clusterRecords(at: max(time, self.backup.time))
+        var metadata = self.clusterRecords(at: max(time, self.backup.time), offset: metadataOffset)
         for (name, topic) in self.topics.sorted(by: { $0.key < $1.key }) {
             metadata += try self.records(
                 ofTopic: name, id: topic.id, configs: topic.configs, count: topic.partitionCount)
@@ -124,7 +124,7 @@ package struct RestorePlanner {
     }
 
     /// Features, users, ACLs, roles, quotas and configs stay. Nodes register again.
-    private func clusterRecords(at time: Timestamp) -> [MetadataRecord] {
+    private func clusterRecords(at time: Timestamp, offset: Offset) -> [MetadataRecord] {
         let dropped = BrokerListConfig.allCases.map(\.rawValue) + [CloudConfigKey.firstProducerID, SuspicionCauses.key]
         let shared: [String] = [ConfigResource.defaultBroker.name, RoleMember.resource.name]
         let names = Set(self.brokers.map { ConfigResource.broker($0).name } + shared)
@@ -139,7 +139,10 @@ package struct RestorePlanner {
         }
         var producers = ProducerIdsRecord()
         (producers.brokerId, producers.brokerEpoch) = (.none, .unknown)
-        producers.nextProducerId = MetadataLeap.raised(self.old.nextProducerID(at: time))
+        // The backup may be from before the last leap of the old cluster.
+        producers.nextProducerId = max(
+            MetadataLeap.raised(self.old.nextProducerID(at: time)), MetadataLeap.producerIDMin(at: time, offset: offset)
+        )
         return kept + [
             .producerIds(producers),
             Self.config(.defaultBroker, CloudConfigKey.firstProducerID, "\(producers.nextProducerId)"),

@@ -19,6 +19,6 @@ extension MetadataImage {
     /// with such an id would have its batches taken for duplicates. So the ids keep up with the clock: a thousand for each
     /// millisecond. They stay below 2^53 for JSON's sake, until the year 2248.
     package func nextProducerID(at time: Timestamp) -> ProducerID {
-        max(self.nextProducerID ?? 0, ProducerID(min(max(time.rawValue, 0), 1 << 43) * 1000))
+        max(self.nextProducerID ?? 0, MetadataLeap.producerIDMin(at: time, offset: self.lastOffset))
     }
 }

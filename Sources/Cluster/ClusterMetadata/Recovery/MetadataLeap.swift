@@ -25,6 +25,14 @@ package enum MetadataLeap {
         (0..<Int32.max - 2 * Self.epochs).contains(epoch.rawValue) ? epoch + Self.epochs : nil
     }
 
+    /// The producer id for a time, in a metadata log at `offset`. Each leap has put the ids ahead of the clock. They keep that
+    /// lead, or they would not follow the clock until it has caught up.
+    package static func producerIDMin(at time: Timestamp, offset: Offset) -> ProducerID {
+        let milliseconds: Int64 = min(max(time.rawValue, 0), 1 << 43)
+        let leapCount: Int64 = min(max(offset.rawValue, 0) / Self.offsets, 1 << 15)
+        return ProducerID(milliseconds * 1000 + leapCount * Self.producerIDs)
+    }
+
     package static func raised(_ id: ProducerID) -> ProducerID {
         ProducerID(id.rawValue.addingClamped(Self.producerIDs))
     }

@@ -21,6 +21,19 @@ struct MetadataImageTests {
         #expect(image.snapshotRecords().first == Samples.feature("metadata.version", 30))
     }
 
+    @Test("Producer ids follow the clock directly after each restore")
+    func producerIDsAfterLeaps() throws {
+        var image = MetadataImage()
+        try image.apply(.noOp(NoOpRecord()), at: 9, epoch: 3)
+        for _ in 0..<3 {
+            var record = ProducerIdsRecord()
+            record.nextProducerId = MetadataLeap.raised(image.nextProducerID(at: Timestamp(5)))
+            try image.apply(.producerIds(record), at: MetadataLeap.raised(image.lastOffset), epoch: 3)
+            let advance: Int64 = image.nextProducerID(at: Timestamp(7)).rawValue - record.nextProducerId.rawValue
+            #expect(advance == 2000)
+        }
+    }
+
     @Test("An invalid record is rejected and changes nothing")
     func refusals() throws {
         var base = MetadataImage()
