@@ -8,6 +8,8 @@ import time
 import pytest
 from cluster import Cluster, create_topic, free_port, log, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
+from managed import MANAGEMENT, Client
+from receivers import QUICK
 from records import read_texts
 from s3_servers import ACCESS, SECRET, AnyServer, Moto, Rclone
 from stores import Gate, call, sealed
@@ -30,12 +32,13 @@ def new_cluster(apus, tmp_path, monkeypatch):
     port = free_port()
     cluster = None
 
-    def make(*stores):
+    def make(*stores, is_inspected=False):
         nonlocal cluster
         cluster = Cluster(apus, tmp_path / "cluster", port, extra=lambda node: [
             *where(stores[node]), f"apus.http.listener=127.0.0.1:{port + 250 + node}", "remote.log.manager.task.interval.ms=500",
             "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500", "auto.leader.rebalance.enable=false",
-            "apus.inspection.enable=false"])
+            *([*QUICK, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}"] if is_inspected
+              else ["apus.inspection.enable=false"])])
         return cluster
 
     yield make
@@ -157,7 +160,7 @@ def test_brokers_with_an_older_store_wait_for_the_last_owner(new_cluster, tmp_pa
 
 
 @pytest.mark.long
-def test_a_retry_with_another_timestamp_is_logged(new_cluster, tmp_path):
+def test_a_retry_with_another_timestamp_is_logged_and_raises_a_finding(new_cluster, tmp_path):
     def is_taken(timestamp):
         return send(cluster, "orders", batch([b"order"], producer=(7, 0, 0), timestamp=timestamp)).error_code == 0
 
@@ -166,10 +169,12 @@ def test_a_retry_with_another_timestamp_is_logged(new_cluster, tmp_path):
 
     store, now = tmp_path / "store", int(time.time() * 1000)
     store.mkdir()
-    cluster = new_cluster(store, store, store)
+    cluster = new_cluster(store, store, store, is_inspected=True)
     cluster.start()
     create_orders(cluster)
     wait_until(lambda: is_taken(now), 20, "the batch is acknowledged")
     assert is_taken(now) and is_taken(now + 1)
     wait_until(count, 5, "the leader logs the retry")
     assert count() == 1
+    wait_until(lambda: "doubtful-retry" in str(Client(cluster).request("GET", "findings")), 30,
+               "a finding reports it", pause=0.5)

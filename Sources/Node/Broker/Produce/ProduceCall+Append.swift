@@ -30,11 +30,16 @@ extension ProduceCall {
     }
 
     /// Beside a newer store, older disks can give a producer id or epoch out again. A refusal would make an honest producer
-    /// write its batch twice, so a retry that lacks the timestamp of its first try is only logged.
+    /// write its batch twice, so a retry that lacks the timestamp of its first try is logged and becomes a finding.
     func logDoubtfulRetry(of batch: ProducedBatch, _ reply: AppendReply) {
-        guard reply.isDuplicate, reply.logAppendTime != Timestamp.none, batch.partition.storage != .local,
-            let omitted = self.handler.doubtfulRetryLines.admit(now: self.loop.loop.now)
-        else { return }
+        guard reply.isDuplicate, reply.logAppendTime != Timestamp.none, batch.partition.storage != .local else {
+            return
+        }
+        // A redrive has a transactional id, and repeats a batch with new timestamps. The log refuses that in a transaction.
+        if batch.header.timestampType == .createTime, self.message.transactionalId == nil {
+            self.handler.replication.report(.doubtfulRetry, in: batch.partition, from: reply.baseOffset)
+        }
+        guard let omitted = self.handler.doubtfulRetryLines.admit(now: self.loop.loop.now) else { return }
         var fields: LogFields = [
             "partition": LogValue(batch.partition.topicPartition), "offset": LogValue(reply.baseOffset),
             "producer": LogValue(batch.header.producerID),
