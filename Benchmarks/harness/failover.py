@@ -97,6 +97,9 @@ def run(cluster, kills, observe, report=lambda text: None, shares=(range(PARTITI
     Each range of partitions in `shares` has a producer of `rate` records a second."""
     partitions = max(share.stop for share in shares)
     traffic.create_topic(cluster, TOPIC, partitions)
+    # Kafka names leaders before they serve. If one refuses a producer's first batch and accepts the second, librdkafka reports
+    # both as written (KAFKA-15591). That loss is not the result of a kill, so each leader must first have answered a fetch.
+    traffic.read_all(cluster, TOPIC, partitions)
     producers = [SteadyProducer(cluster, name, rate, partitions, share) for name, share in enumerate(shares)]
     for producer in producers:
         producer.start()
