@@ -1,0 +1,98 @@
+"""The schemas, share groups and mirrors of an earlier release continue. The archives of released data have none of them."""
+
+import json
+import re
+import signal
+
+import pytest
+from cluster import PROGRAM, ROOT, wait_until
+from managed import MANAGEMENT
+from mirrors import Broker, Mirror, mirroring_broker
+from registries import ENABLED, Registry, avro, framed, json_schema, protobuf
+from share_groups import QUICK
+
+# Without this version, and without 0.2.0 and 0.1.0, which lack these features.
+RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1:-2]
+
+pytestmark = [pytest.mark.parametrize("release", RELEASES),
+              pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL], ids=["stopped", "killed"])]
+
+
+def released_broker(release, folder):
+    return mirroring_broker(str(ROOT / ".local" / "releases" / release / "apus"), folder, lambda port: [
+        *ENABLED, f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT}", *QUICK,
+        "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"])
+
+
+def upgraded(broker, how):
+    broker.node.stop(how)
+    broker.node.program = str(PROGRAM)
+    return Broker(str(PROGRAM), broker.port, broker.node.start())
+
+
+def test_schemas_keep_their_ids_and_no_id_is_used_again(release, how, tmp_path):
+    def shown():
+        versions = [registry.get(f"/subjects/{subject}/versions/latest") for subject in registry.get("/subjects")]
+        return [(version["subject"], version["version"], version["id"], version["schema"]) for version in versions]
+
+    schemas = {"avro": avro("Order", id="long"), "json": json_schema({"type": "object"}),
+               "protobuf": protobuf('syntax = "proto3"; message Order { int64 id = 1; }')}
+    with released_broker(release, tmp_path) as old:
+        registry = Registry(old).await_leader()
+        ids = [registry.register(subject, schema) for subject, schema in schemas.items()]
+        deleted = registry.register("deleted", avro("Deleted"))
+        registry("DELETE", "/subjects/deleted")
+        registry("PUT", "/config/avro", {"compatibility": "FULL"})
+        before = shown()
+
+        upgraded(old, how)
+
+        registry.await_leader()
+        assert shown() == before
+        assert registry.get("/config/avro")["compatibilityLevel"] == "FULL"
+        assert [registry.register(subject, schema) for subject, schema in schemas.items()] == ids
+        assert registry.register("later", avro("Later")) > deleted
+
+
+def test_a_share_group_gets_only_its_unfinished_jobs(release, how, tmp_path):
+    def take(broker, count):
+        return broker.shell.run(f"consume --topic jobs --share-group workers --max-messages {count}").stdout.splitlines()
+
+    with released_broker(release, tmp_path) as old:
+        old.shell.run("topics create --topic jobs --partitions 1")
+        old.shell.run("configs set --group workers share.auto.offset.reset=earliest")
+        old.write("jobs", [b"first", b"second"])
+        assert take(old, 2) == ["first", "second"]
+        old.write("jobs", [b"waiting"])
+
+        new = upgraded(old, how)
+
+        new.write("jobs", [b"later"])
+        assert take(new, 2) == ["waiting", "later"]
+
+
+def test_a_mirror_goes_on_with_records_schemas_and_offsets(release, how, tmp_path):
+    def write(field):
+        schema_id = Registry(source).await_leader().register(f"{topic}-value", avro("Event", **{field: ("int", 0)}))
+        source.write(topic, [framed(schema_id, b"\x02")])
+        source.consume_as(group, topic, bool, reset="earliest")
+
+    with released_broker(release, tmp_path / "source") as source, released_broker(release, tmp_path / "target") as old:
+        mirror = Mirror(source, old)
+        topic, group = mirror.topic(), f"{mirror.name}-readers"
+        write("before")
+        Registry(old).await_leader()
+        mirror.create("--schemas")
+        mirror.assert_equal(topic)
+        mirror.run("sync")
+        wait_until(lambda: old.committed(group, topic).offset == 1, 30, "the group is copied", 0.5)
+
+        new = mirror.target = upgraded(old, how)
+
+        assert new.is_read_only(topic)
+        write("after")
+        mirror.assert_equal(topic)
+        assert mirror.json("promote", "--verify", "all")["step"] == "promoted"
+        assert new.committed(group, topic).offset == 2
+        lines = new.shell.run(f"consume --topic {topic} --from-beginning --decode --max-messages 2").stdout.splitlines()
+        assert [json.loads(line) for line in lines] == [{"before": 1}, {"after": 1}]
