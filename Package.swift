@@ -966,7 +966,7 @@ let targets: [Target] =
                 dependencies: [
                     "ApusCore", "KafkaPrimitives", "ObjectStore", "Replicas", "SimulatedStorage", "Simulation",
                     "StoredObjects", "NodeAssembly", "KafkaRecords", "Telemetry", "Broker", "ClusterMetadata",
-                    "RemoteTier", "TestSupport",
+                    "RemoteTier", "TestSupport", "FileSystem",
                 ], swiftSettings: settings),
             tests(
                 "Simulation",
