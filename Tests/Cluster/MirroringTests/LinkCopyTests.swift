@@ -17,11 +17,14 @@ private final class Driver: CopyView {
     var refusal = ErrorCode.noError
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []
-    private var endOffset: Offset = 0
+    private(set) var tailReader: CopyID?
+    private var endOffset: Offset
 
     /// Ends with the first lookup in flight.
-    init() {
-        let rules = CopyRules(link: self.machine.link, leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
+    init(endOffset: Offset = 0, retentionMilliseconds: Int64 = -1) {
+        self.endOffset = endOffset
+        var rules = CopyRules(link: self.machine.link, leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
+        rules.retentionMilliseconds = retentionMilliseconds
         let mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
         let id = TopicIDPartition(topicID: .zero, partition: 0)
         self.machine.lead(TopicPartition(topic: "t", partition: 0), id: id, mirror: mirror, rules: rules, self)
@@ -63,6 +66,14 @@ private final class Driver: CopyView {
         return self.advance()
     }
 
+    /// The source refuses the fetch in flight, and then tells its first offset.
+    func sourceBegins(at start: Offset) -> [String] {
+        self.receive(fetched(sourceAnswer([], end: start, error: .offsetOutOfRange)))
+        let effects: [String] = self.receive(.starts([TopicPartition(topic: "t", partition: 0): start]))
+        self.machine.account(MirrorReport(), now: self.now)
+        return effects + self.advance(milliseconds: 1000)
+    }
+
     private func perform() -> [String] { self.machine.takeEffects().map { self.perform($0) } }
 
     private func perform(_ effect: CopyEffect) -> String {
@@ -79,7 +90,10 @@ private final class Driver: CopyView {
         case .send(.retentions, _, _): return "retentions"
         case .followStart(let start, _): return "start at \(start)"
         case .findLeaders: return "find leaders"
-        case .readTail: return "read tail"
+        case .readTail(let id, _, _):
+            self.tailReader = id
+            return "read tail"
+        case .storeGaps: return "store gaps"
         case .copySchemas: return "import"
         case .disconnect: return "disconnect"
         case .log: return "log"
@@ -136,6 +150,19 @@ struct LinkCopyTests {
         #expect(effects.contains("append 0..<3") == isValid)
         driver.machine.account(MirrorReport(), now: driver.now)
         #expect(driver.advance().contains("confirm") != isValid)
+    }
+
+    @Test("uncompared records are reported, unless they have expired here too", arguments: [true, false])
+    func uncompared(hasExpired: Bool) throws {
+        let driver = Driver(endOffset: 1, retentionMilliseconds: hasExpired ? 500 : 5000)
+        driver.advance(milliseconds: 1000)
+        driver.findLeader()
+        let id = try #require(driver.tailReader)
+        let tail = ByteSlice(try batch(0, "a"))
+        driver.machine.tailRead(.success(tail), of: id, endOffset: 1, driver)
+        driver.advance()
+        let effects: [String] = driver.sourceBegins(at: 1)
+        #expect(effects.contains("store gaps") != hasExpired)
     }
 
     @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")

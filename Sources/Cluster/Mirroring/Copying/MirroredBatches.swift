@@ -12,6 +12,8 @@ package struct CopyRules: Sendable {
     package var fillsGaps: Bool
     /// `delete.retention.ms` of a compacted topic; nil for others.
     package var tombstoneMilliseconds: Int64?
+    /// `retention.ms`; negative if records do not expire.
+    package var retentionMilliseconds: Int64 = -1
     /// The producers with an open transaction at the end of our log. Only a link that has turned needs them.
     package var openProducers: [ProducerID] = []
 
@@ -82,7 +84,8 @@ package struct MirroredBatches: Equatable, Sendable {
                     throw RecordError(
                         .invalidRecord,
                         "the copy begins inside the batch at offset \(header.baseOffset), which cannot be rebuilt "
-                            + "(\(error.message)); delete the source's records below offset \(header.nextOffset)")
+                            + "(\(error.message)); to give up that whole batch, delete the source's records "
+                            + "below offset \(header.nextOffset)")
                 }
             }
             let kept = trimmed ?? batch

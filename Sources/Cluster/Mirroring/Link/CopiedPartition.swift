@@ -12,8 +12,10 @@ struct CopiedPartition {
     var rules: CopyRules
     private(set) var copy: PartitionCopy
     var problem: MirrorProblem?
-    /// Whether a comparison or a producer id has shown that our log ends with records of the source.
+    /// Whether a comparison or our last batch has shown that our log ends with records of the source.
     private var isKnownCopy = false
+    /// The highest timestamp in the last batch that was read from our log.
+    private var tailTimestamp = Timestamp.none
     /// See `CopyGaps.uncomparedAt`.
     private var uncomparedAt: Timestamp?
 
@@ -171,7 +173,7 @@ struct CopiedPartition {
         let end = log.bounds.endOffset
         // The copy goes on, because a true copy looks the same after the source's retention has passed it.
         if before.phase == .locating, self.copy.phase == .verifying, log.bounds.startOffset < end, start >= end,
-            !self.isKnownCopy
+            !self.isKnownCopy, !self.hasExpired(at: time)
         {
             self.uncomparedAt = time
             effects.append(.log(.uncompared(self.id.name, first: log.bounds.startOffset, last: end - 1)))
@@ -183,6 +185,12 @@ struct CopiedPartition {
 
     // MARK: - Our log
 
+    /// Whether our own retention would delete our last records too.
+    private func hasExpired(at time: Timestamp) -> Bool {
+        let kept: Int64 = self.rules.retentionMilliseconds
+        return kept >= 0 && self.tailTimestamp.rawValue >= 0 && self.tailTimestamp.rawValue < time.rawValue - kept
+    }
+
     mutating func tailRead(_ result: Result<ByteSlice, any Error>, endOffset: Offset, scratch: CompressionScratch) {
         self.isReadingTail = false
         do {
@@ -190,7 +198,11 @@ struct CopiedPartition {
             guard let tail = try RecordPrint.tail(of: bytes, link: self.rules.link, scratch: scratch) else { return }
             var scanner = LogEntryScanner(bytes)
             let last: RecordBatchView? = try scanner.next()?.asBatch(scratch: scratch)
-            if let last, last.header.producerID >= ProducerID.firstMirrored { self.isKnownCopy = true }
+            if let header = last?.header {
+                self.tailTimestamp = header.maxTimestamp
+                let isFiller = tail.isEmpty && header.producerID == ProducerID.none
+                if isFiller || header.producerID >= ProducerID.firstMirrored { self.isKnownCopy = true }
+            }
             let mayBeLocal = try self.rules.mayBeLocal(bytes, scratch: scratch)
             self.copy.prepared(endOffset: endOffset, tail: tail, mayBeLocal: mayBeLocal)
         } catch {

@@ -66,9 +66,10 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         if self.partitions[name] !== partition { self.remove(name) }
         self.partitions[name] = partition
         let log = partition.logConfiguration
-        let rules = CopyRules(
+        var rules = CopyRules(
             link: self.link, leaderEpoch: epoch, fillsGaps: log.storage == .cloud,
             tombstoneMilliseconds: log.cleanupPolicy.contains(.compact) ? log.deleteRetentionMilliseconds : nil)
+        if log.cleanupPolicy.contains(.delete) { rules.retentionMilliseconds = log.retentionMilliseconds }
         self.input { $0.lead(name, id: partition.id, mirror: mirror, rules: rules, self) }
     }
 
