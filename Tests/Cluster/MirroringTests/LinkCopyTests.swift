@@ -163,6 +163,20 @@ struct LinkCopyTests {
         driver.advance()
         let effects: [String] = driver.sourceBegins(at: 1)
         #expect(effects.contains("store gaps") != hasExpired)
+        #expect(effects.contains("fetch 1") == hasExpired)
+    }
+
+    @Test("a skip is sent to the controller before our log passes it, but only one skip delays an append")
+    func reportedSkip() throws {
+        let driver = Driver()
+        driver.findLeader()
+        try driver.receive(records(0, "a"))
+        let effects: [String] = driver.sourceBegins(at: 5)
+        #expect(effects.contains("store gaps"))
+        #expect(!effects.contains("fetch 5"))
+        driver.machine.gapsSent()
+        try #require(driver.advance(milliseconds: 1000).contains("fetch 5"))
+        #expect(driver.sourceBegins(at: 9).contains("fetch 9"))
     }
 
     @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")

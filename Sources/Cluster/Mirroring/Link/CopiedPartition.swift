@@ -18,6 +18,7 @@ struct CopiedPartition {
     private var tailTimestamp = Timestamp.none
     /// See `CopyGaps.uncomparedAt`.
     private var uncomparedAt: Timestamp?
+    var gapReport = GapReport.idle
 
     /// Nil until the source's leader is known.
     var route: SourceRoute?
@@ -37,6 +38,12 @@ struct CopiedPartition {
     private var window = ReplicationWindow()
     /// The pauses while the followers, the disk or a schema are behind.
     private var logBackoff = Backoff(first: .milliseconds(10), maximum: LinkCopy.refusalPause)
+
+    /// The copy waits for the report of a gap, because a new leader cannot find a gap that our log has passed.
+    ///
+    /// It waits for one attempt between two appends. Otherwise a controller of 0.3.0, or a source that keeps deleting, would
+    /// stop the copy.
+    enum GapReport { case idle, due, inFlight, attempted }
 
     enum Step {
         case fetch(SourceSession.Position)
@@ -114,7 +121,7 @@ struct CopiedPartition {
         case .failed: return .idle
         case .verifying, .probing, .copying:
             self.window.slide(endOffset: log.bounds.endOffset, highWatermark: log.highWatermark, now: view.now)
-            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas else {
+            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas, !self.awaitsGapReport else {
                 return .wait(self.logBackoff.next())
             }
             self.logBackoff.reset()
@@ -181,6 +188,7 @@ struct CopiedPartition {
         if self.copy.skippedCount > before.skippedCount {
             effects.append(.log(.skipped(self.id.name, first: max(end, self.copy.firstOffset), last: start - 1)))
         }
+        if self.gapReport == .idle, self.unstoredGaps(unknownSchema: nil) != nil { self.gapReport = .due }
     }
 
     // MARK: - Our log
@@ -229,6 +237,7 @@ struct CopiedPartition {
             return
         }
         self.isDiskBehind = isDiskBehind
+        self.gapReport = .idle
         self.lookupBackoff.reset()
         self.copy.appended(batches, time: self.answeredAt)
         self.window.appended(batches.bytes.count)
@@ -258,6 +267,11 @@ struct CopiedPartition {
     }
 
     var hasGaps: Bool { self.copy.skippedCount > 0 || self.uncomparedAt != nil }
+
+    private var awaitsGapReport: Bool {
+        guard self.gapReport == .due || self.gapReport == .inFlight else { return false }
+        return self.unstoredGaps(unknownSchema: nil) != nil
+    }
 
     /// Nil if the metadata shows all gaps.
     func unstoredGaps(unknownSchema: String?) -> CopyGaps? {

@@ -17,7 +17,7 @@ import Replication
 /// | reading its tail | waiting | `tailRead` |
 /// | fetching | appending, holding | `receive`; batches with holes are held until the source tells its retention |
 /// | appending, locating | fetching | `appended`, `receive` |
-/// | any with a route | waiting | our log, its followers, the disk or a schema is behind |
+/// | any with a route | waiting | our log, its followers, the disk, a schema or the report of a gap is behind |
 /// | any with a route | unrouted | an error on either side, a lost connection, or the copy is no longer wanted |
 package struct LinkCopy {
     package private(set) var link: MirrorLink
