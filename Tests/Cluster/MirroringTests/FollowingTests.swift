@@ -42,6 +42,15 @@ struct FollowingTests {
         #expect(copy.commits.isEmpty == (!advances && source != ours))
     }
 
+    @Test("a mirror that is too far up a chain to be asked counts as behind until it is promoted")
+    func longChain() {
+        let copying = UpstreamTopic(name: "t", condition: .mirroring, lag: 0, isIncomplete: false)
+        let promoted = UpstreamTopic(name: "t", condition: .promoted, lag: nil, isIncomplete: false)
+        #expect(!copying.mayBeBehind(isStale: false))
+        #expect(copying.mayBeBehind(isStale: true))
+        #expect(!promoted.mayBeBehind(isStale: true))
+    }
+
     @Test("the lag of a chain counts from the ends that its source has just told")
     func freshLag() {
         var ours = PartitionProgress(id: TopicIDPartition(topicID: .zero, partition: 0), leaderEpoch: 0)

@@ -23,11 +23,13 @@ package struct UpstreamTopic: Equatable, Sendable {
     ///
     /// - Parameter ends: the high watermarks that its source has just told; nil for the last known ones.
     /// - Parameter earlier: the topics of its source that are mirrors themselves.
-    package static func all(in status: MirrorStatus, ends: [String: [Offset?]]? = nil, earlier: [UpstreamTopic] = [])
-        -> [UpstreamTopic]
-    {
+    /// - Parameter isEarlierStale: whether those have only their last known lags, so that they may be behind.
+    package static func all(
+        in status: MirrorStatus, ends: [String: [Offset?]]? = nil, earlier: [UpstreamTopic] = [],
+        isEarlierStale: Bool = false
+    ) -> [UpstreamTopic] {
         var omitted = Set((status.round?.omissions ?? []).filter { $0.kind == .topic }.map(\.name))
-        for topic in earlier where topic.omission(isLast: true) != nil { omitted.insert(topic.name) }
+        for topic in earlier where topic.mayBeBehind(isStale: isEarlierStale) { omitted.insert(topic.name) }
         let isUnchecked = status.round == nil || status.round?.problem != nil
         return status.topics.compactMap { topic -> UpstreamTopic? in
             // It still has the original records, so it cannot be behind.
@@ -53,6 +55,11 @@ package struct UpstreamTopic: Equatable, Sendable {
             partitions[index]?.sourceEnd = end
         }
         return MirrorLag(partitions).records
+    }
+
+    /// Whether it may lack records of its source. A stale lag of 0 proves nothing.
+    package func mayBeBehind(isStale: Bool) -> Bool {
+        isStale ? self.condition != .promoted : self.omission(isLast: true) != nil
     }
 
     /// What a copy of it lacks; nil if nothing.

@@ -55,11 +55,11 @@ extension Mirrors {
         let fresh = await self.within(deadline - self.now) { () async throws -> [UpstreamTopic] in
             try await self.withClients(of: link) { clients in
                 // The shrinking patience ends the questions in a circle of mirrors.
-                let earlier = try await clients.source.upstreamTopics(
-                    waitSeconds: max(0, patience.milliseconds / 1000 - 2))
+                let seconds: Int64 = max(0, patience.milliseconds / 1000 - 2)
+                let earlier = try await clients.source.upstreamTopics(waitSeconds: seconds)
                 let source = try await clients.describeSource(known.map(\.name), of: link)
                 let ends = await clients.source.offsets(.end, of: known.compactMap { source.topics[$0.name] })
-                return UpstreamTopic.all(in: status, ends: ends, earlier: earlier)
+                return UpstreamTopic.all(in: status, ends: ends, earlier: earlier, isEarlierStale: seconds == 0)
             }
         }
         return fresh ?? UpstreamTopic.all(in: status, ends: [:])
