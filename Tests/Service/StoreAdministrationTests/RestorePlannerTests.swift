@@ -45,9 +45,11 @@ struct RestorePlannerTests {
         return manifest
     }
 
-    private static func plan(_ manifests: [Manifest], offsets: [Backup] = []) throws -> (MetadataImage, Backup) {
+    private static func plan(
+        _ manifests: [Manifest], offsets: [Backup] = [], leapCount: Int64 = 1
+    ) throws -> (MetadataImage, Backup) {
         let plan = try RestorePlanner(metadata: Self.metadata, manifests: manifests, brokers: [1, 2, 3])
-            .plan(metadataOffset: Offset(1 << 40), offsets: offsets, time: 6, writer: 1)
+            .plan(metadataOffset: Offset(leapCount * MetadataLeap.offsets), offsets: offsets, time: 6, writer: 1)
         var image = MetadataImage()
         for record in plan.records where record.partition == nil {
             try image.apply(try MetadataRecord(decoding: record.value), at: 0, epoch: 0)
@@ -67,6 +69,12 @@ struct RestorePlannerTests {
         #expect(orders.map(\.leaderEpoch) == [100_003, 100_000, 100_009])
         #expect(orders.map(\.replicas) == [[3, 1], [1, 2], [2, 3]])
         #expect(image.firstRestoredProducerID == ProducerID(4_294_973_296))
+    }
+
+    @Test("a second restore from the same backup skips the producer ids of the first")
+    func producerIDsOfSecondRestore() throws {
+        let (image, _) = try Self.plan([], leapCount: 2)
+        #expect(image.firstRestoredProducerID == ProducerID(8_589_940_592))
     }
 
     @Test("a committed offset beyond what a tiered topic has uploaded moves back to its end, and expires anew")
