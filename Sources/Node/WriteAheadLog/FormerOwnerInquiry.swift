@@ -89,13 +89,6 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         }
     }
 
-    var hasCloudTopics: Bool {
-        let image = self.tier.image
-        var isFound = false
-        image.topics.forEach { _, topic in isFound = isFound || image.isCloudTopic(topic.name) }
-        return isFound
-    }
-
     private var brokers: Set<NodeID> { Set(self.tier.image.brokers.values.filter(\.hasObjectStore).map(\.id)) }
 
     /// - Parameters:
@@ -139,7 +132,7 @@ package final class FormerOwnerInquiry: @unchecked Sendable {
         if owners.isStoreOlder, !self.hasSeenOlderStore {
             self.hasSeenOlderStore = true
             self.tier.services.log.warn(
-                "the object store is an older copy; newer records of cloud topics are only on the disks of their owners",
+                "the object store is an older copy; only the disks of the brokers can have the newer records",
                 ["store": LogValue(self.tier.objects.name)])
         }
         let absent = owners.awaited.sorted().map(\.description).joined(separator: ",")

@@ -1,17 +1,25 @@
 import ApusCore
+import ClusterMetadata
 import Configuration
 import ObjectStore
 import RemoteTier
 import Replicas
 import Tiering
 
-/// Compares the `StoreStamp` of this broker's disks with the store, and counts it up while the cluster has cloud topics.
+/// Compares the `StoreStamp` of this broker's disks with the store, and counts it up while a topic uses the store.
 struct StampWriter: Sendable {
     let tier: RemoteTier
     let store: LogStore
     let inquiry: FormerOwnerInquiry
 
     private var localID: NodeID { self.tier.services.configuration.nodeID }
+
+    private var isStoreUsed: Bool {
+        let image = self.tier.image
+        var isFound = false
+        image.topics.forEach { _, topic in isFound = isFound || image.needsObjectStore(topic: topic.name) }
+        return isFound
+    }
 
     func start() {
         self.tier.offLoop(for: self.tier.lifetime) {
@@ -22,7 +30,7 @@ struct StampWriter: Sendable {
     }
 
     private func compare(_ stamps: [StoreStamp]) {
-        guard self.inquiry.hasCloudTopics else {
+        guard self.isStoreUsed else {
             self.inquiry.storeExamined(isOlder: false)
             return self.compareLater([])
         }

@@ -211,10 +211,11 @@ struct OlderCopyScenarios {
         }
     }
 
-    @Test("While its stamp is missing, a running owner writes no manifest and deletes no segment")
-    func rollbackWhileRunning() throws {
+    @Test("While its stamp is missing, a leader writes no manifest and deletes no segment", arguments: [false, true])
+    func rollbackWhileRunning(isTiered: Bool) throws {
+        let tiered = WorkloadTopic.tiered.merging(["local.retention.bytes": "-1"]) { $1 }
         try Scenario.run(self.lone) { s in
-            let events = try s.topic("events", on: [1], self.cached)
+            let events = try s.topic("events", on: [1], isTiered ? tiered : self.cached)
             try s.write(20, to: events)
             try s.pass(.milliseconds(2500))
             // No stamp is on its way while the broker lists them.

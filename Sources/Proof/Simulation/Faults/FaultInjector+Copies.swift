@@ -5,7 +5,6 @@ import RemoteTier
 import Replicas
 import SimulatedStorage
 import StoredObjects
-import Tiering
 
 /// An operator takes a copy at the start of a fault, and starts from it at its end.
 extension FaultInjector {
@@ -60,12 +59,21 @@ extension FaultInjector {
         guard !hasLostDisks || self.cluster.faultModel.damaged.isEmpty && self.servesAll(in: store) else {
             return false
         }
-        let hasStamps = !store.objects.keys(prefix: StoreStamp.prefix).isEmpty
         let hasCloudRecords = !store.objects.keys(prefix: ObjectKeys.writeAheadLogs).isEmpty
-        if brokers.count == 1 || !hasStamps && !hasCloudRecords { return true }
+        // The marks of tiered logs show an older store without stamps.
+        if brokers.count == 1 || !hasCloudRecords && !Self.hasCloudManifest(store) { return true }
         if brokers.allSatisfy({ store.hasStamped($0.id, since: copy) }) { return true }
         // A copy that is newer than the stamps shows only if all brokers start within their wait.
         return self.isHealed && self.servesAll(in: store)
+    }
+
+    private static func hasCloudManifest(_ store: StoreConditions) -> Bool {
+        store.objects.keys(prefix: ObjectKeys.topics).contains { key in
+            guard case .partition(_, .manifest, _) = ObjectKeys.parse(key), let bytes = store.objects.object(key),
+                case .success(let stored) = Result(catching: { try StoredManifest(bytes, key: key) })
+            else { return false }
+            return stored.head.writeAheadLog != nil
+        }
     }
 
     /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had.
