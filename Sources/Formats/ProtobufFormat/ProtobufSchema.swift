@@ -96,16 +96,25 @@ package struct ProtobufSchema: ParsedSchema {
     /// Confluent's Java deserializer counts the messages that the stored text declares, and so does Apus. Its Python serializer
     /// counts the entries too. Normalizing loses the places of the entries, so any of them may precede a message.
     package func ambiguity(of message: MessagePath) -> String? {
-        var messages = self.linked.file.members.messages
-        for index in message.indexes {
-            guard messages.indices.contains(index) else { return nil }
-            let declaredCount = messages.partitioningIndex(where: \.isImplicit)
-            if index > 0, declaredCount > 0, declaredCount < messages.count {
-                let earlier = messages[min(index, declaredCount) - 1].name
-                return "a serializer that counts map entries, such as Python's, may mean an earlier nested message, "
-                    + "such as \(earlier.excerpt); let it register the schema without normalizing"
-            }
-            messages = messages[index].members.messages
+        let messages = self.linked.file.members.messages
+        guard let earlier = Self.shiftedName(at: message.indexes[...], in: messages, isShifted: false) else {
+            return nil
+        }
+        return "a serializer that counts map entries, such as Python's, may mean an earlier nested message, "
+            + "such as \(earlier.excerpt); let it register the schema without normalizing"
+    }
+
+    /// A message to which the indexes lead only if entries precede it or one of its parents. Visits no message twice.
+    private static func shiftedName(at indexes: ArraySlice<Int>, in messages: [Message], isShifted: Bool) -> String? {
+        guard let index = indexes.first, messages.indices.contains(index) else { return nil }
+        let declaredCount: Int = messages.partitioningIndex(where: \.isImplicit)
+        let entryCount: Int = messages.count - declaredCount
+        let places: Range<Int> = max(0, index - entryCount)..<min(index + 1, declaredCount)
+        for place in places.reversed() {
+            let differs: Bool = isShifted || place != index
+            if differs, indexes.count == 1 { return messages[place].name }
+            let nested = messages[place].members.messages
+            if let name = Self.shiftedName(at: indexes.dropFirst(), in: nested, isShifted: differs) { return name }
         }
         return nil
     }

@@ -33,6 +33,10 @@ import Testing
         let paths: [[Int]] = [[0], [1], [0, 0], [0, 1], [0, 2], [0, 3], [1, 1]]
         let ambiguous = paths.filter { schema.ambiguity(of: MessagePath($0)) != nil }
         #expect(ambiguous == [[0, 1], [0, 2]])
+        let deep = try ProtobufSchema(
+            "message A { map<int32, bool> m = 1; message B { message X {} } message C { message Y {} message Z {} } }")
+        #expect(deep.ambiguity(of: MessagePath([0, 1, 0])) != nil)
+        #expect(deep.ambiguity(of: MessagePath([0, 1, 1])) == nil)
     }
 
     @Test("A path exists if a record of any message can have it")
