@@ -419,6 +419,28 @@ def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_contex
         assert result.stderr.count("may be misread") == 1 and "first at offset 0" in result.stderr and "'.b" in result.stderr
 
 
+def test_an_ambiguous_id_that_a_registry_client_reads_is_a_finding(apus, request):
+    configs = [AUTHORIZER, "super.users=User:admin", REGISTRY, "apus.inspection.enable=true", "apus.inspection.interval.ms=5000"]
+    with started(SecuredCluster, apus, request, "SASL_PLAINTEXT", configs) as own:
+        names = [topic(own, name=name) for name in ("clear", "former", "moved", "twice")]
+        register(own, "unrelated-value", '"long"')
+        for name in "clear", "moved", "twice":
+            register(own, f":.a:{name}-value", '"int"')
+        register(own, ":.b:twice-value", '"string"')
+        for name in "former", "moved":
+            allow(own, ResourceType.TOPIC, f":.c:{name}", AclOperation.WRITE)
+            path = f"/subjects/:.c:{name}-value/versions"
+            wait_until(lambda path=path: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")
+
+        def reported():
+            for name in names:
+                assert call(own, "GET", "/schemas/ids/1", subject=f"{name}-value")[0] == 200
+            findings = json.dumps(call(own, "GET", "/apus/v1/findings"))
+            return [name for name in names if "ambiguous-schema" in findings and f"\"topic '{name}'\"" in findings]
+
+        wait_until(lambda: reported() == names[1:], 120, "the finding names the ambiguous topics", pause=0.5)
+
+
 def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):
     name = topic(cluster)
     schema = 'syntax = "proto3"; message A { map<string, string> m = 1; message Paid { int32 paid = 1; } message Refund {} }'

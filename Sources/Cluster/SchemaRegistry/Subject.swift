@@ -62,6 +62,9 @@ package struct Subject: Hashable, Comparable, Sendable, CustomStringConvertible 
         return ExactText(String(decoding: name[..<hyphen], as: UTF8.self))
     }
 
+    /// False for RecordNameStrategy.
+    package var namesTopic: Bool { self.topic != nil || self.recordTopic != nil }
+
     /// Throws unless versions or settings can be stored under it.
     package func checkName() throws(RegistryError) {
         let text = self.description

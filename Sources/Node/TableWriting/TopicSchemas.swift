@@ -28,6 +28,8 @@ final class TopicSchemas {
     private(set) var awaitsLatest = false
     /// Whether a group writes both the topic and the subjects with this `resource`. `isWriter` misses its members.
     var hasGroupWriter: (String) -> Bool = { _ in false }
+    /// Tells the operator why rows may have the wrong schema.
+    var reportAmbiguity: (String) -> Void = { _ in }
     private let subject: Subject
     private let usesLatest: Bool
     private let catalog: SchemaCatalog
@@ -64,7 +66,7 @@ final class TopicSchemas {
                 return .refused(
                     "the topic has schemas with \(name) in several contexts; send GUIDs, or use one context")
             }
-            return self.parse(key)
+            return self.accept(key, for: name)
         }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
         if case .id(let id) = name,
@@ -91,8 +93,8 @@ final class TopicSchemas {
             if case .id = name, self.registry.alternative(to: key, near: self.subject, among: mayBeMeant) != nil {
                 return .refused("several contexts have a schema with \(name); send GUIDs, or use TopicNameStrategy")
             }
-            for use in self.registry.uses(of: key) where use.subject.topic == nil && use.subject.recordTopic == nil {
-                if isOpen(use.subject) { return self.parse(key) }
+            for use in self.registry.uses(of: key) where !use.subject.namesTopic {
+                if isOpen(use.subject) { return self.accept(key, for: name) }
                 result = .refused(
                     "not all writers of the topic may read the schema with \(name); allow them Describe on its subject")
             }
@@ -119,6 +121,15 @@ final class TopicSchemas {
     private func isTrusted(_ subject: Subject) -> Bool {
         guard subject != self.subject, let creator = self.registry.creator(of: subject) else { return true }
         return self.isWriter(creator)
+    }
+
+    /// Reports a rival whose creator is no writer. It may be a former writer, or a stranger, who must not cause errors.
+    private func accept(_ key: SchemaKey, for name: SchemaFrame.Name) -> SchemaLookup {
+        if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: { $0.namesTopic })
+        {
+            self.reportAmbiguity("\(name) may mean another schema of the context '\(other.context.text.excerpt)'")
+        }
+        return self.parse(key)
     }
 
     private func parse(_ key: SchemaKey) -> SchemaLookup {

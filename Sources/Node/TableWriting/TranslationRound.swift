@@ -124,6 +124,9 @@ final class TranslationRound: @unchecked Sendable {
         ) { services.access.isWriter($0, of: table.name) }
         schemas.isOpenToWriters = { services.access.writers(of: table.name, mayDescribe: $0) }
         schemas.hasGroupWriter = { services.access.hasGroupWriter(table.name, and: $0) }
+        schemas.reportAmbiguity = {
+            services.tier.services.reportAmbiguousSchema(of: table.name, reader: "table", cause: $0)
+        }
         if !table.hasRegistry { schemas.freshness = .confirmed }
         schemas.awaitsCopies = table.hasRegistry && plan.isMirror && !plan.hasWaited
         let output = OutputFiles(table: table.id.uuid, generation: state.generation, seed: job.seed)

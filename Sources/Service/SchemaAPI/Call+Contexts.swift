@@ -68,8 +68,7 @@ extension Call {
             if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
             guard self.allows(.describe, on: subject) else { return false }
             // Records outlast the Write of their producer.
-            let namesTopic: Bool = subject.topic != nil || subject.recordTopic != nil
-            if namesTopic, !registry.isOfTopic(key, near: hint) { return true }
+            if subject.namesTopic { return true }
             // The creator may have joined such a group since, or its own Write may have moved to one.
             return self.node.image.accessControl.hasGroupWriter(hint.resource)
         }

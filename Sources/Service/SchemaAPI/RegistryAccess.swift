@@ -16,9 +16,13 @@ import Serving
 
 /// The schema registry, as the requests of users reach it. It waits for an election.
 package struct RegistryAccess: Sendable {
+    /// Tells the operator that a client may have got the wrong schema.
+    package typealias Report = @Sendable (_ topic: String, _ reader: String, _ cause: String) -> Void
+
     package let catalog: SchemaCatalog
     private let service: RegistryService
     private let foreign: ForeignRegistry
+    private let reportAmbiguity: Report
 
     private static let patience = Interval.seconds(5)
     private static let pause = Interval.milliseconds(25)
@@ -27,7 +31,10 @@ package struct RegistryAccess: Sendable {
     /// In the query of a request that another broker has relayed, which is not relayed again.
     fileprivate static let relayMark = "relayed=true"
 
-    package init(_ service: RegistryService, catalog: SchemaCatalog, clients: ServiceClients) {
+    package init(
+        _ service: RegistryService, catalog: SchemaCatalog, clients: ServiceClients, reportAmbiguity: @escaping Report
+    ) {
+        self.reportAmbiguity = reportAmbiguity
         self.service = service
         self.catalog = catalog
         self.foreign = ForeignRegistry(clients: clients)
@@ -85,6 +92,8 @@ package struct RegistryAccess: Sendable {
     }
 
     /// `find` for a read by id, which begins on the management loop.
+    ///
+    /// Reports an ambiguous id: clients show no warnings, and a refusal would also stop those that read correctly.
     func findFromLoop(_ name: SchemaFrame.Name, near hint: Subject, _ call: Call) async throws -> (
         key: SchemaKey, registry: Registry
     ) {
@@ -94,7 +103,16 @@ package struct RegistryAccess: Sendable {
         if let key = copy.key(of: name, near: hint), key.context != hint.context || !copy.hasFewUses(key) {
             await Task.yield()
         }
-        return try await self.find(name, near: hint, call)
+        let (key, registry) = try await self.find(name, near: hint, call)
+        guard !registry.has(id: key.id, under: hint), let topic = (hint.topic ?? hint.recordTopic)?.text,
+            call.node.image.topic(named: topic) != nil, call.allows(.describe, on: .topic, topic)
+        else { return (key, registry) }
+        // This search may visit all contexts.
+        await Task.yield()
+        if let cause = call.ambiguity(of: name, readAs: key, near: hint, in: registry) {
+            self.reportAmbiguity(topic, "\(call.caller.principal)", cause)
+        }
+        return (key, registry)
     }
 
     private func patiently<Value: Sendable>(

@@ -92,8 +92,10 @@ package struct ServiceAssembly {
         let node = APINode(
             id: self.host.configuration.nodeID, clusterID: self.host.clusterID, authorizer: self.host.access.authorizer,
             metadata: self.host.metadata, virtual: virtual)
+        let replication = self.host.replication
         let schemas = RegistryAccess(
-            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients())
+            self.host.coordinators.schemas, catalog: self.host.schemaGate.catalog, clients: try self.clients(),
+            reportAmbiguity: { replication.reportAmbiguousSchema(of: $0, reader: $1, cause: $2) })
         let records = RecordsRoutes(reports: self.host.reports, schemas: schemas)
         // Commands reach these routes over their Kafka connection too.
         var commandRoutes =

@@ -30,12 +30,14 @@ import Testing
         }
         schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rival }
         schemas.hasGroupWriter = { _ in hasGroupWriter }
+        var isReported = false
+        schemas.reportAmbiguity = { _ in isReported = true }
         schemas.freshness = freshness
         schemas.awaitsCopies = awaitsCopies
         let names: [SchemaFrame.Name?] = [.id(1), .id(2), nil]
         return names.map { name -> String in
             switch schemas.find(name) {
-            case .schema: "schema"
+            case .schema: isReported ? "reported" : "schema"
             case .bytes: "bytes"
             case .refused: "refused"
             case .pending: "pending"
@@ -70,6 +72,8 @@ import Testing
         let ofMember = try self.verdicts(":.a:orders-value", owner: "member", .confirmed, hasGroupWriter: true)
         #expect(ofWriter == "refused bytes bytes")
         #expect(ofStranger == "schema bytes bytes")
+        let ofFormerWriter = try self.verdicts("shop.Order", owner: "former", .confirmed, rival: ":.a:orders-value")
+        #expect(ofFormerWriter == "reported bytes bytes")
         #expect(ofMember == "refused bytes bytes")
     }
 

@@ -16,6 +16,8 @@ package struct LogIncident: Hashable, Sendable {
         case undeletedRecords = "undeleted-records"
         /// A tiered log has neither its first producer snapshot nor the spare.
         case lostSnapshot = "lost-snapshot"
+        /// A reader got one of several schemas with an id. It concerns the whole topic, so partition and offset are 0.
+        case ambiguousSchema = "ambiguous-schema"
         /// A batch had the sequence numbers of a stored one, but another timestamp.
         case doubtfulRetry = "doubtful-retry"
         case skippedJobs = "skipped-jobs"
