@@ -123,7 +123,7 @@ final class TopicSchemas {
         return self.isWriter(creator)
     }
 
-    /// Reports a rival whose creator is no writer. It may be a former writer, or a stranger, who must not cause errors.
+    /// Reports a rival whose creator lacks Write. It may be a former writer, or a stranger, who must not cause errors.
     private func accept(_ key: SchemaKey, for name: SchemaFrame.Name) -> SchemaLookup {
         if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: { $0.namesTopic })
         {
