@@ -1,8 +1,10 @@
 """`apus quorum recover` keeps the last copy of a record, and leaves one quorum, whatever the operator gets wrong."""
 
+import contextlib
 import json
 import shutil
 import signal
+import struct
 import subprocess
 
 import pytest
@@ -179,21 +181,31 @@ def test_an_emptied_static_voter_reports_its_vote(site):
     site.start(0, 1)
     wait_until(lambda: site.reason(1, "/health") is None, 20, "the two have a leader")
     assert "committed metadata may be lost" in (site.folder / "1.log").read_text()
-    assert (site.disk(1, 1) / ".apus_metadata_loss").exists()
+    wait_until((site.disk(1, 1) / ".apus_metadata_loss").exists, 20, "the finding is stored")
 
 
-@pytest.mark.parametrize("site", ["dynamic"], indirect=True)
-def test_damage_without_a_proof_of_flushes_is_a_lasting_finding(site):
-    for node in (0, 1, 2):
-        site.end(node)
-        site.prepare(node, *CONFIGS, "apus.inspection.enable=true", "apus.inspection.interval.ms=2000")
-    (site.disk(1, 1) / "flushed-offset").unlink()
-    segment = site.disk(1, 1) / "__cluster_metadata-0" / f"{0:020}.log"
-    segment.write_bytes(segment.read_bytes().replace(b"orders", b"others"))
-    site.start(0, 1, 2)
-    site.end(1)
-    site.start(1)
-    wait_until(lambda: "committed metadata may be lost" in site.attempt("apus inspect --json").stdout, 60, "a finding", 0.5)
+def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
+    with contextlib.closing(Site(apus, tmp_path, "static")) as site:
+        for node in (0, 1, 2):
+            site.prepare(node, *CONFIGS)
+            site.format(node)
+        site.start(0, 1)
+        site.run("apus topics create --topic orders --replica-assignment 0:1")
+        for node in (0, 1):
+            site.end(node)
+        segment = site.disk(0, 1) / "__cluster_metadata-0" / f"{0:020}.log"
+        batches, position = segment.read_bytes(), 0
+        while position < len(batches):
+            base, length, epoch, delta = struct.unpack_from(">qii7xi", batches, position)
+            position += 12 + length
+        # Of one more batch, only the start has reached the disk.
+        segment.write_bytes(batches + struct.pack(">qiib", base + delta + 1, 100, epoch, 2) + bytes(95))
+        site.start(0, 2)
+        site.start(1)
+        site.await_ready()
+        assert "has voted before it caught up" in (tmp_path / "2.log").read_text()
+        assert "recovery removes records" in (tmp_path / "0.log").read_text()
+        assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
 
 
 def test_a_majority_that_a_mistaken_recovery_has_ended_can_go_on(site):

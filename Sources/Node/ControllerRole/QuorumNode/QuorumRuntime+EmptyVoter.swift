@@ -1,8 +1,8 @@
 import ApusCore
+import ClusterMetadata
 import LogStorage
 import Quorum
 import Raft
-import Replicas
 import Telemetry
 
 /// Reports the elections in which a static voter may have forgotten what it has acknowledged. Its vote cannot be refused:
@@ -48,28 +48,29 @@ extension QuorumRuntime {
                 "candidate": LogValue(candidate), "from": LogValue(endOffset),
                 "remedy": LogValue("if it has lost a disk, " + Self.lostMetadataRemedy),
             ])
-        self.driver.inspectLog { _ in Self.markPossibleLoss(in: self.disks.directory, log: self.log) }
+        self.hasUnreportedVote = true
+        self.markPossibleLoss()
     }
 
-    /// Whole batches behind damage may have been acknowledged: earlier releases leave no proof of their flushes, and a
-    /// power loss can take back the latest proof.
-    static func recoveryReporter(
-        in directory: LogDirectory, mayVote: Bool, log: Logger
-    ) -> @Sendable (RecoveryNotice) -> Void {
-        let report = log.recoveryReporter(partition: MetadataLog.folderName)
-        return { notice in
-            report(notice)
-            let isCut = notice.kind == .removesRecords || notice.kind == .setsRecordsAside
-            if mayVote, isCut, notice.lastOffset != nil { QuorumRuntime.markPossibleLoss(in: directory, log: log) }
-        }
+    /// The registration of an earlier process tells a lost disk from a late first start.
+    func noteRegistration(in image: MetadataImage, ownIncarnation: KafkaUUID) {
+        guard let registered = image.controllers[self.driver.state.configuration.local.id],
+            registered.incarnationID != ownIncarnation
+        else { return }
+        self.hasRunBefore = true
+        self.markPossibleLoss()
     }
 
-    /// Inspection reports the mark, also after a power loss. Blocks on the disk.
-    private static func markPossibleLoss(in directory: LogDirectory, log: Logger) {
-        do throws(LogError) {
-            try directory.writeMetadataLossMark()
-        } catch {
-            log.warn("cannot store the finding that metadata may be lost", ["error": LogValue(error.message)])
+    /// Inspection reports the mark, also after a power loss.
+    private func markPossibleLoss() {
+        guard self.hasUnreportedVote, self.hasRunBefore else { return }
+        self.hasUnreportedVote = false
+        self.driver.inspectLog { _ in
+            do throws(LogError) {
+                try self.disks.directory.writeMetadataLossMark()
+            } catch {
+                self.log.warn("cannot store the finding that metadata may be lost", ["error": LogValue(error.message)])
+            }
         }
     }
 }

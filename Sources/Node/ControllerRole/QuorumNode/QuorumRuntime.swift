@@ -40,6 +40,10 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private(set) var isWaiting = false
     /// Whether this node has started with an empty log, and has not caught up since.
     var mayHaveForgotten = false
+    /// Whether it has voted in that state, and no finding says so yet.
+    var hasUnreportedVote = false
+    /// Whether the metadata has shown an earlier process of this controller.
+    var hasRunBefore = false
     private var made: QuorumDriver?
     private let peers: QuorumPeers
     private let location: ControllerLocation
@@ -77,11 +81,10 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.logDirectories = configuration.roles.contains(.broker) ? configuration.log.directories : []
         do throws(LogError) {
             try Self.checkNotReplaced(disks.directory)
-            let mayVote = configuration.roles.contains(.controller)
             self.metadataLog = try LogStorage.MetadataLog.open(
                 in: disks.directory, configuration: Self.logConfiguration(configuration),
-                now: loop.clock.wall, seed: 1, mayVote: mayVote,
-                report: Self.recoveryReporter(in: disks.directory, mayVote: mayVote, log: log))
+                now: loop.clock.wall, seed: 1, mayVote: configuration.roles.contains(.controller),
+                report: log.recoveryReporter(partition: LogStorage.MetadataLog.folderName))
             self.bootstrapRecords = try BootstrapRecords.read(disks.directory)
         } catch {
             throw StartError(.storage, error.message)
