@@ -201,11 +201,39 @@ def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
         # Of one more batch, only the start has reached the disk.
         segment.write_bytes(batches + struct.pack(">qiib", base + delta + 1, 100, epoch, 2) + bytes(95))
         site.start(0, 2)
+        wait_until(lambda: "has voted before it caught up" in (tmp_path / "2.log").read_text(), 20, "the late node votes")
         site.start(1)
         site.await_ready()
-        assert "has voted before it caught up" in (tmp_path / "2.log").read_text()
         assert "recovery removes records" in (tmp_path / "0.log").read_text()
         assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
+
+
+@pytest.mark.parametrize("evidence", ["offset", "leader epoch"])
+def test_a_backup_of_the_whole_metadata_directory_is_a_lasting_finding(apus, tmp_path, evidence):
+    with contextlib.closing(Site(apus, tmp_path, "static")) as site:
+        site.first_voters, metadata = (0,), tmp_path / "metadata"
+        site.found(*CONFIGS, f"metadata.log.dir={metadata}", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000")
+        site.run("apus topics create --topic orders --replica-assignment 0")
+        older = shutil.copytree(metadata, tmp_path / "older")
+        if evidence == "offset":
+            site.run("apus topics create --topic later --replica-assignment " + ",".join("0" * 200))
+            site.end(0, signal.SIGTERM)
+        else:
+            for _ in range(3):
+                site.end(0)
+                site.start(0)
+                write(site, "orders", "later")
+            site.end(0)
+            for path in tmp_path.glob("data-*/.apus_metadata_offset"):
+                path.unlink()
+        assert not list(tmp_path.glob("*/.apus_metadata_loss"))
+        shutil.rmtree(metadata)
+        older.rename(metadata)
+        site.start(0)
+        site.await_ready()
+        site.end(0)
+        site.start(0)
+        wait_until(lambda: "committed metadata may be lost" in site.attempt("apus inspect --json").stdout, 60, "a finding", 0.5)
 
 
 def test_a_majority_that_a_mistaken_recovery_has_ended_can_go_on(site):

@@ -94,10 +94,10 @@ package struct NodeHealthChecks: Sendable {
         Observation(
             check: LossCheck.name, subject: "\(self.subject) metadata log", severity: .warning,
             value: "committed metadata may be lost",
-            cause: "The node has cut damaged records from its metadata log, or has voted with an empty log. That is "
-                + "harmless at its first start, or if the other voters kept their leader. Its log names the offset.",
-            remedy: "Check the latest changes of topics, configs and ACLs. If some are missing, stop all nodes, and "
-                + "compare them with apus quorum inspect. Delete \(path) to end this finding.")
+            cause: "The node has seen newer metadata than the controllers have, or it has voted after it lost its "
+                + "metadata log. Its log says which.",
+            remedy: "If it has seen newer metadata, or recent changes of topics, configs or ACLs are missing, stop all "
+                + "nodes and use apus quorum recover. Delete \(path) to end this finding.")
     }
 
     private func limits(_ sample: NodeSample) -> [Observation] {

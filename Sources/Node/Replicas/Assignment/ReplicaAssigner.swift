@@ -60,6 +60,7 @@ package final class ReplicaAssigner: Sendable {
         self.loop.assertInEventLoop()
         let image = publication.image
         let delta = publication.delta
+        self.store.metadataOffset.withLock { $0 = image.lastOffset }
         if delta.hasChangedBrokerConfigurations { self.applySettings(image) }
         self.services.lossReports.withLock { $0 = image.lossReports }
         self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
@@ -267,6 +268,12 @@ package final class ReplicaAssigner: Sendable {
                 // The assignment of the partition tries again and logs the error.
                 self.services.log.debug("cannot open log yet", ["error": LogValue("\(error)")])
             }
+        }
+        for log in found.joined() {
+            guard let epoch = self.services.replicas[log.id]?.progress.latestEpoch, epoch > log.state.leaderEpoch
+            else { continue }
+            self.store.reportOlderMetadata(shownBy: "leader epoch \(epoch) in \(log.name)")
+            break
         }
         // Lowering the high watermarks removes the evidence of a loss.
         self.store.saveIncidents()

@@ -71,6 +71,7 @@ extension LogStore {
         self.findClosedCaches(image, isOnlyVoter: isOnlyVoter)
         let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         self.withheld.withLock { $0.formUnion(undecided) }
+        self.checkMetadataOffsets(image)
         self.noteRecoveryPlan(image.quorumLineage.plans.last)
         if image.mayLackTopics { self.findUnknownLogs(image, localID: localID) }
         let missing = self.missingReplicas(image, localID: localID)
@@ -140,6 +141,36 @@ extension LogStore {
                     else { continue }
                     try directory.removeStoreMark(of: folder)
                 }
+            } catch {
+                self.fail(index, error)
+            }
+        }
+    }
+
+    /// Reports older metadata once. The offsets of a rival quorum prove nothing.
+    private func checkMetadataOffsets(_ image: MetadataImage) {
+        if let place = self.directories.first(where: { $0.isAhead(of: image) && $0.origin(image) == .same }) {
+            self.reportOlderMetadata(shownBy: place.directory.path)
+        }
+        for (index, place) in self.directories.enumerated()
+        where place.isAhead(of: image) && !self.isFailed(directory: index) {
+            do throws(LogError) {
+                try place.directory.setMetadataOffset(image.lastOffset)
+            } catch {
+                self.fail(index, error)
+            }
+        }
+    }
+
+    /// Inspection reports the mark, also after a power loss. Blocks on the disk.
+    func reportOlderMetadata(shownBy witness: String) {
+        self.log.warn(
+            "this broker has seen newer metadata than the controllers have, so committed metadata is lost",
+            ["evidence": LogValue(witness), "remedy": "stop all nodes, and use 'apus quorum recover'"])
+        for (index, place) in self.directories.enumerated() where !self.isFailed(directory: index) {
+            do throws(LogError) {
+                try place.directory.writeMetadataLossMark()
+                return
             } catch {
                 self.fail(index, error)
             }
@@ -320,10 +351,18 @@ extension LogStore.Opened {
 
     /// Whether a topic that the metadata lacks may never have been deleted.
     func mayHaveLostMetadata(_ image: MetadataImage, isOnlyVoter: Bool) -> Bool {
-        // The only voter sees every deletion while it runs, and a broker epoch is an offset in the metadata log.
-        isOnlyVoter || (self.mark?.brokerEpoch.rawValue ?? -1) >= image.lastOffset.rawValue
+        // The only voter sees every deletion while it runs.
+        isOnlyVoter || self.isAhead(of: image)
             || self.origin(image) != .same
             || self.mayPrecedeLeap(image)
+    }
+
+    /// Whether an earlier process has seen the last offset of `image`, although that has the registration of this process.
+    func isAhead(of image: MetadataImage) -> Bool {
+        // A broker epoch is an offset in the metadata log.
+        let registered: Int64 = self.mark?.brokerEpoch.rawValue ?? -1
+        let applied: Int64 = self.metadataOffset?.rawValue ?? -1
+        return max(registered, applied) >= image.lastOffset.rawValue
     }
 
     /// A restore, or a recovery by Apus 0.3.0, leaves no lineage. After a crash, no mark shows that the logs are newer.

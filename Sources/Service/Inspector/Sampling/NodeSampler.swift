@@ -29,7 +29,6 @@ package final class NodeSampler: Sendable {
     private let metrics: MetricRegistry
     /// The directory of the metadata log, unless it is one of the broker's log directories.
     private let metadataPath: String?
-    private let metadataLossPath: String
     private let paths: [String]
     private let pool: BlockingPool
     private let state = Mutex(State())
@@ -45,7 +44,6 @@ package final class NodeSampler: Sendable {
         self.broker = broker
         self.metrics = metrics
         self.metadataPath = broker != nil && configuration.log.directories.contains(directory) ? nil : directory
-        self.metadataLossPath = LogDirectory.metadataLossPath(in: directory)
         self.paths = (broker?.paths ?? []) + [self.metadataPath].compactMap(\.self)
         do {
             self.pool = try BlockingPool(threadCount: self.paths.count + 1, name: "vitals")
@@ -137,7 +135,8 @@ package final class NodeSampler: Sendable {
             self.metrics.sum("process_open_fds"), of: Int64(sysconf(Int32(_SC_OPEN_MAX))))
         sample.memory = NodeSample.Use(Int64(ProcessMetrics.residentBytes), of: Int64(ControlGroups.usableMemory))
         self.broker?.read(into: &sample)
-        if Glibc.access(self.metadataLossPath, F_OK) == 0 { sample.metadataLossPath = self.metadataLossPath }
+        let marks: [String] = self.paths.map { LogDirectory.metadataLossPath(in: $0) }
+        sample.metadataLossPath = marks.first(where: { Glibc.access($0, F_OK) == 0 })
         if let path = self.metadataPath {
             sample.directories.append(NodeSample.Directory(path: path, volume: self.volume(of: path)))
         }

@@ -1,9 +1,10 @@
+package import ApusCore
 import FileSystem
 import KafkaPrimitives
 
-/// The files that the recovery of a quorum leaves in a directory. Kafka and earlier releases ignore them.
+/// The files that tie a directory to the history of its quorum. Kafka and earlier releases ignore them.
 extension LogDirectory {
-    private static let planBytesMax = 4096
+    private static let wordBytesMax = 4096
 
     private static func planPath(in directory: String) -> String { "\(directory)/.apus_recovery" }
     private var begunPlanPath: String { "\(self.path)/.apus_recovery_begun" }
@@ -11,14 +12,14 @@ extension LogDirectory {
     /// The last plan of the quorum under which the partition logs were written; nil without a valid file.
     ///
     /// Format: like the checkpoints, with one line `plan`.
-    package func recoveryPlan() throws(LogError) -> String? { try self.plan(at: Self.planPath(in: self.path)) }
+    package func recoveryPlan() throws(LogError) -> String? { try self.word(at: Self.planPath(in: self.path)) }
 
     /// The last plan under which this node has elected itself, in the same format. It outlasts the metadata log.
-    package func begunPlan() throws(LogError) -> String? { try self.plan(at: self.begunPlanPath) }
+    package func begunPlan() throws(LogError) -> String? { try self.word(at: self.begunPlanPath) }
 
-    private func plan(at path: String) throws(LogError) -> String? {
+    private func word(at path: String) throws(LogError) -> String? {
         let bytes = try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.contents(of: path, maxBytes: Self.planBytesMax)
+            try self.fileSystem.contents(of: path, maxBytes: Self.wordBytesMax)
         }
         return bytes.flatMap { CheckpointText.decode($0)?.first?.first }.map { String($0) }
     }
@@ -48,7 +49,25 @@ extension LogDirectory {
         }
     }
 
-    /// An empty file that says that a controller may have forgotten committed metadata. Only an operator deletes it.
+    private var metadataOffsetPath: String { "\(self.path)/.apus_metadata_offset" }
+
+    /// An offset of committed metadata that the broker has applied to these logs; nil without a valid file.
+    ///
+    /// Format: like the checkpoints, with one line `offset`.
+    package func metadataOffset() throws(LogError) -> Offset? {
+        guard let text = try self.word(at: self.metadataOffsetPath), let offset = Int64(text) else { return nil }
+        return Offset(offset)
+    }
+
+    /// Survives a power loss when it returns.
+    package func setMetadataOffset(_ offset: Offset) throws(LogError) {
+        let bytes = CheckpointText.encode(["\(offset.rawValue)"])
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.replaceContents(of: self.metadataOffsetPath, with: bytes)
+        }
+    }
+
+    /// An empty file that says that the quorum may have forgotten committed metadata. Only an operator deletes it.
     package static func metadataLossPath(in directory: String) -> String { "\(directory)/.apus_metadata_loss" }
 
     /// Survives a power loss when it returns.
