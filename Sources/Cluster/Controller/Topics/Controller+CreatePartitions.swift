@@ -53,10 +53,10 @@ extension Controller {
         return result
     }
 
-    /// A restore loses the partitions that are newer than its backup. If they came back with their old epochs, a table would
-    /// take their new records for those that it has.
-    private static func firstLeaderEpoch(in topic: TopicImage, of image: MetadataImage) -> LeaderEpoch {
-        guard image.firstRestoredProducerID != nil, let first = topic.partitions.first else { return 0 }
+    /// A restore or the recovery of a quorum can lose a topic's newest partitions, so new ones share the leaps of the first.
+    /// With their old epochs, a table or a returning replica would take their new records for those that it has.
+    private static func firstLeaderEpoch(in topic: TopicImage) -> LeaderEpoch {
+        guard let first = topic.partitions.first else { return 0 }
         return LeaderEpoch(first.leaderEpoch.rawValue / MetadataLeap.epochs * MetadataLeap.epochs)
     }
 
@@ -120,7 +120,7 @@ extension Controller {
                     present: topic.partitions, in: draft.image)
         }
         try self.charge(additional, to: &charge)
-        let epoch = Self.firstLeaderEpoch(in: topic, of: draft.image)
+        let epoch = Self.firstLeaderEpoch(in: topic)
         for index in states.indices {
             var state = states[index]
             state.leaderEpoch = epoch

@@ -96,6 +96,26 @@ struct TableConfigTests {
         var test = try Self.cluster()
         _ = try test.enroll(1, with: Self.features)
         _ = try test.accepts("a.b", ["apus.table": mode])
+        let codes = try Self.grow(&test)
+        let expected: ErrorCode = mode == "append" ? .noError : .policyViolation
+        #expect(codes == [expected])
+    }
+
+    @Test("A partition that is added after a recovery reuses no epoch of a lost one", arguments: [0, 1, 2])
+    func growthAfterRecovery(leapCount: Int) throws {
+        var test = try Self.cluster()
+        let id: TopicID = try #require(test.image.topic(named: "a.b")?.id)
+        let leap: Int32 = Int32(leapCount) * MetadataLeap.epochs
+        var state = try test.partition(id)
+        state.leaderEpoch = LeaderEpoch(leap + 7)
+        let record = MetadataRecord.partition(state.record(topic: id, partition: 0))
+        try test.run { _, _ in CommandResult<MetadataRecord, Bool>(records: [record], response: true) }
+        _ = try Self.grow(&test)
+        let added = try test.partition(id, 1)
+        #expect(added.leaderEpoch.rawValue == leap)
+    }
+
+    private static func grow(_ test: inout TestController) throws -> [ErrorCode] {
         var assignment = CreatePartitionsRequest.CreatePartitionsAssignment()
         assignment.brokerIds = [1]
         var topic = CreatePartitionsRequest.CreatePartitionsTopic()
@@ -104,9 +124,7 @@ struct TableConfigTests {
         topic.assignments = [assignment]
         var request = CreatePartitionsRequest()
         request.topics = [topic]
-        let codes = try test.run { $0.createPartitions(request, context: $1) }.response.results.map(\.errorCode)
-        let expected: ErrorCode = mode == "append" ? .noError : .policyViolation
-        #expect(codes == [expected])
+        return try test.run { $0.createPartitions(request, context: $1) }.response.results.map(\.errorCode)
     }
 
     @Test("The tables of one request count for the client's share and as case twins")
