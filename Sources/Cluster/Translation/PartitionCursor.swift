@@ -36,10 +36,10 @@ package struct PartitionCursor: Sendable {
         }
 
         /// Returns `since` if compaction still waits for the records of that time.
-        func held(since: Timestamp?) -> Timestamp? {
+        func held(since: Timestamp?, millisecondsMax: Int64 = .max) -> Timestamp? {
             guard let since else { return nil }
             let waited: Int64 = max(self.time.rawValue.subtractingClamped(since.rawValue), 0)
-            return waited < self.hold.milliseconds ? since : nil
+            return waited < min(self.hold.milliseconds, millisecondsMax) ? since : nil
         }
     }
 
@@ -82,7 +82,8 @@ package struct PartitionCursor: Sendable {
         let expectsGaps: Bool = start == nil || log.isMirror || gapsEnd > 0
         self.gapsEnd = expectsGaps ? max(gapsEnd, Offset(1)) : Offset(0)
         let noted: Timestamp? = start?.holdChange == log.holdChange ? start?.heldSince : nil
-        let heldSince: Timestamp? = log.held(since: start == nil ? log.time : noted)
+        let formerHold: Int64 = start?.holdMilliseconds ?? Int64.max
+        let heldSince: Timestamp? = log.held(since: start == nil ? log.time : noted, millisecondsMax: formerHold)
         let hasLapsed: Bool = start != nil && heldSince == nil
         self.lossEnd = expectsGaps && !hasLapsed ? Offset(0) : Offset(Int64.max)
         self.heldSince = heldSince
@@ -116,6 +117,7 @@ package struct PartitionCursor: Sendable {
             end.gapsEnd = self.gapsEnd
             end.holdChange = self.log.holdChange
             end.heldSince = isCaughtUp ? self.log.held(since: self.log.time) : self.heldSince
+            if end.heldSince != nil { end.holdMilliseconds = self.log.hold.milliseconds }
         }
         // A shortened round has also counted gaps beyond its end.
         let passedCount: Int64 = end.offset - self.reached[0].offset

@@ -101,7 +101,8 @@ final class TranslationRound: @unchecked Sendable {
             var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
             log.isMirror = source.isMirror
             log.compactedEnd = source.compactedEnd
-            log.hold = source.hold
+            // The replica and the job learn of a new config at different times.
+            log.hold = min(source.hold, job.table.config.hold ?? source.hold)
             log.holdChange = job.table.config.holdChange
             log.time = job.services.loop.clock.wall
             log.stableEnd = source.stableOffset

@@ -129,10 +129,11 @@ import Translation
 
     @Test("after a lapse of the hold, a leader that has compacted nothing counts gaps until it catches up")
     func lapsedHold() {
+        var hold = Interval.milliseconds(50)
         func read(from start: TablePosition?, to end: Offset, at time: Timestamp, change: Int64 = 7) -> TableRange? {
             var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(100), epochEnds: [:])
             log.isMirror = true
-            log.hold = Interval.milliseconds(50)
+            log.hold = hold
             log.time = time
             log.holdChange = change
             log.stableEnd = 40
@@ -149,6 +150,12 @@ import Translation
         #expect(counts == [0, 0, 9, 9, 0])
         let switched = read(from: first?.end, to: 20, at: 101, change: 8)
         #expect(switched?.skippedCount == 9)
+        hold = Interval.milliseconds(500)
+        let raised = read(from: first?.end, to: 20, at: 149)
+        let extended = read(from: raised?.end, to: 30, at: 599)
+        let tooLate = read(from: first?.end, to: 20, at: 150)
+        let raisedCounts: [Int64] = [raised, extended, tooLate].compactMap { $0?.skippedCount }
+        #expect(raisedCounts == [0, 0, 9])
     }
 
     @Test("copied gaps count only if compaction has passed the table, also after a promotion") func mirrorGaps() {

@@ -21,10 +21,12 @@ package struct TableConfig: Hashable, Sendable {
     package var retentionMilliseconds: Int64
     /// How long retention and compaction wait for the table; nil for no limit.
     package var hold: Interval?
-    /// The metadata offset at which the table was last switched off or got another hold; 0 if never.
+    /// The metadata offset at which the table was last switched off or got a shorter hold; 0 if never.
     package var holdChange: Int64
     /// Debezium's `unavailable.value.placeholder`; nil for its default.
     package var placeholder: String?
+
+    package var holdMilliseconds: Int64 { self.hold?.milliseconds ?? Int64.max }
 
     package static let key = "apus.table"
     package static let valuesKey = "apus.table.values"

@@ -2,10 +2,10 @@ import ApusCore
 import ClusterMetadata
 
 extension Controller {
-    /// Whether compaction may pass the table, or may have passed it. Leaders must learn that even if the change is undone.
+    /// Whether compaction may pass the table earlier than before. Leaders must learn that even if the change is undone.
     static func interruptsTableHold(changingFrom old: [String: String], to new: [String: String]) -> Bool {
         let (before, after) = (TableConfig(old), TableConfig(new))
-        return before.isOn && (!after.isOn || after.hold != before.hold)
+        return before.isOn && (!after.isOn || after.holdMilliseconds < before.holdMilliseconds)
     }
 
     /// Checks the table of a topic with new configs. It can always be switched off.

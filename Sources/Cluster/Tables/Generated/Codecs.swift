@@ -70,6 +70,7 @@ extension TablePosition: ReportPart {
         self.abandoned = try reader.earlier() as [TablePosition]
         self.epochMax = try LeaderEpoch(from: &reader)
         self.holdChange = try Int64(from: &reader)
+        self.holdMilliseconds = try Int64(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
@@ -82,6 +83,7 @@ extension TablePosition: ReportPart {
         writer.put(earlier: self.abandoned as [TablePosition])
         (self.epochMax as LeaderEpoch).encode(into: &writer)
         (self.holdChange as Int64).encode(into: &writer)
+        (self.holdMilliseconds as Int64).encode(into: &writer)
     }
 }
 

@@ -35,6 +35,8 @@ package struct TablePosition: Hashable, Sendable {
     package var heldSince: Timestamp?
     /// `TableConfig.holdChange` at that time.
     package var holdChange: Int64 = 0
+    /// The hold of the last round. It may have run out before it was raised.
+    package var holdMilliseconds = Int64.max
     /// The transactions that the table has read have their markers below this offset; 0 once `offset` has reached it.
     package var markersEnd: Offset = 0
     /// The leader epoch of the record before `markersEnd`.

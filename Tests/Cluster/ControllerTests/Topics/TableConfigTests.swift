@@ -75,7 +75,7 @@ struct TableConfigTests {
         }
     }
 
-    @Test("The metadata remembers that a table was off or had another hold")
+    @Test("The metadata remembers that a table was off or had a shorter hold")
     func holdChanges() throws {
         var test = try Self.cluster()
         _ = try test.enroll(1, with: Self.features)
@@ -88,7 +88,7 @@ struct TableConfigTests {
             #expect(isAccepted)
             changes.append(test.image.tableConfig(ofTopic: "a.b").holdChange != before)
         }
-        #expect(changes == [false, true, false, true, true])
+        #expect(changes == [false, true, false, true, false])
     }
 
     @Test("A topic with upserts keeps its partitions", arguments: ["append", "upsert", "debezium"])
