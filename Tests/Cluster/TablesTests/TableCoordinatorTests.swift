@@ -239,6 +239,20 @@ struct TableCoordinatorTests {
         try bench.expect([first, second], upTo: 20)
     }
 
+    @Test("the rows of a partition that the metadata has lost are reported")
+    func lostPartition() throws {
+        let bench = try TableBench()
+        let earlier = bench.context.image
+        try bench.addPartition(1, to: bench.topic)
+        var proposal = try bench.proposal()
+        proposal.ranges = [TableRange(partition: 1, leaderEpoch: 3, start: nil, end: proposal.ranges[0].end)]
+        try bench.commit(proposal)
+        #expect(bench.remark == nil)
+        bench.context.image = earlier
+        try bench.elect()
+        #expect(bench.remark?.hasPrefix("the topic has lost its partitions from 1 on") == true)
+    }
+
     @Test("moved keys stay reported, also by the next coordinator")
     func movedKeys() throws {
         let bench = try TableBench(mode: "upsert")

@@ -101,7 +101,12 @@ struct TableKeeper: Sendable {
 
     /// The controller allows more partitions for a mirror, before the table exists, and while it is off.
     private func growth(of topic: TopicImage) -> String? {
-        guard let ledger = self.content?.ledger, ledger.isKeyed else { return nil }
+        guard let ledger = self.content?.ledger else { return nil }
+        if let last = ledger.positions.keys.max(), topic[last] == nil {
+            return "the topic has lost its partitions from \(topic.partitions.count) on in a restore or a recovery, and "
+                + "their rows stay; to add the partitions again to a topic with upserts, switch its table off meanwhile"
+        }
+        guard ledger.isKeyed else { return nil }
         guard Int64(topic.partitions.count) > ledger.firstPartitionCount else {
             guard ledger.hasMovedKeys else { return nil }
             return "some keys are not in the partitions that clients choose by default; if the topic has grown or its "
