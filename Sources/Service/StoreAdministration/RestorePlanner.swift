@@ -62,9 +62,12 @@ package struct RestorePlanner {
             throw DamagedObject(key: self.backup.key, reason: "it has no metadata.version")
         }
         var metadata = self.clusterRecords(at: max(time, self.backup.time), offset: metadataOffset)
+        // The backup may be from before the last leap of the old cluster, whose epochs tables still know.
+        let formerLeapCount: Int64 = max(metadataOffset.rawValue / MetadataLeap.offsets - 1, 0)
+        let epochMin = LeaderEpoch(Int32(clamping: formerLeapCount * Int64(MetadataLeap.epochs)))
         for (name, topic) in self.topics.sorted(by: { $0.key < $1.key }) {
             metadata += try self.records(
-                ofTopic: name, id: topic.id, configs: topic.configs, count: topic.partitionCount)
+                ofTopic: name, id: topic.id, configs: topic.configs, count: topic.partitionCount, epochMin: epochMin)
         }
         plan.records = metadata.map { record in
             var writer = ByteWriter()
@@ -150,7 +153,7 @@ package struct RestorePlanner {
     }
 
     private func records(
-        ofTopic name: String, id: TopicID, configs: [String: String], count: Int
+        ofTopic name: String, id: TopicID, configs: [String: String], count: Int, epochMin: LeaderEpoch
     ) throws(DamagedObject) -> [MetadataRecord] {
         var topic = TopicRecord()
         (topic.name, topic.topicId) = (name, id)
@@ -173,7 +176,7 @@ package struct RestorePlanner {
             let state = PartitionState(
                 replicas: replicas, directories: replicas.map { _ in DirectoryID.migrating },
                 isr: waits ? [] : [replicas[0]],
-                leader: .none, leaderEpoch: try self.raised(epoch),
+                leader: .none, leaderEpoch: try self.raised(max(epoch, epochMin)),
                 leaderRecoveryState: isCloud ? .recovered : .recovering,
                 lastKnownEligibleLeaders: waits ? [replicas[0]] : [])
             records.append(.partition(state.record(topic: id, partition: index)))

@@ -69,6 +69,18 @@ struct RestorePlannerTests {
         #expect(image.firstRestoredProducerID == ProducerID(4_294_973_296))
     }
 
+    @Test("a backup from before a recovery brings back no leader epoch that the recovered cluster has used")
+    func afterRecovery() throws {
+        let plan = try RestorePlanner(metadata: Self.metadata, manifests: [], brokers: [1])
+            .plan(metadataOffset: Offset(2 << 40), offsets: [], time: 6, writer: 1)
+        var epochs: [LeaderEpoch] = []
+        for record in plan.records {
+            guard case .partition(let partition) = try MetadataRecord(decoding: record.value) else { continue }
+            epochs.append(partition.leaderEpoch)
+        }
+        #expect(epochs == [200_000, 200_000])
+    }
+
     @Test("a committed offset beyond what a tiered topic has uploaded moves back to its end, and expires anew")
     func offsets() throws {
         var (key, value) = (OffsetCommitKey(), OffsetCommitValue())

@@ -103,7 +103,8 @@ struct TableKeeper: Sendable {
     private func growth(of topic: TopicImage) -> String? {
         guard let ledger = self.content?.ledger else { return nil }
         if let last = ledger.positions.keys.max(), topic[last] == nil {
-            return "the topic has lost its partitions from \(topic.partitions.count) on in a restore or a recovery, and "
+            return
+                "the topic has lost its partitions from \(topic.partitions.count) on in a restore or a recovery, and "
                 + "their rows stay; to add the partitions again to a topic with upserts, switch its table off meanwhile"
         }
         guard ledger.isKeyed else { return nil }
