@@ -1,4 +1,5 @@
 import ApusCore
+import Replicas
 import Testing
 
 @testable import Simulation
@@ -31,6 +32,25 @@ struct RowComparisonTests {
         #expect(check.isPartial)
         #expect(check.difference(of: rows, isKeyed: false, lostCount: 0) == nil)
         #expect(check.difference(of: [rows[2]], isKeyed: false, lostCount: 0) == "lacks \(rows[0])")
+    }
+
+    @Test("A lost marker is not taken for an unknown tombstone", arguments: [false, true])
+    func lostMarker(isMarker: Bool) {
+        var lost = BatchDigest(baseOffset: 1, endOffset: 2, epoch: 0, bytes: 0)
+        lost.isMarker = isMarker
+        var committed = BatchList()
+        committed.append(BatchDigest(baseOffset: 0, endOffset: 1, epoch: 0, bytes: 0))
+        committed.append(lost)
+        let leader = PartitionFigures(
+            id: TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 2)), partition: 0),
+            name: TopicPartition(topic: "log", partition: 0), role: .leader, leaderEpoch: 1, partitionEpoch: 1,
+            logStartOffset: 0, logEndOffset: 1, recoveryPoint: 0, compactedEnd: 0, highWatermark: 1, isr: [],
+            followers: [], epochs: [], isLogFailed: false)
+        var fork = LogFork(epoch: 1, isAllowed: true, committedEnd: 2)
+        fork.settle(by: leader, committed: committed, storedEnd: 0)
+        let check = self.comparison([self.row(0, key: 1)], forks: [fork])
+        let isRefused: Bool = check.difference(of: [], isKeyed: true, lostCount: 1) != nil
+        #expect(isRefused == isMarker)
     }
 
     @Test("Several forks excuse no repeat, no low count, and no old row in place of one that was never lost")

@@ -100,7 +100,8 @@ struct RowComparison {
             var lost: [Row] = []
             for batch in fork.lostBatches { lost += self.ledger.rows(in: batch) ?? [] }
             let offsetCount: Int64 = fork.lost.upperBound - fork.lost.lowerBound
-            if Int64(lost.count) < offsetCount { return true }
+            let markerCount: Int = fork.lostBatches.filter { $0.isMarker }.count
+            if Int64(lost.count + markerCount) < offsetCount { return true }
             for other in lost where other.record.key == row.record.key && other.record.value == nil {
                 if self.mayFollow(other, row) { return true }
             }
