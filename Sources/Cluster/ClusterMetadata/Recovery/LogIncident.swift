@@ -40,6 +40,8 @@ package struct LogIncidents: Equatable, Sendable {
     package static let countMax = 100
     /// Limits the writes that a repeating incident causes.
     private static let pauseMilliseconds: Int64 = 60_000
+    /// While an incident is a finding, a later one must not hide its offset.
+    private static let findingMilliseconds: Int64 = 3_600_000
 
     /// Skips the lines that are not incidents.
     package init(text: String = "") {
@@ -64,12 +66,14 @@ package struct LogIncidents: Equatable, Sendable {
     /// Returns false if nothing changes. At the limit, the oldest incident makes room, first that of an internal topic.
     package mutating func add(_ incident: LogIncident) -> Bool {
         guard incident.partition.topic != InternalTopic.probe else { return false }
+        var incident = incident
         if let index = self.all.firstIndex(where: { $0.kind == incident.kind && $0.partition == incident.partition }) {
             let known = self.all[index]
             let age: Int64 = incident.time - known.time
             // Each start finds a gap again.
             let isSameGap = incident.kind == .missingRecords && incident.offset == known.offset
-            guard age >= Self.pauseMilliseconds, !isSameGap else { return false }
+            guard age >= Self.pauseMilliseconds || incident.offset < known.offset, !isSameGap else { return false }
+            if age < Self.findingMilliseconds { incident.offset = min(incident.offset, known.offset) }
             self.all.remove(at: index)
         }
         self.all.append(incident)

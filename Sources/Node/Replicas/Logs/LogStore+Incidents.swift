@@ -22,12 +22,15 @@ extension LogStore {
     /// Blocks on the disk.
     func readIncidents() {
         guard let bootID = self.bootID else { return }
-        let text = self.readTexts(named: Self.incidentsName).joined(separator: "\n")
-        let boots = text.split(whereSeparator: \.isNewline).filter { $0.hasPrefix("boot ") }
-        let isSameBoot = boots.contains("boot \(bootID)")
+        let texts = self.readTexts(named: Self.incidentsName)
+        // A directory that was offline at the first start after a power loss still names the earlier boot.
+        let others = texts.filter { !$0.hasPrefix("boot \(bootID)\n") }
         let state = IncidentState(
-            incidents: LogIncidents(text: text), hasRebooted: !boots.isEmpty && !isSameBoot, isUnsaved: !isSameBoot)
+            incidents: LogIncidents(text: texts.joined(separator: "\n")),
+            hasRebooted: others.contains(where: { $0.hasPrefix("boot ") }), isUnsaved: !others.isEmpty)
         self.incidentState.withLock { $0 = state }
+        // The marks of the clean shutdown are gone, so a kill before the logs are open would look like a power loss.
+        if self.directories.allSatisfy({ $0.isClean }) { self.saveIncidents() }
     }
 
     /// Uses no file. Returns whether a call of `saveIncidents` has become due.
@@ -68,14 +71,19 @@ extension LogStore {
 
     /// Returns a function that logs the notices of a log's opening, and notes those that an operator must act on.
     ///
-    /// - Parameter isRepaired: whether the log has crashed, and gets what it lacks from another replica.
+    /// - Parameter repairedFrom: the recovery point of a log that has crashed and gets its end from another replica.
     func reporter(
-        of name: TopicPartition, storage: LogConfiguration.Storage, isRepaired: Bool, at time: Timestamp
+        of name: TopicPartition, storage: LogConfiguration.Storage, repairedFrom: Offset?, at time: Timestamp
     ) -> @Sendable (RecoveryNotice) -> Void {
         let report = self.log.recoveryReporter(partition: PartitionFolder(name).name)
         return { [weak self] (notice: RecoveryNotice) in
             report(notice)
             guard let self, storage != .cloud, let offset = notice.firstOffset else { return }
+            var isRepaired = repairedFrom != nil
+            // Replication fills no gap between flushed segments. The notice of a missing end names no file.
+            if let repairedFrom, let last = notice.lastOffset, last < repairedFrom, !notice.names.isEmpty {
+                isRepaired = false
+            }
             if notice.kind == .forgetsProducers {
                 self.note(LogIncident(.lostSnapshot, in: name, from: offset, at: time))
             } else if notice.kind == .missesRecords, !isRepaired {

@@ -14,7 +14,7 @@ package final class LogStore: Sendable {
     /// unless all log directories contain the same epoch.
     package let previousBrokerEpoch: BrokerEpoch
     let log: Logger
-    /// Identifies the run of the kernel. Nil in virtual time, where no incidents are kept.
+    /// Identifies the run of the kernel. If it is nil, no incidents are kept.
     let bootID: String?
     let incidentState = Mutex(IncidentState())
     /// Held while the incidents are written, and acquired before their state.
@@ -199,10 +199,12 @@ package final class LogStore: Sendable {
             try place.directory.markAsRecreated(folder)
         }
         let isClean = isKnown && place.isClean && !isPromoted
+        let recoveryPoint: Offset = isKnown ? place.recoveryPoints[name] ?? 0 : 0
         let report = self.reporter(
-            of: name, storage: policy.log.storage, isRepaired: !isClean && !isOnlyReplica, at: time)
+            of: name, storage: policy.log.storage, repairedFrom: isClean || isOnlyReplica ? nil : recoveryPoint,
+            at: time)
         let log = try place.directory.openLog(
-            folder, configuration: policy.log, recoveryPoint: isKnown ? place.recoveryPoints[name] ?? 0 : 0,
+            folder, configuration: policy.log, recoveryPoint: recoveryPoint,
             logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isClean,
             isNew: !exists, seed: seed, now: time, report: report)
         // After a crash, the checkpoint may be older than a truncation or a retrieval that put dirty records below it.

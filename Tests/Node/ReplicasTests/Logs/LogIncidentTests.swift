@@ -59,7 +59,7 @@ struct LogIncidentTests {
     @Test("Another replica repairs what a crash takes, except for the first snapshot", arguments: [false, true])
     func notices(isRepaired: Bool) throws {
         let store = try self.start(boot: "a").store
-        let report = store.reporter(of: self.name, storage: .tiered, isRepaired: isRepaired, at: 7)
+        let report = store.reporter(of: self.name, storage: .tiered, repairedFrom: isRepaired ? Offset(9) : nil, at: 7)
         let notices: [RecoveryNotice.Kind] = [.removesRecords, .forgetsProducers, .showsDeletedRecords]
         for kind in notices { report(RecoveryNotice(kind, [], cause: "", firstOffset: 3)) }
         let expected: [LogIncident.Kind] = isRepaired ? [.lostSnapshot] : [.lostSnapshot, .undeletedRecords]
@@ -90,5 +90,22 @@ struct LogIncidentTests {
             partition.truncate(.restart(at: 4), endOffset: 9, leaderEpoch: 2)
         }
         #expect(try self.directory.offsets(.highWatermark)[self.name] == Offset(4))
+    }
+
+    @Test("Another replica repairs a missing end, but no gap between flushed segments")
+    func gap() throws {
+        let store = try self.start(boot: "a").store
+        let report = store.reporter(of: self.name, storage: .local, repairedFrom: Offset(9), at: 7)
+        report(RecoveryNotice(.missesRecords, [], cause: "", firstOffset: 1, lastOffset: 8))
+        report(RecoveryNotice(.missesRecords, ["2.log"], cause: "", firstOffset: 2, lastOffset: 9))
+        report(RecoveryNotice(.missesRecords, ["3.log"], cause: "", firstOffset: 3, lastOffset: 8))
+        #expect(store.incidents == [LogIncident(.missingRecords, in: self.name, from: 3, at: 7)])
+    }
+
+    @Test("Losses within an hour keep the lowest offset")
+    func lowestOffset() {
+        let text = "0 lost-end t 0 5 0\n0 lost-end t 0 3 1\n0 lost-end t 0 8 70000\n"
+        #expect(LogIncidents(text: text).text == "0 lost-end t 0 3 70000\n")
+        #expect(LogIncidents(text: text + "0 lost-end t 0 9 3670000\n").text == "0 lost-end t 0 9 3670000\n")
     }
 }
