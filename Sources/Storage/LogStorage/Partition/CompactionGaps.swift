@@ -24,8 +24,8 @@ enum CompactionGaps: String, CaseIterable {
         var spareHeadersEnd: Offset
     }
 
-    /// An empty file that says that the two files are complete. Kafka records no gaps, so without this file any gap is
-    /// expected.
+    /// A file that says that the two files are complete. Kafka records no gaps, so without this file any gap is
+    /// expected. It is empty until the log has a `ListedTransactionIndex`.
     static let markName = "gaps-recorded"
 
     private static let bytesMax = 4096

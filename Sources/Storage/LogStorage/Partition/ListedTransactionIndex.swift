@@ -7,7 +7,8 @@ import KafkaPrimitives
 /// Most segments have none, so a missing file proves nothing, and only reading the whole segment would show that aborted
 /// records have become visible. The file `transaction-indexes` in the partition directory, which Kafka ignores, lists the
 /// segments that have one. A line applies only while its segment has the same size, and a wrong line only causes the
-/// indexes to be rebuilt, so the file may be outdated.
+/// indexes to be rebuilt, so the file may be outdated. Once it exists, the file `CompactionGaps.markName` is no longer
+/// empty, so that a lost list differs from that of a log without aborts.
 ///
 /// Format: like the checkpoints, with a line `baseOffset segmentSize entryCount` for each of these segments.
 struct ListedTransactionIndex: Hashable, Sendable {
@@ -34,12 +35,16 @@ struct ListedTransactionIndex: Hashable, Sendable {
         }
     }
 
-    /// Replaces the file. It survives a power loss when this returns.
+    /// Replaces the file. It survives a power loss when this returns. If a power loss empties the mark, the first flush
+    /// of the next process fills it again.
     static func write(
         _ list: [ListedTransactionIndex], to path: String, _ fileSystem: FileSystemPort
     ) throws(FileSystemError) {
         let lines = list.map { "\($0.baseOffset) \($0.segmentSize) \($0.entryCount)" }
         try fileSystem.replaceContents(of: path, with: CheckpointText.encode(lines))
+        let mark = "\(FileSystemPort.parent(of: path))/\(CompactionGaps.markName)"
+        guard try fileSystem.attributes(mark)?.size == 0 else { return }
+        try fileSystem.replaceContents(of: mark, with: Array("\(Self.fileName)\n".utf8), durable: false)
     }
 }
 

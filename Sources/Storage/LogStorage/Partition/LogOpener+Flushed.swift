@@ -3,7 +3,7 @@ import FileSystem
 
 /// Checks the segments that recovery does not read, at a cost that does not depend on their size.
 extension LogOpener {
-    /// The indexes of the segments whose transaction index has lost entries. If the list is damaged, any may have.
+    /// The indexes of the segments whose transaction index has lost entries. If the list is lost or damaged, any may have.
     func segmentsWithLostAborts(_ listed: [ListedTransactionIndex]?) -> [Int] {
         guard let listed else { return Array(self.segments.indices) }
         let byOffset = Dictionary(listed.map { ($0.baseOffset, $0) }, uniquingKeysWith: { $1 })

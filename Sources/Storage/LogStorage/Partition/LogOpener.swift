@@ -63,8 +63,10 @@ struct LogOpener {
         try self.setReplacedSegmentsAside(sizes: &sizes)
         var damaged = Set(self.segments.indices.filter { damagedBases.contains(self.segments[$0].baseOffset) })
         try self.checkFlushedSegments(sizes: sizes)
+        let listSize = sizes[ListedTransactionIndex.fileName]
+        let isListExpected = (sizes[CompactionGaps.markName] ?? 0) > 0
         let listed = try LogError.storage { () throws(FileSystemError) -> [ListedTransactionIndex]? in
-            guard let size = sizes[ListedTransactionIndex.fileName] else { return [] }
+            guard let size = listSize else { return isListExpected ? nil : [] }
             return try ListedTransactionIndex.read(folder: self.folder, size: size, self.fileSystem)
         }
         damaged.formUnion(self.segmentsWithLostAborts(listed))
@@ -95,8 +97,8 @@ struct LogOpener {
             try log.replaceLostSnapshot()
             try log.writeSpareSnapshot()
         }
-        if listed == nil { try self.remove([ListedTransactionIndex.fileName], cause: "it is damaged") }
-        log.listedTransactionIndexes = listed ?? []
+        if listed == nil, listSize != nil { try self.remove([ListedTransactionIndex.fileName], cause: "it is damaged") }
+        log.listedTransactionIndexes = listSize == nil || isListExpected ? listed : nil
         log.lowered = lowered
         if !self.origin.isClean { log.replacedOffsets = self.replacedOffsets }
         log.storeMark = self.storeMark

@@ -119,8 +119,9 @@ extension PartitionLog {
     /// Only closed segments and those of a closed log need to be listed, and closing either changes the directory.
     private func takeTransactionIndexes() -> (path: String, list: [ListedTransactionIndex])? {
         guard self.isFolderChanged, self.hasUnlistedTransactionIndexes else { return nil }
-        self.listedTransactionIndexes = self.transactionIndexes
-        return ("\(self.folder)/\(ListedTransactionIndex.fileName)", self.listedTransactionIndexes)
+        let list = self.transactionIndexes
+        self.listedTransactionIndexes = list
+        return ("\(self.folder)/\(ListedTransactionIndex.fileName)", list)
     }
 
     /// Records a completed flush: its records survive a power loss. A flush from before a truncation is ignored.

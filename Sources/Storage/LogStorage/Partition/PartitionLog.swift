@@ -85,7 +85,8 @@ package final class PartitionLog {
     /// Nil unless a `LogCopy` is about to replace the files.
     var latestAppends: LatestAppends?
     /// The contents of the file that lists the transaction indexes.
-    var listedTransactionIndexes: [ListedTransactionIndex] = []
+    /// Nil if the file or its mark must be written again.
+    var listedTransactionIndexes: [ListedTransactionIndex]? = []
     /// Set if the truncation that works on this copy of the log keeps segments; see `keepTail`.
     var tailMark: TailMark?
     /// See `Origin.report`.

@@ -154,4 +154,24 @@ struct DeletedHistoryTests {
         try self.disk.replaceContents(of: "\(fixture.folder)/transaction-indexes", with: [0, 0])
         #expect(try fixture.open(recoveryPoint: 2, isClean: true).abortedTransactions(from: 0, to: 2).count == 1)
     }
+
+    @Test("A transaction index that is lost with their list is rebuilt", arguments: [false, true])
+    func lostList(isUpgraded: Bool) throws {
+        let fixture = try LogFixture(self.disk)
+        let log = try fixture.open()
+        try log.put(["a": "aborted"], self.writer)
+        try log.end(self.writer, commit: false)
+        try log.close()
+        if isUpgraded {
+            try self.disk.replaceContents(of: "\(fixture.folder)/gaps-recorded", with: [])
+            try fixture.open(recoveryPoint: 2, isClean: true).close()
+        }
+        for _ in 0..<2 {
+            try self.disk.remove(fixture.path(0, .transactionIndex))
+            try self.disk.remove("\(fixture.folder)/transaction-indexes")
+            let found = try fixture.open(recoveryPoint: 2, isClean: true)
+            #expect(found.abortedTransactions(from: 0, to: 2).count == 1)
+            try found.close()
+        }
+    }
 }
