@@ -52,7 +52,7 @@ enum IncidentCheck {
         case .doubtfulRetry:
             return (
                 "acknowledged batches may have been dropped as retries",
-                "They had the sequence numbers of stored batches, but other timestamps.",
+                "They had the sequence numbers of stored batches, but had other timestamps or came much later.",
                 "If nodes were started from older disks, check that these offsets have the producers' records."
             )
         case .skippedJobs:

@@ -35,8 +35,12 @@ extension ProduceCall {
         guard reply.isDuplicate, reply.logAppendTime != Timestamp.none, batch.partition.storage != .local else {
             return
         }
-        // A redrive has a transactional id, and repeats a batch with new timestamps. The log refuses that in a transaction.
-        if batch.header.timestampType == .createTime, self.message.transactionalId == nil {
+        let header = batch.header
+        let isDoubtful =
+            header.timestampType == .createTime
+            || Self.isUnlikeRetry(created: header.baseTimestamp, stored: reply.logAppendTime, now: header.maxTimestamp)
+        // A redrive has a transactional id but no transaction, and repeats a batch with new timestamps.
+        if isDoubtful, self.message.transactionalId == nil || header.isTransactional {
             self.handler.replication.report(.doubtfulRetry, in: batch.partition, from: reply.baseOffset)
         }
         guard let omitted = self.handler.doubtfulRetryLines.admit(now: self.loop.loop.now) else { return }
@@ -45,11 +49,22 @@ extension ProduceCall {
             "producer": LogValue(batch.header.producerID),
         ]
         fields.add(omitted: omitted, as: "lines_left_out")
-        // With log append times, every retry looks like this.
         self.handler.replication.log.log(
-            batch.header.timestampType == .createTime ? .warn : .info,
+            isDoubtful ? .warn : .info,
             "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
                 + "check that this offset has the producer's records", fields)
+    }
+
+    /// With log append times, the producer state lacks the create time of the stored batch. But a true retry was created before
+    /// its first try was stored, and follows it soon. A create time in the future shows only that a clock is wrong.
+    static func isUnlikeRetry(created: Timestamp, stored: Timestamp, now: Timestamp) -> Bool {
+        let skewMaxMs: Int64 = 5000
+        // Three times the default delivery timeout of librdkafka, which is longer than Java's.
+        let ageMaxMs: Int64 = 900_000
+        let ageMs: Int64 = now - stored
+        let laterMs: Int64 = created - stored
+        let aheadMs: Int64 = created - now
+        return ageMs > ageMaxMs || (laterMs > skewMaxMs && aheadMs <= skewMaxMs)
     }
 
     /// If the disk cannot keep up with the partition, delays the next requests of this connection only. If the batch
