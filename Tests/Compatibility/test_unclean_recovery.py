@@ -6,7 +6,7 @@ import subprocess
 from typing import Any
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, log, wait_until
 from command_line import Shell
 
 ELECT = "leaders elect --election-type unclean -t orders"
@@ -113,3 +113,13 @@ def test_a_removed_replica_keeps_the_log_that_a_report_waits_for(own_cluster: Cl
     wait_until(lambda: list(data.glob("orders-0.*-stray")), 30, "the directory is renamed")
     [report] = shell.json("leaders losses -t orders")["data"]
     assert (report["waiting_for"], list(data.glob("orders-0.*/apus-deletable"))) == ([], [])
+
+
+def test_the_audit_log_says_that_a_kill_may_have_cut_it_short(own_cluster: Cluster) -> None:
+    warning = "WARN authorizer the previous process did not shut down"
+    assert own_cluster.leave(1) == 0
+    own_cluster.start(1)
+    assert warning not in log(own_cluster, 1)
+    own_cluster.kill(1)
+    own_cluster.start(1)
+    wait_until(lambda: warning in log(own_cluster, 1), 10, "the warning")

@@ -1,4 +1,5 @@
 import EventLoop
+import FileSystem
 import Glibc
 import Telemetry
 
@@ -52,5 +53,39 @@ final class LogThread: Sendable {
         var previous = self.previousActions[number] ?? sigaction()
         sigaction(number, &previous, nil)
         raise(number)
+    }
+}
+
+/// The empty file `.apus_log_open` in the metadata directory, which exists while a `LogThread` may have waiting lines.
+struct OpenLogMark: Sendable {
+    let directory: String
+    let audit: Logger
+
+    /// Reports the mark of the previous process. The new state survives a power loss unless a warning is logged.
+    func start(defersWrites: Bool) {
+        self.change { (path, files) throws(FileSystemError) in
+            if try files.attributes(path) != nil {
+                self.audit.warn("the previous process did not shut down, so its last audit lines may be missing")
+            }
+            if defersWrites { try files.replaceContents(of: path, with: []) }
+        }
+        if !defersWrites { self.remove() }
+    }
+
+    /// Survives a power loss unless a warning is logged.
+    func remove() {
+        self.change { (path, files) throws(FileSystemError) in
+            guard try files.attributes(path) != nil else { return }
+            try files.remove(path)
+            try files.synchronizeDirectory(self.directory)
+        }
+    }
+
+    private func change(_ work: (String, FileSystemPort) throws(FileSystemError) -> Void) {
+        do throws(FileSystemError) {
+            try work("\(self.directory)/.apus_log_open", PosixFileSystem())
+        } catch {
+            self.audit.warn("cannot record whether the audit log is complete", ["error": LogValue("\(error)")])
+        }
     }
 }

@@ -16,6 +16,7 @@ package final class NodeServer: Sendable {
     private let configuration: BrokerConfiguration
     private let log: Logger
     private let logThread: LogThread?
+    private let logMark: OpenLogMark
     private let controlLoops: EventLoopGroup
     private let dataLoops: EventLoopGroup
     private let storage: EventLoop
@@ -45,6 +46,7 @@ package final class NodeServer: Sendable {
     ) throws(StartError) {
         self.configuration = configuration
         self.log = logs.logger("node")
+        self.logMark = OpenLogMark(directory: configuration.metadataLog.directory, audit: logs.logger("authorizer"))
         FreedMemory.returnToSystem()
         let processorCount = WorkerThread.processorCount
         let counts = ThreadCounts(configuration.layers, processorCount: processorCount)
@@ -80,8 +82,7 @@ package final class NodeServer: Sendable {
         platform.computing = self.computing
         platform.tables = self.tables
         platform.quorumFlushes = self.quorumFlushes
-        let metadataThread = self.metadataThread
-        platform.onMetadataThread = { work in _ = metadataThread.submit(work) }
+        platform.onMetadataThread = { [metadataThread = self.metadataThread] work in _ = metadataThread.submit(work) }
         platform.diskProbes = self.diskProbes
         platform.openFilesMax = descriptors.openFilesMax
         platform.memoryBytes = ControlGroups.usableMemory
@@ -158,6 +159,7 @@ package final class NodeServer: Sendable {
             throw StartError(.system, "cannot start the node's threads: \(error)")
         }
         try self.watchSignals(endsAtHangUp: endsAtHangUp)
+        self.logMark.start(defersWrites: self.logThread != nil)
         self.logThread?.start()
         self.trimHeap()
         self.node.start()
@@ -243,6 +245,7 @@ package final class NodeServer: Sendable {
         self.quorumFlushes.stop()
         self.metadataThread.stop()
         self.logThread?.stop()
+        self.logMark.remove()
         self.log.info("ended", ["clean": LogValue("\(clean)")])
         return clean ? 0 : 1
     }
