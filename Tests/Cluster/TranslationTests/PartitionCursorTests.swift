@@ -58,7 +58,8 @@ import Translation
             cursor.advance(to: cursor.offset + 1, epoch: LeaderEpoch(number))
             ends[LeaderEpoch(number)] = self.at(60, 1)
         }
-        let range = try #require(self.open(cursor.range?.end, ends).range)
+        let reopened = self.open(cursor.range?.end, ends)
+        let range = try #require(reopened.range)
         #expect(range.end.offset.rawValue == 50)
         #expect(range.divergedCount == 11)
         #expect(range.skippedCount == 7)
