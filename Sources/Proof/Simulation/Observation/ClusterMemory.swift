@@ -8,9 +8,9 @@ package import Replicas
 package final class ClusterMemory {
     /// The committed metadata.
     package internal(set) var metadata = MetadataImage() {
-        didSet { self.metadataChanged?() }
+        didSet { for observer in self.metadataObservers { observer() } }
     }
-    var metadataChanged: (() -> Void)?
+    var metadataObservers: [() -> Void] = []
     package internal(set) var metadataLog = BatchList()
     /// The end of the committed metadata log in each quorum epoch, as known to the nodes of that epoch.
     private var metadataEnds: [LeaderEpoch: Offset] = [:]

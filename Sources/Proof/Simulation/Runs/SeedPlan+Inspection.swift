@@ -9,7 +9,7 @@ extension SeedPlan {
         else { return }
         self.inspects = true
         self.turnOnInspection()
-        self.hasCeilings = Bool.random(using: &random) || self.isTogether
+        self.hasCeilings = self.isTogether ? !self.isTogetherWithFailback : Bool.random(using: &random)
         guard self.hasCeilings else { return }
         self.shape = self.shape.withCeilings
         // These ceilings hold a connection back for longer than the workload's locks last, so few acknowledgements would count.

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 
 extension SeedPlan {
     /// The name by which the seeds with all features together are selected.
@@ -6,6 +7,10 @@ extension SeedPlan {
 
     /// One seed of 250 has them. It takes as long as fifty others.
     static func isTogether(_ seed: UInt64) -> Bool { seed.isMultiple(of: 250) }
+
+    /// Half of them have a failback and dead letters in place of the mirror and the plain share group, because a simulation
+    /// has one standby and one share group. They have no ceilings, which would let the lock of each job expire.
+    var isTogetherWithFailback: Bool { self.isTogether && self.seed.isMultiple(of: 500) }
 
     /// Whether the seed has a feature that one of `count` seeds has, and each that has the features together.
     func has(oneIn count: Int, _ random: inout SeededRandom) -> Bool {
@@ -17,6 +22,14 @@ extension SeedPlan {
         guard self.isTogether else { return }
         var random = tree.generator
         self.events *= 2
+        self.appliesFiles = true
+        self.addSharedTables()
+        if self.isTogetherWithFailback {
+            self.isMirrored = false
+            self.failsBack = true
+            self.hasDeadLetters = true
+            self.shape = self.shape.withFailback
+        }
         // A consumer whose fetches do not wait would use up the events. The groups and the mirror still read.
         self.readers = 0
         self.nearbyReaders = 0
@@ -31,5 +44,19 @@ extension SeedPlan {
                     lasting: .milliseconds(Int64.random(in: 100...3000, using: &random))))
         }
         self.plan.steps.sort { $0.time < $1.time }
+    }
+
+    /// Gives tables to the topics of the other workloads.
+    private mutating func addSharedTables() {
+        func settings(isKeyed: Bool) -> [String: String] {
+            // More frequent commits of so many tables would use up the events.
+            TableWorkload.settings(isKeyed: isKeyed).merging([TableConfig.lagKey: "1000"]) { $1 }
+        }
+        let appended = settings(isKeyed: false)
+        self.shape = self.shape.withTables
+        self.jobSettings = appended
+        self.transactionSettings.merge(appended) { $1 }
+        for index in self.topics.indices { self.topics[index].settings.merge(appended) { $1 } }
+        if !self.compactedTopics.isEmpty { self.compactedTopics[0].settings.merge(settings(isKeyed: true)) { $1 } }
     }
 }

@@ -54,6 +54,8 @@ package struct SeedPlan: Sendable {
     package var shareMembers = 0
     /// Whether the share group has its own jobs and dead letters, instead of reading the topics of others.
     package var hasDeadLetters = false
+    /// The configs of the topics with these jobs and letters.
+    var jobSettings: [String: String] = [:]
     package var hasSchemas = false
     /// The topics with Iceberg tables.
     package var tableTopics: [WorkloadTopic] = []
@@ -193,7 +195,8 @@ package struct SeedPlan: Sendable {
             shape.properties[key] = values[Int.random(in: 0..<values.count, using: &random)]
         }
         Self.keepSessions(&shape)
-        let replication = min(3, shape.brokers.count)
+        // The topic of `apply` requires two replicas, so the fault model must not count on three.
+        let replication = min(isTogether ? 2 : 3, shape.brokers.count)
         if Int.random(in: 0..<4, using: &random) == 0 {
             shape.properties["min.insync.replicas"] = "\(Int.random(in: 1...replication, using: &random))"
         }

@@ -65,7 +65,9 @@ package final class SimulationRun {
             self.workloads.append(DirectoryWorkload(self.context, pause: pause))
         }
         if let pause = scenario.obstaclePause { self.addMovers(pause: pause) }
-        if let pause = scenario.accessPause { self.workloads.append(AccessWorkload(self.context, pause: pause)) }
+        if let pause = scenario.accessPause {
+            self.workloads.append(AccessWorkload(self.context, pause: pause, forcesRoles: scenario.isTogether))
+        }
         if scenario.nearbyReaders > 0 {
             self.workloads.append(ReadingWorkload(self.context, count: scenario.nearbyReaders, isNearby: true))
         }
@@ -86,15 +88,10 @@ package final class SimulationRun {
         if let topic = scenario.compactedTopics.first {
             self.workloads.append(CompactionWorkload(self.context, topic: topic))
         }
-        if scenario.shareMembers > 0, scenario.hasDeadLetters {
-            self.workloads.append(DeadLetterWorkload(self.context, memberCount: scenario.shareMembers))
-        } else if scenario.shareMembers > 0 {
-            self.workloads.append(
-                ShareWorkload(self.context, topics: scenario.sharedTopics, memberCount: scenario.shareMembers))
-        }
+        let jobTopics = self.addShareGroup()
         if scenario.hasSchemas { self.workloads.append(SchemaWorkload(self.context)) }
         if scenario.appliesFiles { self.workloads.append(ApplyWorkload(self.context)) }
-        self.addStorage()
+        self.addStorage(jobTopics: jobTopics)
         if scenario.hasTenants {
             self.workloads += [TenantAlertWorkload(self.context, groupCount: 1), TenantTrafficWorkload(self.context)]
         }
@@ -102,7 +99,11 @@ package final class SimulationRun {
         // These two wait for the traffic of others to end, so a report names the others first.
         if scenario.hasCeilings { self.workloads.append(ThroughputWorkload(self.context)) }
         if scenario.inspects { self.workloads.append(InspectionWorkload(self.context)) }
-        if scenario.isMirrored { self.workloads.append(MirrorWorkload(self.context)) }
+        if scenario.isMirrored {
+            // A promotion is refused while topics come and go.
+            let excluded: [String] = scenario.appliesFiles ? [ApplyWorkload.topicPrefix + ".*"] : []
+            self.workloads.append(MirrorWorkload(self.context, excluding: excluded))
+        }
         if scenario.failsBack { self.workloads.append(FailbackWorkload(self.context)) }
         self.connect(sink)
     }
@@ -118,14 +119,27 @@ package final class SimulationRun {
         }
     }
 
-    private func addStorage() {
+    /// Returns the topics that the group brings with it.
+    private func addShareGroup() -> [WorkloadTopic] {
+        let count = self.scenario.shareMembers
+        guard count > 0 else { return [] }
+        guard self.scenario.hasDeadLetters else {
+            self.workloads.append(ShareWorkload(self.context, topics: self.scenario.sharedTopics, memberCount: count))
+            return []
+        }
+        let queue = DeadLetterWorkload(self.context, memberCount: count, settings: self.scenario.jobSettings)
+        self.workloads.append(queue)
+        return queue.topics
+    }
+
+    private func addStorage(jobTopics: [WorkloadTopic]) {
         if let store = self.watch.store {
             self.storageKinds = self.scenario.storageKinds
             self.workloads.append(StorageWorkload(store, memory: self.watch.memory))
-            if !self.scenario.tableTopics.isEmpty {
-                self.workloads.append(
-                    TableWorkload(
-                        self.context, topics: self.scenario.tableTopics, others: [self.scenario.transactionTopic]))
+            var others = [self.scenario.transactionTopic]
+            if self.scenario.isTogether { others += self.scenario.topics + self.scenario.compactedTopics + jobTopics }
+            if self.scenario.isTogether || !self.scenario.tableTopics.isEmpty {
+                self.workloads.append(TableWorkload(self.context, topics: self.scenario.tableTopics, others: others))
             }
         }
         if let pause = self.scenario.switchPause {

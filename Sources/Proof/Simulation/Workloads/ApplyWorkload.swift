@@ -9,8 +9,6 @@ import KafkaProtocol
 /// Two teams apply changing files with one topic in common, and some of their runs are killed. Another client creates,
 /// protects and deletes topics of the same names. In the end, the cluster must match the files, and both plans must be empty.
 /// With an authorizer, each team also has a role, which the other client joins.
-///
-/// It takes the `metadataChanged` of its cluster, so it cannot run together with inspection.
 package final class ApplyWorkload: Workload, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it, also in its tasks.
 
@@ -48,6 +46,7 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
     private var killCountLeft = 8
     private var isWinding = false
 
+    static let topicPrefix = "applied-"
     private static let topics = 0..<5
     /// The topics in the last files of each team.
     private static let finalTopics = [[0, 2], [3]]
@@ -65,8 +64,7 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
     }
 
     package func begin() {
-        precondition(self.context.watch.memory.metadataChanged == nil)
-        self.context.watch.memory.metadataChanged = { [weak self] in self?.observe() }
+        self.context.watch.memory.metadataObservers.append { [weak self] in self?.observe() }
         self.requests.begin { [weak self] in self?.interfere($0) }
         self.tick()
     }
@@ -97,7 +95,7 @@ package final class ApplyWorkload: Workload, @unchecked Sendable {
 
     private var image: MetadataImage { self.context.watch.memory.metadata }
 
-    private static func topicName(_ topic: Int) -> String { "applied-\(topic)" }
+    private static func topicName(_ topic: Int) -> String { "\(Self.topicPrefix)\(topic)" }
 
     private static func roleName(_ team: Int) -> String { "role-\(team)" }
 

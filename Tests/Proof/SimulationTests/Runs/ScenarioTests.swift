@@ -10,13 +10,15 @@ struct ScenarioTests {
         for seed in stride(from: UInt64(250), through: scaled(1000, thorough: 25_000), by: 250) {
             let plan = SeedPlan(seed: seed)
             let features = [
-                plan.isTogether, plan.shape.isSecured, plan.isMirrored, plan.hasSchemas, plan.inspects,
-                plan.hasCeilings,
+                plan.isTogether, plan.shape.isSecured, plan.hasSchemas, plan.inspects, plan.appliesFiles,
                 plan.shareMembers > 0, plan.transactionalClients > 0, !plan.groupMembers.isEmpty,
                 plan.topics.contains { $0.settings["apus.storage"] == "cloud" },
                 plan.topics.contains { $0.settings["remote.storage.enable"] == "true" },
             ]
             #expect(!features.contains(false), "seed \(seed)")
+            #expect(plan.topics.allSatisfy { $0.settings["apus.table"] == "append" }, "seed \(seed)")
+            let halves: [Bool] = [plan.failsBack, plan.hasDeadLetters, !plan.isMirrored, !plan.hasCeilings]
+            #expect(Set(halves) == [seed.isMultiple(of: 500)], "seed \(seed)")
             let operators = [plan.adminPause, plan.accessPause, plan.balancerPause, plan.switchPause]
             #expect(!operators.contains(nil), "seed \(seed)")
         }

@@ -22,10 +22,10 @@ package final class AccessWorkload: Workload, @unchecked Sendable {
     static let lastingTopics = (1...4).map { "lasting-\($0)" }
     static let topics = lastingTopics + ["changing-1", "changing-2"]
 
-    package init(_ context: WorkloadContext, pause: Interval) {
+    package init(_ context: WorkloadContext, pause: Interval, forcesRoles: Bool) {
         self.context = context
         var random = context.random("roles")
-        self.usesRoles = Int.random(in: 0..<4, using: &random) == 0
+        self.usesRoles = Int.random(in: 0..<4, using: &random) == 0 || forcesRoles
         self.requests = RandomRequests(context, of: "warden", purpose: "access", pause: pause)
         let client = context.makeClient("intruder")
         self.probes = context.cluster.shape.brokers.map { AccessProbe(client, broker: $0.id) }

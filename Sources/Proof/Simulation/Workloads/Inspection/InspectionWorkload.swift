@@ -65,7 +65,7 @@ package final class InspectionWorkload: Workload, @unchecked Sendable {
 
     package func begin() {
         self.began = self.context.world.now
-        self.context.watch.memory.metadataChanged = { [weak self] in self?.observeEffects() }
+        self.context.watch.memory.metadataObservers.append { [weak self] in self?.observeEffects() }
         self.observeEffects()
         self.lag?.begin()
         self.environment.receive = { [weak self] in self?.receive($0) ?? .delivered }

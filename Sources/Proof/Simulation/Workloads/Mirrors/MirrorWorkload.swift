@@ -22,6 +22,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private let check: MirrorCheck
     private let source: Admin
     private let target: Admin
+    private let excluded: [JSONValue]
     private let application: MirroredApplication
     /// A standby with a store keeps a table of the application's topic.
     private var table: TableCheck?
@@ -45,7 +46,9 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
     private var topics: [(topic: TopicImage, mirror: MirrorTopic)] { self.image.mirrorTopics(of: "old") }
     private var link: MirrorLink? { self.image.mirrorLink(named: "old") }
 
-    init(_ context: WorkloadContext) {
+    init(_ context: WorkloadContext, excluding patterns: [String]) {
+        // `ThroughputWorkload` accounts for every byte that is read from its topic.
+        self.excluded = ([ThroughputWorkload.topicName] + patterns).map { JSONValue.string($0) }
         let client = context.makeClient("mirror-operator")
         self.context = context
         self.random = context.random("mirror")
@@ -62,7 +65,7 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         if let last { context.standbys.append((name: "last standby", watch: last.watch)) }
         last?.watch.add(MirrorCheck(source: self.standby.watch))
         self.standby.watch.add(self.check)
-        self.standby.watch.memory.metadataChanged = { [weak self] in self?.checkFailures() }
+        self.standby.watch.memory.metadataObservers.append { [weak self] in self?.checkFailures() }
         guard self.standby.watch.store != nil else { return }
         self.table = TableCheck(MirroredApplication.partition.topic, isKeyed: false, watch: self.standby.watch)
     }
@@ -111,11 +114,10 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
 
     private func operate() async throws {
         let failsOver = Int.random(in: 0..<3, using: &self.random) == 0
-        // `ThroughputWorkload` accounts for every byte that is read from its topic.
         let creation = JSONValue.object([
             "name": .string("old"), "source": .string("source.properties"),
             "storage": .string(self.standby.storage.rawValue), "schemas": .boolean(self.application.hasRegistry),
-            "exclude": .array([.string(ThroughputWorkload.topicName)]),
+            "exclude": .array(self.excluded),
         ]).text
         await self.application.write()
         while self.link == nil { try await self.call("POST", "/mirrors", creation) }

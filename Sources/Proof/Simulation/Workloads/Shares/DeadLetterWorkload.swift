@@ -27,7 +27,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
     package var jobCountLeft = 150
     private let context: WorkloadContext
     private let isScripted: Bool
-    private let topics: [WorkloadTopic]
+    let topics: [WorkloadTopic]
     private let ledger: JobLedger
     private let workers: ShareWorkload
     private let requests: RandomRequests
@@ -44,14 +44,17 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
     private var isSetUp = false
     private var isWinding = false
 
+    /// - Parameter settings: the configs of both topics.
     /// - Parameter isScripted: true turns copies and pauses on, and leaves `obstacle` to the caller.
-    package init(_ context: WorkloadContext, memberCount: Int, isScripted: Bool = false) {
+    package init(
+        _ context: WorkloadContext, memberCount: Int, settings: [String: String] = [:], isScripted: Bool = false
+    ) {
         var random = context.random("dead letters")
         let replication = Int16(min(3, context.cluster.shape.brokers.count))
         let topics: [WorkloadTopic] = [JobLedger.jobTopic, JobLedger.letterTopic].map {
             WorkloadTopic(
                 name: $0, partitionCount: isScripted ? 1 : Int32.random(in: 1...3, using: &random),
-                replicationFactor: replication, discipline: .idempotent)
+                replicationFactor: replication, settings: settings, discipline: .idempotent)
         }
         let backoff: Int64 = isScripted ? 100 : 100 * Int64.random(in: 0...2, using: &random)
         let limit: Int16 = isScripted ? 3 : Int16.random(in: 2...5, using: &random)
