@@ -42,9 +42,10 @@ workload:
   record-size: 500
   group-members: 2
   share-members: 2
+  drill: true
   warm-up: 3 s
   duration: 57 s
-  settle: 60 s
+  settle: 90 s
 faults:
   - at: 0 ms
     operator: 300 ms

@@ -54,11 +54,16 @@ package struct ScenarioRun {
         let clients = try WorkloadClients(self.scenario, of: tested, source: source)
         defer { clients.stop() }
         let cluster = RunningCluster(tested, record: clients.record)
-        try self.startCluster(cluster, clients)
+        let drill: Drill? =
+            self.scenario.workload.hasDrill
+            ? Drill(self.scenario, processes: tested.processes, folder: self.folder, interruption: self.interruption)
+            : nil
+        defer { drill?.stop() }
+        try self.startCluster(cluster, clients, drill)
         let findings = self.expectedFindings.map(clients.watchFindings)
         defer { findings?.stop() }
         if let findings { try self.awaitInspection(findings, cluster) }
-        try self.work(cluster, clients, findings, &result)
+        try self.work(cluster, clients, findings, drill, &result)
         return result
     }
 
@@ -71,17 +76,18 @@ package struct ScenarioRun {
         if self.scenario.topics.contains(where: \.hasSchema) {
             needed.append(.init(name: "apus.schema.registry.enable", value: "true"))
         }
-        if self.scenario.topics.contains(where: \.isMirrored) {
+        if self.scenario.hasMirrors {
             needed.append(.init(name: "apus.mirror.credentials.dir", value: self.sourceFolder))
         }
         plan.settings = needed + plan.settings
         return plan
     }
 
-    /// The cluster that the mirrored topics come from: one node without faults. Nil if there are no such topics.
+    /// The other site of the mirrors: one node without faults. Nil if there are no mirrors.
     private func makeSource() throws(ChaosError) -> ProxiedCluster? {
-        guard self.scenario.topics.contains(where: \.isMirrored) else { return nil }
+        guard self.scenario.hasMirrors else { return nil }
         var plan = ClusterPlan(nodes: [.init(id: 0, zone: "source", isBroker: true, isController: true)], settings: [])
+        plan.settings.append(.init(name: "apus.mirror.credentials.dir", value: self.folder))
         plan.isSecured = self.scenario.cluster.isSecured
         return try ProxiedCluster(plan, program: self.program, folder: self.sourceFolder)
     }
@@ -102,7 +108,9 @@ package struct ScenarioRun {
 
     // MARK: The phases
 
-    private func startCluster(_ cluster: RunningCluster, _ clients: WorkloadClients) throws(ChaosError) {
+    private func startCluster(
+        _ cluster: RunningCluster, _ clients: WorkloadClients, _ drill: Drill?
+    ) throws(ChaosError) {
         self.progress("starting the cluster")
         for node in cluster.nodes { try cluster.processes.start(node) }
         let limit = self.program.startSecondsMax
@@ -121,6 +129,7 @@ package struct ScenarioRun {
             return clients.record.change { $0.view }.map { $0.isInSync() && !$0.leaders.contains(-1) } ?? false
         }
         guard isReady else { throw ChaosError(.cluster, "the topics have no leaders within \(Int(limit)) s") }
+        try drill?.prepare()
         clients.prepare()
         let hasJoined = try self.interruption.wait(seconds: limit) { () throws(ChaosError) in clients.isGroupStable }
         guard hasJoined else { throw ChaosError(.client, "the consumer group has no members within \(Int(limit)) s") }
@@ -148,11 +157,13 @@ package struct ScenarioRun {
     }
 
     private func work(
-        _ cluster: RunningCluster, _ clients: WorkloadClients, _ findings: FindingsWatch?, _ result: inout RunResult
+        _ cluster: RunningCluster, _ clients: WorkloadClients, _ findings: FindingsWatch?, _ drill: Drill?,
+        _ result: inout RunResult
     ) throws(ChaosError) {
         let plan = self.scenario.workload
         let began = MonotonicClock.now()
         try clients.start()
+        try drill?.begin()
         var stock: [StockClient] = []
         defer { for client in stock { client.stop() } }
         try self.startStockClients(&stock, cluster)
@@ -194,11 +205,13 @@ package struct ScenarioRun {
         let finalReader = try self.finish(cluster, clients)
         result.seconds = (MonotonicClock.now() - began).seconds
         result.faults = agenda.spans
+        let drilled: [ExpectationOutcome] = try drill?.finish() ?? []
         if let findings { try self.awaitResolution(findings, cluster) }
         let assembly = ResultAssembly(
             self.scenario, start: cluster.start, workloadEnd: workloadEnd, contents: clients.record.change { $0 },
             finalReader: finalReader)
         assembly.complete(&result)
+        result.expectations += drilled
         if !self.scenario.faults.isEmpty { result.expectations.append(agenda.outcome) }
         guard let record = findings?.record else { return }
         truth.judge(record, of: self.scenario, start: cluster.start, &result)

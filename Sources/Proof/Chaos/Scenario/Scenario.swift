@@ -14,10 +14,13 @@ package struct Scenario: Equatable, Sendable {
     /// The checks of the cluster's inspection that must fire; empty if none may. Nil for a cluster without inspection.
     package var findings: [String]?
 
+    /// Whether it needs a second cluster.
+    var hasMirrors: Bool { self.workload.hasDrill || self.topics.contains(where: \.isMirrored) }
+
     /// What the scenario needs and Apache Kafka lacks; nil if there is nothing.
     package var missingInKafka: String? {
         if self.cluster.hasStore { return "no object store without a plugin" }
-        if self.topics.contains(where: \.isMirrored) { return "no mirrors that keep offsets" }
+        if self.hasMirrors { return "no mirrors that keep offsets" }
         return self.topics.contains(where: \.hasSchema) ? "no schema registry" : nil
     }
 }
@@ -134,6 +137,8 @@ package struct WorkloadPlan: Equatable, Sendable {
     package var groupMemberCount: Int
     /// The members of a share group that reads all topics but the copies.
     package var shareMemberCount = 0
+    /// Whether a `Drill` runs beside the clients.
+    package var hasDrill = false
     /// How long the workload runs before the first fault.
     package var warmUp: Interval
     /// The duration of the workload after the warm-up.

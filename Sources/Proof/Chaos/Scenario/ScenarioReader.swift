@@ -70,6 +70,14 @@ package enum ScenarioReader {
         {
             throw root.conflict("the commands of its operator cannot work with the name '\(name)'; choose another")
         }
+        if workload.hasDrill {
+            guard cluster.isSecured, cluster.hasStore, workload.shareMemberCount > 0 else {
+                throw root.conflict("its drill needs a secured cluster, a tiered or cloud topic, and share-members")
+            }
+            for topic in topics where topic.name.hasPrefix("drill") || topic.name == "dlq.drill" {
+                throw root.conflict("its drill reserves the name '\(topic.name)'; choose another")
+            }
+        }
         for fault in faults where fault.at > workload.duration {
             throw ScenarioError(
                 .conflict, file: file, line: fault.line, "the fault begins after the workload's duration has passed")
@@ -188,7 +196,7 @@ struct WorkloadReader {
             node ?? YAMLNode(.map([]), line: line), name: "workload", file: self.file,
             keys: [
                 "producers", "rate", "record-size", "acks", "idempotent", "delivery-timeout", "consumers", "copiers",
-                "group-members", "share-members", "warm-up", "duration", "settle",
+                "group-members", "share-members", "drill", "warm-up", "duration", "settle",
             ])
         let acknowledgement = try section.choice("acks", of: ProducerPlan.Acknowledgement.self) ?? .all
         let isIdempotent = try section.boolean("idempotent") ?? (acknowledgement == .all)
@@ -207,6 +215,7 @@ struct WorkloadReader {
             duration: try section.interval("duration") ?? .seconds(12),
             settle: try section.interval("settle") ?? .seconds(20))
         plan.shareMemberCount = try section.integer("share-members", in: 0...16) ?? 0
+        plan.hasDrill = try section.boolean("drill") ?? false
         guard plan.warmUp + plan.duration + plan.settle <= ScenarioReader.lengthMax else {
             throw section.conflict("a run takes at most \(Int(ScenarioReader.lengthMax.seconds)) s")
         }

@@ -136,7 +136,9 @@ final class WorkloadClients {
         }
         for member in self.members { member.start() }
         self.shareMembers = (0..<self.scenario.workload.shareMemberCount).map { _ in
-            WorkloadShareMember(coordination: self.makeCluster(), fetching: self.makeCluster(), record: self.record)
+            WorkloadShareMember(
+                coordination: self.makeCluster(), fetching: self.makeCluster(), record: self.record,
+                rejects: self.scenario.workload.hasDrill)
         }
         for member in self.shareMembers { member.start() }
         let topics = self.scenario.topics.filter(\.hasSchema).map(\.name)
@@ -199,7 +201,9 @@ final class WorkloadClients {
     private var destinations: [(configuration: ClientConfiguration, places: [Int])] {
         let mirrored = Self.partitions(self.scenario.topics.filter(\.isMirrored)).compactMap { self.record.places[$0] }
         let own = self.record.written.indices.filter { !mirrored.contains($0) }
-        return (own.isEmpty ? [] : [(self.configuration, own)]) + (self.source.map { [($0.workload, mirrored)] } ?? [])
+        var destinations = [(configuration: self.configuration, places: own)]
+        if let source = self.source { destinations.append((configuration: source.workload, places: mirrored)) }
+        return destinations.filter { !$0.places.isEmpty }
     }
 
     private func makeProducers(_ plan: ProducerPlan) throws(ChaosError) -> [WorkloadProducer] {

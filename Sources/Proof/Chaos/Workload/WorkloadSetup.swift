@@ -14,7 +14,10 @@ struct WorkloadSetup: Sendable {
     func run() async throws(ClientError) {
         // These come before the topics, so that brokers that know a topic also know them.
         if self.scenario.cluster.isSecured {
-            try await self.admin.createAccessControlEntries(ClusterSecurity.accessControlEntries)
+            // A drill grants the same through a role.
+            if !self.scenario.workload.hasDrill {
+                try await self.admin.createAccessControlEntries(ClusterSecurity.accessControlEntries)
+            }
             try await self.source?.createAccessControlEntries(ClusterSecurity.accessControlEntries)
         }
         if self.scenario.workload.shareMemberCount > 0 {

@@ -20,6 +20,7 @@ struct FeatureScenarioTests {
         "refuse what could not be checked or done",
         arguments: [
             "expect: { share-skipped: 0 }", "expect: { schemas-lost: 0 }",
+            "workload: { drill: true }\nexpect: { lost: 0 }",
             "topics: [{ name: a, mirrored: true, schema: true }]\nexpect: { lost: 0 }",
             "faults: [{ at: 1 s, operator: 1 s }]\nexpect: { lost: 0 }",
             "topics: [{ name: passing }]\nfaults: [{ at: 1 s, operator: 1 s, for: 1 s }]\nexpect: { lost: 0 }",
