@@ -13,6 +13,7 @@ from pathlib import Path
 import verdict
 from cluster import PROGRAM, ROOT
 from crew import Crew
+from drills import Drill
 from mirrored import MirrorChurn
 from mirrors import Mirror
 from receivers import running_receivers
@@ -139,7 +140,12 @@ def run(folder, seconds, file):
         tenants = Tenants(cluster, receivers, writers)
         mirrors = MirrorChurn(cluster, source, lasting, writers)
 
+        def drill(number):
+            Drill(cluster, source, number).run()
+            writers.count("drills")
+
         def begin_churn():
+            writers.launch("drill", 40, drill)
             writers.launch("tenant", TENANT_SECONDS, tenants.live)
             writers.launch("mirrored topic", 20, mirrors.pass_topic)
             writers.launch("mirror", 30, mirrors.pass_mirror)

@@ -6,11 +6,12 @@ import types
 from cluster import wait_until
 from command_line import Shell
 from managed import Client, ManagedCluster
-from mirrors import Broker, apus_node
+from mirrors import mirroring_broker
 from receivers import SECRET
 from registries import Registry
 
 KINDS = {"local": {}, "tiered": {"remote.storage.enable": "true"}, "cloud": {"apus.storage": "cloud"}}
+TABLE = {"apus.table.values": "bytes", "apus.table.lag.ms": "10000"}
 # What a client abandons is gone after about this time.
 EXPIRY_SECONDS = 90
 
@@ -29,7 +30,7 @@ SHORT_PERIODS = [
     "share.coordinator.cold.partition.snapshot.interval.ms=10000",
     "delegation.token.expiry.check.interval.ms=10000", "connections.max.idle.ms=60000",
     "remote.log.manager.task.interval.ms=5000", "apus.cloud.backup.interval.ms=20000",
-    "apus.log.stray.delete.delay.ms=60000", "apus.rest.consumer.idle.ms=60000",
+    "apus.log.stray.delete.delay.ms=60000", "apus.rest.consumer.idle.ms=60000", "apus.table.delete.delay.ms=30000",
     "apus.inspection.interval.ms=10000", "apus.inspection.probe.interval.ms=2000"]
 
 FEATURES = [
@@ -76,7 +77,8 @@ class SoakedCluster(ManagedCluster):
         (folder / "store").mkdir()
         (folder / "sources").mkdir()
         self.client = self.settings("admin", tls=True)
-        self.shell = Shell(program, "-b", self.tls, "--command-config", self.client_file(tls=True))
+        self.admin_file = self.client_file(tls=True)
+        self.shell = Shell(program, "-b", self.tls, "--command-config", self.admin_file)
         # What `mirrors.Mirror` needs of its target.
         self.as_target = types.SimpleNamespace(node=self, shell=self.shell)
 
@@ -87,6 +89,12 @@ class SoakedCluster(ManagedCluster):
     def await_services(self):
         Registry(self).await_leader()
         wait_until(lambda: Client(self).request("GET", "findings")[1].get("inspected_at"), 30, "an inspection", 0.5)
+        self.shell.run("features upgrade --feature share.version=2")
+
+    def table_has(self, topic, rows):
+        """Whether a table is up to date, and has this many rows."""
+        table = Client(self).get(f"tables/{topic}")
+        return (table["rows"], table["lag_records"]) == (str(rows), "0")
 
     def add_topic(self, name, kind, partitions, configs=None):
         draft = {"name": name, "partitions": partitions, "configs": KINDS[kind] | (configs or {})}
@@ -105,11 +113,8 @@ def running_clusters(program, folder, receivers):
     """Yields the soaked cluster, and the `mirrors.Broker` of the source."""
     cluster = SoakedCluster(program, folder / "cluster", receivers)
     lines = ["auto.create.topics.enable=false", *SHORT_PERIODS, *inspection(receivers)]
-    with apus_node(program, folder / "source", lambda port: lines) as source:
-        source.start()
-        with cluster.running():
-            cluster.await_services()
-            broker = Broker(program, source.port, source)
-            add_default_receiver(cluster.shell, receivers)
-            add_default_receiver(broker.shell, receivers)
-            yield cluster, broker
+    with mirroring_broker(program, folder / "source", lambda port: lines) as source, cluster.running():
+        cluster.await_services()
+        add_default_receiver(cluster.shell, receivers)
+        add_default_receiver(source.shell, receivers)
+        yield cluster, source

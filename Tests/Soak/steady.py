@@ -5,14 +5,16 @@ import contextlib
 import functools
 
 from cluster import PATIENCE, wait_until
-from confluent_kafka import Consumer, Producer, ShareConsumer
+from confluent_kafka import AcknowledgeType, Consumer, Producer, ShareConsumer
 from managed import Client
 from rest_consumers import RestConsumer
-from soaked import KINDS, errors_to
+from soaked import KINDS, TABLE, errors_to
 
 OWN = [f"steady-{kind}" for kind in KINDS]
 COMPACTED = [f"latest-{kind}" for kind in KINDS]
 COMPACTION = {"cleanup.policy": "compact", "min.compaction.lag.ms": "45000"}
+KEYS = 20
+LETTERS = "dlq.steady"
 PADDING = "." * 200
 
 
@@ -30,7 +32,8 @@ class SteadyLoad:
         self._api = Client(cluster, node=1)
         for kind in KINDS:
             cluster.add_topic(f"steady-{kind}", kind, 3)
-            cluster.add_topic(f"latest-{kind}", kind, 1, COMPACTION)
+            cluster.add_topic(f"latest-{kind}", kind, 1, COMPACTION | TABLE | {"apus.table": "upsert"})
+        cluster.add_topic(LETTERS, "tiered", 1, {"errors.deadletterqueue.group.enable": "true"})
         cluster.await_topic(self._mirrored)
 
     def start(self):
@@ -44,7 +47,8 @@ class SteadyLoad:
         self._crew.repeat("transactional producer", 2, functools.partial(self._transact, transactional))
         self._crew.repeat("HTTP producer", 2, self._post)
 
-        configs = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"}
+        configs = {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed",
+                   "errors.deadletterqueue.topic.name": LETTERS, "errors.deadletterqueue.copy.record.enable": "true"}
         self._api("PATCH", "configs", {"set": configs}, type="group", name="steady-share")
         # The nodes know the configs of the group when they know this later topic.
         self._cluster.add_topic("steady-idle", "local", 1)
@@ -54,6 +58,7 @@ class SteadyLoad:
         self._add_reader("share", OWN, self._share)
         self._add_reader("rest", OWN, self._fetch)
         self._add_reader("http", ["steady-cloud"], self._tail)
+        self._add_reader("letter", [LETTERS], self._tail)
 
     def end(self):
         """Waits for the readers, after the writers have stopped. Reports lost records, and aborted ones that came."""
@@ -65,6 +70,11 @@ class SteadyLoad:
         for name, (_, read) in self._readers.items():
             if labels := sorted(read & self._aborted):
                 self._crew.report(f"the {name} reader has got {len(labels)} aborted records, such as {labels[:5]}")
+        for topic in COMPACTED:
+            try:
+                wait_until(functools.partial(self._cluster.table_has, topic, KEYS), 30, f"{topic} has a row for each key", 1)
+            except AssertionError as error:
+                self._crew.report(error)
 
     def _missing(self):
         lacks = {name: set().union(*(self._acknowledged[topic] for topic in topics)) - read
@@ -87,7 +97,7 @@ class SteadyLoad:
                 self._acknowledge(message.topic(), message.value().decode().rstrip("."))
 
         for topic in topics:
-            producer.produce(topic, f"{topic}/{turn}{PADDING}", str(turn % 20), on_delivery=delivered)
+            producer.produce(topic, f"{topic}/{turn}{PADDING}", str(turn % KEYS), on_delivery=delivered)
         assert producer.flush(30 * PATIENCE) == 0
 
     def _transact(self, producer, turn):
@@ -139,10 +149,23 @@ class SteadyLoad:
                 yield self._values(consumer.consume(1000, 0))
 
     def _share(self, _, topics):
-        with ShareConsumer(self._settings("steady-share") | {"group.id": "steady-share"}) as consumer:
+        group = {"group.id": "steady-share", "share.acknowledgement.mode": "explicit"}
+        with ShareConsumer(self._settings("steady-share") | group) as consumer:
             consumer.subscribe(topics)
             while True:
-                yield [value for _ in range(10) for value in self._values(consumer.poll(0.1))]
+                yield [value for _ in range(10) for value in self._work(consumer)]
+
+    def _work(self, consumer):
+        """Rejects every tenth job, which the reader of the letters must then get."""
+        for job in consumer.poll(0.1):
+            for value in self._values([job]):
+                label = value.rstrip(".")
+                is_rejected = label.endswith("7")
+                consumer.acknowledge(job, AcknowledgeType.REJECT if is_rejected else AcknowledgeType.ACCEPT)
+                if is_rejected:
+                    self._acknowledged[LETTERS].add(label)
+                    self._crew.count("dead letters")
+                yield value
 
     def _fetch(self, _, topics):
         consumer = RestConsumer(self._api, "steady-rest", topics)

@@ -98,9 +98,11 @@ def compare_with_calm(points, allowance, calm):
 
 
 def is_caused_by_run(finding, breached_rules, deleted_topics):
-    """Whether a finding is about a lag that a tenant has left, or a topic that was deleted at the source."""
+    """Whether a finding is about a lag that a tenant has left, a topic that was deleted at the source, or a drill's stray record."""
     if finding["check"] != "mirror":
         return finding["rule"] in breached_rules
+    if finding["subject"].startswith("mirror drill"):
+        return "written at the source after the promotion" in finding["value"]
     if finding["subject"].endswith(": lag"):
         mirror = finding["subject"].removeprefix("mirror ").removesuffix(": lag")
         has_lost_topics = any(topic.startswith(f"{mirror}-") for topic in deleted_topics)
@@ -117,4 +119,4 @@ def is_due_to_busy_machine(finding):
         return "has failed" not in value and "was full" not in value
     if check == "store":
         return finding["severity"] == "warning" or "has not responded" in finding["cause"]
-    return check in ("probe", "failover", "quorum", "inspection", "event-loops")
+    return check in ("probe", "failover", "quorum", "inspection", "event-loops", "table-lag")
