@@ -208,6 +208,18 @@ def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
         assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
 
 
+def test_hidden_files_of_an_earlier_cluster_are_no_loss(apus, tmp_path):
+    with contextlib.closing(Site(apus, tmp_path, "static")) as site:
+        site.first_voters = (0,)
+        site.found(*CONFIGS)
+        site.run("apus topics create --topic orders --replica-assignment " + ",".join("0" * 50))
+        site.end(0, signal.SIGTERM)
+        site.run("rm -r data-0*/*")
+        assert list(tmp_path.glob("data-*/.apus_metadata_offset"))
+        site.found(*CONFIGS)
+        assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
+
+
 @pytest.mark.parametrize("evidence", ["offset", "leader epoch"])
 def test_a_backup_of_the_whole_metadata_directory_is_a_lasting_finding(apus, tmp_path, evidence):
     with contextlib.closing(Site(apus, tmp_path, "static")) as site:

@@ -149,7 +149,9 @@ extension LogStore {
 
     /// Reports older metadata once. The offsets of a rival quorum prove nothing.
     private func checkMetadataOffsets(_ image: MetadataImage) {
-        if let place = self.directories.first(where: { $0.isAhead(of: image) && $0.origin(image) == .same }) {
+        // `rm -r DIR/*` leaves the hidden files of an earlier cluster.
+        let used = self.directories.filter { !$0.logs.isEmpty || !$0.recoveryPoints.isEmpty }
+        if let place = used.first(where: { $0.isAhead(of: image) && $0.origin(image) == .same }) {
             self.reportOlderMetadata(shownBy: place.directory.path)
         }
         for (index, place) in self.directories.enumerated()
