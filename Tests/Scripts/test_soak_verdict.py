@@ -78,6 +78,9 @@ def test_a_log_that_grows_with_time_may_not_grow_faster_with_the_churn():
     ("disk", "critical", "the directory has failed", "", False),
     ("store", "critical", "it cannot be used", "On broker 1, it has not responded for more than 10 seconds.", True),
     ("store", "critical", "it cannot be used", "On broker 1, cannot put a key.", False),
+    ("table-lag", "warning", "", "The leaders translate more slowly than records arrive.", True),
+    ("table-lag", "warning", "", "It waits: broker 1 does not answer, or has no object store.", True),
+    ("table-lag", "warning", "", "It waits: a partition has no leader.", False),
     ("transaction", "critical", "no coordinator knows it", "", False),
 ])
 def test_a_busy_machine_explains_only_delays_and_a_full_volume(check, severity, value, cause, is_accepted):
@@ -97,3 +100,10 @@ def test_a_busy_machine_explains_only_delays_and_a_full_volume(check, severity, 
 def test_the_run_explains_only_the_lags_and_the_deletions_that_it_has_made(check, rule, subject, cause, is_caused):
     finding = {"check": check, "rule": rule, "subject": subject, "cause": cause}
     assert verdict.is_caused_by_run(finding, {"behind"}, {"m-gone"}) == is_caused
+
+
+@pytest.mark.parametrize("topics, is_caused", [("'d-notes'", True), ("'d-jobs'", False), ("'d-jobs' and 'd-notes'", False)])
+def test_a_drill_explains_only_the_late_write_to_its_notes(topics, is_caused):
+    value = f"{topics} written at the source after the promotion"
+    finding = {"check": "mirror", "subject": "mirror d: late writes", "value": value}
+    assert verdict.is_caused_by_run(finding, set(), set()) == is_caused

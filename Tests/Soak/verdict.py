@@ -101,10 +101,10 @@ def is_caused_by_run(finding, breached_rules, deleted_topics):
     """Whether a finding is about a lag that a tenant has left, a topic that was deleted at the source, or a drill's stray record."""
     if finding["check"] != "mirror":
         return finding["rule"] in breached_rules
-    if finding["subject"].startswith("mirror drill"):
-        return "written at the source after the promotion" in finding["value"]
-    if finding["subject"].endswith(": lag"):
-        mirror = finding["subject"].removeprefix("mirror ").removesuffix(": lag")
+    mirror, _, kind = finding["subject"].removeprefix("mirror ").partition(": ")
+    if kind == "late writes":
+        return finding["value"].startswith(f"'{mirror}-notes' written")
+    if kind == "lag":
         has_lost_topics = any(topic.startswith(f"{mirror}-") for topic in deleted_topics)
         return has_lost_topics and "UNKNOWN_TOPIC_OR_PARTITION" in finding["cause"]
     return any(f"'{topic}', the source has deleted the topic" in finding["cause"] for topic in deleted_topics)
@@ -119,4 +119,6 @@ def is_due_to_busy_machine(finding):
         return "has failed" not in value and "was full" not in value
     if check == "store":
         return finding["severity"] == "warning" or "has not responded" in finding["cause"]
-    return check in ("probe", "failover", "quorum", "inspection", "event-loops", "table-lag")
+    if check == "table-lag":
+        return any(delay in finding["cause"] for delay in ("more slowly", "does not answer", "the coordinator"))
+    return check in ("probe", "failover", "quorum", "inspection", "event-loops")

@@ -143,7 +143,8 @@ final class Drill {
         }
 
         has_all_rows() {
-            same "$(here tables describe -t "$1" | sed -n 's/^Rows: *//p' | tr -d ,)" "$(records here consume -t "$1" | wc -l)"
+            count=$(records here consume -t "$1" | wc -l)
+            [ "$count" -gt 0 ] && same "$(here tables describe -t "$1" | sed -n 's/^Rows: *//p' | tr -d ,)" "$count"
         }
         tables() { for topic in $TOPICS; do step has_all_rows "$topic"; done; }
 
