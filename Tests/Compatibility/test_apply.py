@@ -104,6 +104,10 @@ def test_all_kinds_are_created_changed_exported_and_pruned(apus, broker, files, 
         assert len(list((tmp_path / "export").iterdir())) == 7
         broker.shell.run("apply --check", tmp_path / "export")
         assert "exists already" in broker.shell.error("export", tmp_path / "export")
+        (own := tmp_path / "own").mkdir()
+        (own / "all.yml").write_text((tmp_path / "export/users.yaml").read_text().replace(", optional: true", ""))
+        assert "is already declared" in broker.shell.error("export", own)
+        broker.shell.run("export --kind Topic", own)
 
         files.write("")
         assert files.steps("--prune-all", "--yes") == [f"delete {kind}" for kind in sorted(kinds)]

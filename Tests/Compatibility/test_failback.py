@@ -432,6 +432,36 @@ def with_logins(port):
 
 
 @configured(with_logins)
+def test_a_drill_leaves_the_declared_resources_as_they_were(east, there, back, tmp_path):
+    topic, file = begin(there), tmp_path / "all.yaml"
+    file.write_text(json.dumps([{"kind": "Topic", "name": topic},
+                                {"kind": "Role", "name": "shop", "members": ["User:alice"], "preset": "developer", "prefix": there.name}]))
+    east.shell.run("apply", file)
+    there.run("failover")
+    east.write(topic, [b"stranded"])
+
+    back.turn("failback")
+    back.run("sync")
+    back.turn("reverse")
+
+    [aside] = aside_topics(east)
+    assert aside in east.shell.run("acls list").stdout
+    east.shell.run("apply --check", file)
+    east.shell.run("topics delete --topic", aside)
+    wait_until(lambda: aside not in east.shell.run("acls list").stdout, 10, "the ACLs are deleted with the topic")
+    east.shell.run("apply --check", file)
+
+
+def test_a_failover_without_its_source_names_what_it_could_not_compare(east, there):
+    begin(there)
+    east.node.stop(signal.SIGKILL)
+
+    assert "  groups: changes at the source" in there.run("failover").stdout
+
+    east.node.start()
+
+
+@configured(with_logins)
 def test_a_revoked_permission_does_not_return_with_a_turn(east, west, there, back):
     topic = begin(there, "--acls")
 

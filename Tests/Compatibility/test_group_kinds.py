@@ -81,7 +81,7 @@ def test_the_commands_and_the_metrics_know_both_kinds(apus, watched):
     described = shell.json("groups describe -g app")
     assert (described["topology"][0]["sourceTopics"], described["members"][0]["tasks"]["active"]) == ([topic, late], ["0_0", "0_1"])
     assert "0_0,0_1" in shell.run("groups describe -g app --members").stdout
-    assert "has 1 members" in shell.error(f"groups reset-offsets -g queue -g app -t {topic} --to-latest --execute")
+    assert "has 1 member;" in shell.error(f"groups reset-offsets -g queue -g app -t {topic} --to-latest --execute")
     assert streams_heartbeat(watched, "app", [], epoch=-1)
 
     shell.run(f"groups reset-offsets -g queue -g app -t {topic} --to-offset 4 --execute")

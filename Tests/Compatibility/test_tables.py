@@ -57,6 +57,7 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         assert row[:4] == ["shop.orders", "append", "current", "0"]
         assert {"Table:      topics.shop_orders", "Rows:       3"} <= set(shell.run("tables describe -t shop.orders").stdout.splitlines())
         assert "has no table" in shell.error("tables describe -t __apus_tables")
+        assert "Build a table again" in shell.error("configs set --topic shop.orders apus.table=upsert")
         gauges = {"rows": 3, "files": len(files), "bytes": sum(file["file_size_in_bytes"] for file in files), "lag_records": 0,
                   "waiting": 0, "skipped_records": 0}
         assert {name: node.metric(f'apus_table_{name}{{topic="shop.orders"}}') for name in gauges} == gauges

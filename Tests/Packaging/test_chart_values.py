@@ -61,6 +61,11 @@ def test_the_api_server_accepts_what_the_chart_accepts(render, kubernetes, value
     assert (done.returncode, done.stderr) == (0, "")
 
 
+@pytest.mark.parametrize("values", [SECURE, "config: {authorizer.class.name: a}, ", "environmentSecret: a, "])
+def test_acls_are_rendered_if_a_value_can_give_an_authorizer(render, values):
+    assert "Job/kafka-apply" in render(values + "resources: [{kind: ACL}]")
+
+
 def test_null_removes_any_value_that_is_not_required(template):
     def paths(tree):
         for key, value in tree.items():
@@ -89,6 +94,9 @@ def test_null_removes_any_value_that_is_not_required(template):
     ("podLabels: {apus/zone: a}", "selects its pods"),
     ("resources: [{apiVersion: v1, kind: Secret}]", "create the Secret separately"),
     ("resources: [{kind: User, name: a, password: b}]", "create the Secret separately"),
+    ("resources: [{kind: ACL}]", "no authorizer"),
+    ("resources: [{kind: Role, preset: viewer}]", "no authorizer"),
+    ("resources: [{kind: KafkaUser, spec: {authorization: {acls: [{}]}}}]", "no authorizer"),
     ("serviceName: kafka-nodes", "another Service"),
     ("userId: 0", "userId"),
     ("tolerations: [{operator: Exists, value: a}]", "no value"),

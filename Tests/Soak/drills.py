@@ -86,8 +86,6 @@ class Drill:
         assert base64.b64decode(json.loads(self._shell.run("mirror export", aside).stdout)["value"]) == b"stray"
         assert self._shell.run(f"consume -t {self._notes} --from-beginning --exit-at-end").stdout == ""
         self._shell.run("topics delete --topic", aside)
-        # The failback has given it the readers of the original, and ACLs outlive their topic.
-        Client(self._cluster)("DELETE", "acls", resource_type="TOPIC", resource_name=aside)
         away.run("failover")
         for mirror in (away, back):
             mirror.run("delete")

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import Connectors
 
 /// What a run may do.
@@ -125,6 +126,10 @@ package struct ApplyPlan: Sendable {
                 !role.presetACLs.isEmpty || known.contains($0)
             }
             for key in surplus.sorted() where !changed.contains(key) {
+                if !known.contains(key), let acl = self.state.resources[key]?.acl, Self.isFromFailback(acl) {
+                    self.notes.append("\(role.label) keeps \(key) until that topic is deleted")
+                    continue
+                }
                 let isOwn = self.facts[key, default: []].contains(SetFact(self.options.set, .created, key))
                 let remedy: String = isOwn ? "--prune" : "'apus acls remove'"
                 self.problems.append("\(role.label) would keep \(key); delete that with \(remedy), or declare it")
@@ -136,6 +141,13 @@ package struct ApplyPlan: Sendable {
                 )
             }
         }
+    }
+
+    /// A failback lets the readers of a topic read the records that it sets aside.
+    private static func isFromFailback(_ acl: AccessControlEntry) -> Bool {
+        guard acl.resourceType == .topic, acl.patternType == .literal, acl.resourceName.hasPrefix(AsideTopic.prefix)
+        else { return false }
+        return acl.operation == .read || acl.operation == .describe
     }
 
     private mutating func declare(_ resource: Resource) {

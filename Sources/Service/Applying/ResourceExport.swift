@@ -10,6 +10,7 @@ package struct ResourceExport: Sendable {
     package private(set) var files: [(name: String, text: String)] = []
     /// What was left out.
     package private(set) var notes: [String] = []
+    private var keys: Set<ResourceKey> = []
 
     /// Leaves out the kinds that the cluster does not support.
     ///
@@ -18,6 +19,7 @@ package struct ResourceExport: Sendable {
         for kind in kinds {
             do {
                 let resources = try await self.resources(of: kind, admin).sorted { $0.key < $1.key }
+                self.keys.formUnion(resources.map { $0.key })
                 let name = kind == .alertRule ? "alert-rule" : kind.rawValue.lowercased()
                 if !resources.isEmpty {
                     self.files.append(("\(name)s.yaml", resources.map { Self.text(of: $0) }.joined()))
@@ -29,6 +31,11 @@ package struct ResourceExport: Sendable {
                 self.notes.append("the kind \(kind.rawValue) is left out: the cluster lacks it or has it switched off")
             }
         }
+    }
+
+    /// The place and name of the first resource of `files` that is also exported.
+    package func firstRepetition(of files: ResourceFiles) -> String? {
+        files.resources.first { self.keys.contains($0.key) }?.label
     }
 
     /// A document that `ResourceFiles` reads as the same resource. A password becomes a reference to a variable.

@@ -18,6 +18,14 @@ package struct ResourceFiles {
     private let load: (String) throws -> String?
     private var origins: [ResourceKey: String] = [:]
     private var file = ""
+    private var readsSecrets = true
+
+    /// Only for finding out which resources are declared. It needs neither secrets nor the files of schemas.
+    package static var withoutReferences: ResourceFiles {
+        var files = ResourceFiles(variables: [:]) { _ in "unread" }
+        files.readsSecrets = false
+        return files
+    }
 
     /// - Parameter load: the text of a file that a resource refers to; nil if there is no such file.
     package init(variables: [String: String], load: @escaping (String) throws -> String?) {
@@ -241,6 +249,7 @@ package struct ResourceFiles {
         try node.require(
             (node["env"] == nil) != (node["file"] == nil), key, "must be {env: VARIABLE} or {file: PATH}")
         let fields = try ResourceField.read(ResourceField.password, in: node)
+        guard self.readsSecrets else { return nil }
         var found = fields["env"]?.string.flatMap { self.variables[$0] }
         if let path = fields["file"]?.string { found = try self.text(of: path, line: node.line) }
         guard var text = found else {

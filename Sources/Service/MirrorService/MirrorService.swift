@@ -134,8 +134,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
             let mirror = self.image.mirrorTopic(named: topic.name), mirror.isFollowing || mirror.state == .failed,
             let copier = self.copiers[mirror.link], let partition = self.replicas[id]
         else { return self.drop(TopicPartition(topic: topic.name, partition: id.partition)) }
-        let configs: [String: String] = self.image.configuration(of: .topic(topic.name))
-        copier.lead(partition, in: state.leaderEpoch, mirror: mirror, configs: configs)
+        copier.lead(partition, in: state.leaderEpoch, mirror: mirror)
     }
 
     private func drop(_ name: TopicPartition) { for copier in self.copiers.values { copier.remove(name) } }

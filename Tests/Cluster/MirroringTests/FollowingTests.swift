@@ -91,6 +91,20 @@ struct FollowingTests {
         #expect(copy.omissions.map(\.name) == ["orders: min.insync.replicas=1"])
     }
 
+    @Test("inherited values are left out, unless they differ or guard tombstones", arguments: ["delete", "compact"])
+    func inheritedConfigs(policy: String) {
+        var values = [
+            "cleanup.policy": policy, "delete.retention.ms": "5", "retention.ms": "7", "retention.bytes": "9",
+        ]
+        var copy = ConfigCopy(of: "orders", values: values, own: [])
+        values["retention.ms"] = "8"
+        copy.leaveOut(inherited: values)
+        let names: [String] = copy.configs.map { $0.name }
+        let expected: [String] =
+            policy == "compact" ? ["cleanup.policy", "delete.retention.ms", "retention.ms"] : ["retention.ms"]
+        #expect(names == expected)
+    }
+
     @Test("the topics of brokers and providers are left out, but not those of Connect, Streams and a registry")
     func internalTopics() {
         let names = ["__amazon_msk_canary", "__remote_log_metadata", "_schemas", "app-changelog", "connect-offsets"]

@@ -21,8 +21,9 @@ extension Controller {
         if before.isOn, before.mode != after.mode {
             throw ControllerError(
                 .invalidConfig,
-                "\(topic) has apus.table=\(before.mode.rawValue), and a table keeps its first mode. To return to the first "
-                    + "mode, set apus.table=off before it. For another mode, copy the records to another topic."
+                "\(topic) has apus.table=\(before.mode.rawValue), and the mode of a table cannot change. "
+                    + "Set apus.table=off first. Unless the table was created with \(after.mode.rawValue), you must then "
+                    + "rebuild it: see 'Build a table again' in docs/tables.md."
             )
         }
         if after.isKeyed, let terms = new[TableConfig.partitionKey], terms.trimmed != TableConfig.keyedPartitioning {

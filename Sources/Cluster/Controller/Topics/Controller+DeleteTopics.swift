@@ -1,4 +1,5 @@
 import ApusCore
+import Authorization
 import ClusterMetadata
 package import KafkaProtocol
 package import KafkaStoredMessages
@@ -53,6 +54,9 @@ extension Controller {
                 var record = RemoveTopicRecord()
                 record.topicId = topic.id
                 draft.append(.removeTopic(record))
+                if topic.name.hasPrefix(AsideTopic.prefix) {
+                    Self.removeACLs(ofAside: topic.name, reserving: targets.count, in: &draft)
+                }
             } catch {
                 result.errorCode = error.code
                 result.errorMessage = error.message
@@ -61,6 +65,18 @@ extension Controller {
         }
         response.throttleTimeMs = Int32(clamping: charge.wait.milliseconds)
         return self.finish(draft, response, now: context.now)
+    }
+
+    /// A failback has added these ACLs. They all stay if the batch would have no room for `reserved` further records.
+    private static func removeACLs(ofAside topic: String, reserving reserved: Int, in draft: inout RecordDraft) {
+        let filter = AccessControlFilter(resourceType: .topic, resourceName: topic, patternType: .literal)
+        let ids = draft.image.accessControl.search(filter).matches.map { $0.key }
+        guard draft.records.count + ids.count + reserved <= RecordDraft.userRecordsMax else { return }
+        for id in ids.sorted() {
+            var record = RemoveAccessControlEntryRecord()
+            record.id = id
+            draft.append(.removeAccessControlEntry(record))
+        }
     }
 
     /// Must precede each record that removes a topic.

@@ -136,6 +136,14 @@ package struct ConfigCopy: Equatable, Sendable {
         }
     }
 
+    /// Leaves out the values that our topic inherits anyway, so that a turn adds no needless config to it.
+    package mutating func leaveOut(inherited: [String: String]) {
+        // `MirrorTopic.safeSince` depends on these, so they must not change with a default.
+        let isCompacted: Bool = self.configs.contains { $0.name == "cleanup.policy" && $0.value.contains("compact") }
+        let needed: [String] = isCompacted ? ["cleanup.policy", "delete.retention.ms"] : []
+        self.configs.removeAll { inherited[$0.name] == $0.value.trimmed && !needed.contains($0.name) }
+    }
+
     /// Whether a topic with these configs has them all.
     package func isApplied(in stored: [String: String]) -> Bool {
         self.configs.allSatisfy { stored[$0.name] == $0.value.trimmed }

@@ -193,7 +193,7 @@ struct CopiedPartition {
 
     // MARK: - Our log
 
-    /// Whether our last records are older than `retention.ms`, so that their deletion is no loss.
+    /// Whether our last records are older than `retention.ms`, so that their deletion is not a loss.
     private func hasExpired(at time: Timestamp) -> Bool {
         let kept: Int64 = self.rules.retentionMilliseconds
         return kept >= 0 && self.tailTimestamp.rawValue >= 0 && self.tailTimestamp.rawValue < time.rawValue - kept

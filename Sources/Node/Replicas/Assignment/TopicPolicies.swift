@@ -61,7 +61,7 @@ final class TopicPolicies: Sendable {
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
             producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
-            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil)
+            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil, retentionMilliseconds: values.retentionMs)
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

@@ -39,6 +39,9 @@ extension Partition {
     /// The configs of the topic that affect its log.
     package var logConfiguration: LogConfiguration { self.withState { $0.policy.log } }
 
+    /// `retention.ms`, even if the topic is a mirror, whose log ignores it.
+    package var retentionMilliseconds: Int64 { self.withState { $0.policy.retentionMilliseconds } }
+
     /// The log end offset; nil if the replica is not held in this epoch.
     package func logEndOffset(heldIn epoch: LeaderEpoch) -> Offset? {
         self.withState { $0.isHeld(in: epoch) ? $0.log.logEndOffset : nil }

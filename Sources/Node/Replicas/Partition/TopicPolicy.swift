@@ -18,6 +18,8 @@ package final class TopicPolicy: Sendable {
     let isTurning: Bool
     /// How long a record waits for the topic's table; nil if it does not.
     let tableHoldMax: Interval?
+    /// `retention.ms`, which `log` lacks for a mirror.
+    let retentionMilliseconds: Int64
     let producerLimits: ProducerLimits
     /// `leader.replication.throttled.replicas`
     package let throttledAsLeader: ThrottledPartitions
@@ -29,11 +31,12 @@ package final class TopicPolicy: Sendable {
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
         producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false,
-        tableHoldMax: Interval? = nil
+        tableHoldMax: Interval? = nil, retentionMilliseconds: Int64 = -1
     ) {
         self.writers = writers
         self.isTurning = isTurning
         self.tableHoldMax = tableHoldMax
+        self.retentionMilliseconds = retentionMilliseconds
         self.log = log
         self.replica = replica
         self.validation = validation

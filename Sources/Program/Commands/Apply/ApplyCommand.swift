@@ -103,7 +103,7 @@ enum ApplyCommand {
 
     /// Follows links, and skips hidden names such as the `..data` of a ConfigMap. What cannot be read is an error, because
     /// its resources would be pruned.
-    private static func files(at path: String, isWanted: Bool, seen: inout Set<String>) throws -> [String] {
+    static func files(at path: String, isWanted: Bool, seen: inout Set<String>) throws -> [String] {
         var status = stat()
         guard stat(path, &status) == 0 else {
             throw CommandFailure("cannot read \(path): \(String(cString: strerror(errno)))")

@@ -39,11 +39,27 @@ enum ExportCommand {
             throw CommandFailure("\(taken) exists already; remove it, or choose another folder")
         }
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        try self.checkIsNew(export, in: folder)
         for (path, file) in zip(paths, export.files) {
             // After a crash, a file is complete or missing.
             try file.text.write(toFile: path, atomically: true, encoding: .utf8)
         }
         AdminOutput.show(.array(json), or: paths.map { "Wrote \($0)." }, parsed, terminal)
         return 0
+    }
+
+    /// `apus apply` refuses a folder that declares a resource twice.
+    private static func checkIsNew(_ export: ResourceExport, in folder: String) throws {
+        var present = ResourceFiles.withoutReferences
+        var seen: Set<String> = []
+        for file in try ApplyCommand.files(at: folder, isWanted: true, seen: &seen) {
+            present.read(try AdminInput.text(of: file), file: file)
+        }
+        if let error = present.errors.first {
+            throw CommandFailure(
+                "cannot tell what \(folder) declares: \(error); correct that, or choose another folder")
+        }
+        guard let repeated = export.firstRepetition(of: present) else { return }
+        throw CommandFailure("\(repeated) is already declared; choose another folder, or other kinds with --kind")
     }
 }

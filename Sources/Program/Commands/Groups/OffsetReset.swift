@@ -141,7 +141,8 @@ enum OffsetReset {
     private static func execute(_ resets: [Reset], _ admin: Admin) async throws {
         for (group, _, _) in resets {
             guard let members = try await admin.describeGroup(group)?.members, !members.isEmpty else { continue }
-            throw CommandFailure("group '\(group)' has \(members.count) members; stop them first")
+            throw CommandFailure(
+                "group '\(group)' has \(AdminOutput.counted(members.count, "member")); stop its consumers first")
         }
         for (group, isShareGroup, rows) in resets {
             let offsets = Dictionary(uniqueKeysWithValues: rows.map { ($0.partition, $0.new) })

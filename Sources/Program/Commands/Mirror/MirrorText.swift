@@ -33,11 +33,17 @@ enum MirrorText {
         .init("Copied", .right), .init("Lag", .right), .init("Behind", .right),
     ]
 
+    /// The name `all` stands for everything of a kind.
+    private static func subject(of omission: JSONValue) -> String {
+        let (kind, name) = (omission.shown("kind"), omission.shown("name"))
+        return name == "all" ? "\(kind)s" : "\(kind) \(name)"
+    }
+
     private static func omissions(_ json: JSONValue, title: String = "Not copied:") -> [String] {
         let all = json["omissions"]?.array ?? []
         func lines(areFaults: Bool) -> [String] {
             all.filter { $0.flag("fault") == areFaults }.map {
-                "\($0.shown("kind")) \($0.shown("name")): \($0.shown("reason"))"
+                "\(Self.subject(of: $0)): \($0.shown("reason"))"
             }
         }
         return self.listed("Not copied, although it should be:", lines(areFaults: true))

@@ -69,7 +69,9 @@ enum TablesCommand {
             "Table:      \(table.shown("name"))", "Mode:       \(table.shown("mode"))",
             "State:      \(table.shown("state"))",
         ]
-        if let lag = self.lag(of: table) { lines.append("Lag:        \(lag.records) records, \(lag.time)") }
+        if let lag = self.lag(of: table) {
+            lines.append("Lag:        \(self.counted(lag.records, "record")), \(lag.time)")
+        }
         if table.text("committed_at") != nil {
             lines.append("Rows:       \(table.shown("rows"))")
             lines.append("Size:       \(self.size(of: table))")
@@ -86,6 +88,10 @@ enum TablesCommand {
         return (table.shown("lag_records"), table.duration("lag_seconds"))
     }
 
+    private static func counted(_ digits: String, _ noun: String) -> String {
+        AdminOutput.counted(Int(digits) ?? 0, noun)
+    }
+
     private static func size(of table: JSONValue) -> String {
         let bytes: Int64 = Int64(table.shown("bytes")) ?? 0
         return Wording.bytes(bytes)
@@ -95,10 +101,11 @@ enum TablesCommand {
         var notes: [String] = [table.shown("cause"), table.shown("remark")].filter { !$0.isEmpty }
         if table.shown("skipped_records") != "0" {
             notes.append(
-                "up to \(table.shown("skipped_records")) records were deleted too early or could not be applied")
+                "deleted too early, or not applied: up to \(self.counted(table.shown("skipped_records"), "record"))")
         }
         if table.shown("diverged_records") != "0" {
-            notes.append("up to \(table.shown("diverged_records")) rows are of records that the topic has lost")
+            notes.append(
+                "the topic has lost the records of up to \(self.counted(table.shown("diverged_records"), "row"))")
         }
         return notes
     }

@@ -61,7 +61,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
 
     func follow(_ link: MirrorLink) { self.input { $0.follow(link, self) } }
 
-    func lead(_ partition: Partition, in epoch: LeaderEpoch, mirror: MirrorTopic, configs: [String: String]) {
+    func lead(_ partition: Partition, in epoch: LeaderEpoch, mirror: MirrorTopic) {
         let name = partition.topicPartition
         if self.partitions[name] !== partition { self.remove(name) }
         self.partitions[name] = partition
@@ -70,9 +70,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
             link: self.link, leaderEpoch: epoch, fillsGaps: log.storage == .cloud,
             tombstoneMilliseconds: log.cleanupPolicy.contains(.compact) ? log.deleteRetentionMilliseconds : nil)
         // The log of a copy has no retention of its own, but the topic has the source's config.
-        if log.cleanupPolicy.contains(.delete), let text = configs["retention.ms"], let kept = Int64(text) {
-            rules.retentionMilliseconds = kept
-        }
+        if log.cleanupPolicy.contains(.delete) { rules.retentionMilliseconds = partition.retentionMilliseconds }
         self.input { $0.lead(name, id: partition.id, mirror: mirror, rules: rules, self) }
     }
 

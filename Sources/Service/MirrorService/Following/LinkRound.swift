@@ -115,9 +115,10 @@ struct LinkRound {
         guard self.kind != .dryRun else { return }
 
         let ours = Dictionary(status.topics.map { ($0.name, $0) }) { $1 }
+        let needed = try await self.withoutInherited(configs ?? [:], in: image)
         let changed = plan.mirrored.compactMap { topic in
             ours[topic.name].flatMap {
-                FollowedTopic(changing: $0, to: topic, configs: configs?[topic.name], image: image)
+                FollowedTopic(changing: $0, to: topic, configs: needed[topic.name], image: image)
             }
         }
         try await self.follow(started + changed)
@@ -185,6 +186,30 @@ struct LinkRound {
             }
         }
         return copies
+    }
+
+    /// Only topics that were here before their mirror inherit any of these configs. A new copy gets them all.
+    private func withoutInherited(_ copies: [String: ConfigCopy], in image: MetadataImage) async throws -> [String:
+        ConfigCopy]
+    {
+        var owners: [SettingOwner] = []
+        for name in copies.keys.sorted() where image.mirrorTopic(named: name)?.followsConfigs == true {
+            let stored: [String: String] = image.configuration(of: .topic(name))
+            if let copy = copies[name], copy.configs.contains(where: { stored[$0.name] == nil }) {
+                owners.append(.topic(name))
+            }
+        }
+        guard !owners.isEmpty else { return copies }
+        var needed = copies
+        for outcome in try await self.clients.ours.settings(of: owners) {
+            guard case .success(let settings) = outcome.result else { continue }
+            let name = outcome.subject.resourceName
+            let stored: [String: String] = image.configuration(of: .topic(name))
+            var inherited: [String: String] = [:]
+            for one in settings where !one.isOwn && stored[one.name] == nil { inherited[one.name] = one.value }
+            needed[name]?.leaveOut(inherited: inherited)
+        }
+        return needed
     }
 
     private mutating func follow(_ topics: [FollowedTopic]) async throws(MirrorRefusal) {

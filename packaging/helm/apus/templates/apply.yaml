@@ -5,10 +5,17 @@
 {{- if gt (len $text) 1000000 }}
 {{- fail "resources exceeds the size of a ConfigMap; keep them in files, and run 'apus apply' yourself" }}
 {{- end }}
+{{- $configs := include "apus.ownConfigs" (dict "root" . "role" "broker") | fromJson }}
+{{- $mayAuthorize := or (.Values.sasl).secretName .Values.environmentSecret (get $configs "authorizer.class.name") }}
 {{- /* Whether each Secret is optional. Those of KafkaUsers are, because `apus apply` decides whether it needs the password. */}}
 {{- $secrets := dict }}
 {{- range .Values.resources }}
 {{- range .items | default (list .) }}
+{{- $isManaged := and (ne (toString .managed | lower) "false")
+  (ne (get ((.metadata).annotations | default dict) "strimzi.io/pause-reconciliation" | toString) "true") }}
+{{- if and (not $mayAuthorize) $isManaged (or (eq (toString .kind) "ACL") .preset ((.spec).authorization).acls) }}
+{{- fail "resources has ACLs, but the brokers have no authorizer; set sasl.secretName, or authorizer.class.name in config" }}
+{{- end }}
 {{- $login := (.spec).authentication | default dict }}
 {{- $password := or .password $login.password dict }}
 {{- if or (eq (toString .kind) "Secret") (not (kindIs "map" $password)) }}
