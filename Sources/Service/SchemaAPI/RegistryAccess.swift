@@ -107,9 +107,9 @@ package struct RegistryAccess: Sendable {
         guard !registry.has(id: key.id, under: hint), let topic = (hint.topic ?? hint.recordTopic)?.text,
             call.node.image.topic(named: topic) != nil, call.allows(.describe, on: .topic, topic)
         else { return (key, registry) }
-        // This search may visit all contexts.
-        await Task.yield()
-        if let cause = call.ambiguity(of: name, readAs: key, near: hint, in: registry) {
+        // This search may visit all contexts, so it leaves the loop.
+        let search = Task { call.ambiguity(of: name, readAs: key, near: hint, in: registry) }
+        if let cause = await search.value {
             self.reportAmbiguity(topic, "\(call.caller.principal)", cause)
         }
         return (key, registry)

@@ -28,7 +28,8 @@ import Testing
         let schemas = TopicSchemas(topic: "orders", usesLatest: false, registry: registry, catalog: SchemaCatalog()) {
             $0 == Account(of: "writer")
         }
-        schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rival }
+        let rivalResource = rival.map { Subject($0).resource }
+        schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rivalResource }
         schemas.hasGroupWriter = { _ in hasGroupWriter }
         var isReported = false
         schemas.reportAmbiguity = { _ in isReported = true }

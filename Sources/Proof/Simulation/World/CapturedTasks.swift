@@ -4,7 +4,7 @@ import Glibc
 /// Keeps the tasks of a simulated node, such as the handlers of routes, on the thread that runs the simulation.
 ///
 /// The runtime passes each job for its thread pool to a hook. Jobs that other threads enqueue still go to the pool, so
-/// other tests may run at the same time. `Task.sleep` bypasses the hook; routes use `ClusterClient.sleep` instead.
+/// other tests may run at the same time. `Task.yield` and `Task.sleep` bypass the hook; routes use `ClusterClient.sleep`.
 package final class CapturedTasks {
     private let schedule: (_ job: @escaping () -> Void) -> Void
 

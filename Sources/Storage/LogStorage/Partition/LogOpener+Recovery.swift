@@ -30,8 +30,8 @@ extension LogOpener {
         }
     }
 
-    /// Where recovery would end a log without gaps, and why. Changes no file; the opener cannot open the log afterwards.
-    mutating func soundEnd(ofSegments bases: [Offset]) throws(LogError) -> (offset: Offset, cause: String) {
+    /// Where recovery would end a log without gaps, and the damage there. Changes no file, but uses up the opener.
+    mutating func soundEnd(ofSegments bases: [Offset]) throws(LogError) -> (offset: Offset, damage: String?) {
         var end: Offset = bases.first ?? 0
         for base in bases {
             let name = SegmentFileName.name(base, .log)
@@ -53,7 +53,7 @@ extension LogOpener {
             }
             if !fault.isEmpty { return (end, "\(name): \(fault)") }
         }
-        return (end, "the records are missing")
+        return (end, nil)
     }
 
     /// Removes the segments from `index` on, durably. With `setsRecordsAside`, their records stay on the disk: they may be

@@ -95,10 +95,11 @@ package final class MetadataLog {
         let files = try LogFiles(folder: origin.folder, fileSystem: directory.fileSystem)
         guard let flushed, flushed.offset > (files.snapshots.last?.offset ?? 0) else { return false }
         var opener = LogOpener(origin: origin, cache: directory.cache, now: now)
-        let (end, cause) = try opener.soundEnd(ofSegments: files.segments)
+        let (end, damage) = try opener.soundEnd(ofSegments: files.segments)
         guard end < flushed.offset else { return false }
-        let start: Offset = files.segments.first ?? 0
-        if end == start, try QuorumState.read(folder: origin.folder, directory) == nil { return true }
+        let isEmpty = end == (files.segments.first ?? 0) && damage == nil
+        if isEmpty, try QuorumState.read(folder: origin.folder, directory) == nil { return true }
+        let cause = damage ?? "the records are missing"
         throw LogError(
             .corruptFile,
             "the metadata log \(origin.folder) is damaged, or an older copy: "
