@@ -224,7 +224,8 @@ def test_hidden_files_of_an_earlier_cluster_are_no_loss(apus, tmp_path):
 def test_a_backup_of_the_whole_metadata_directory_is_a_lasting_finding(apus, tmp_path, evidence):
     with contextlib.closing(Site(apus, tmp_path, "static")) as site:
         site.first_voters, metadata = (0,), tmp_path / "metadata"
-        site.found(*CONFIGS, f"metadata.log.dir={metadata}", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000")
+        site.found(*CONFIGS, f"metadata.log.dir={metadata}", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
+                   "offsets.topic.replication.factor=1")
         site.run("apus topics create --topic orders --replica-assignment 0")
         older = shutil.copytree(metadata, tmp_path / "older")
         if evidence == "offset":
