@@ -54,7 +54,9 @@ package final class ReplicationCheck: Check {
         }
         let lostEnd = memory.forksMissed(by: now, on: node).map(\.end).max()
         let committed = max(memory.claimedEnd(now.id), lostEnd ?? 0)
-        if now.highWatermark > committed, memory.logs[node]?[now.id]?.isUnreadable != true {
+        if now.highWatermark > committed, memory.logs[node]?[now.id]?.isUnreadable != true,
+            !memory.hasReturnedRecords(now)
+        {
             throw Violation(
                 .monotonicHighWatermark,
                 "\(now.name) on node \(node) has high watermark \(now.highWatermark), leaders have committed "
@@ -66,6 +68,7 @@ package final class ReplicationCheck: Check {
         guard let log = memory.logs[node]?[now.id], let committed = memory.committed[now.id] else { return }
         var end = min(now.highWatermark, log.batches.endOffset)
         for fork in memory.forksMissed(by: now, on: node) { end = min(end, fork.start ?? end) }
+        if memory.hasReturnedRecords(now) { end = min(end, committed.endOffset) }
         guard end > log.verifiedEnd else { return }
         // A leader knows no epochs below its log start, so a follower's records there may diverge. No client can read them.
         if let conflict = log.firstDifference(

@@ -38,6 +38,13 @@ extension ClusterMemory {
         }
     }
 
+    /// Whether a replica's high watermark covers lost records that the last election has brought back. A follower then
+    /// truncates nothing, and can join the ISR before the leader commits them again.
+    func hasReturnedRecords(_ replica: PartitionFigures) -> Bool {
+        guard let forks = self.forks[replica.id], let last = forks.last else { return false }
+        return forks.dropLast().contains { last.bringsBack(committedOf: replica, lostIn: $0) }
+    }
+
     /// Whether a replica may still have its log from before an unclean election, because it is not in sync since.
     func predatesElection(_ replica: PartitionFigures, on node: NodeID) -> Bool {
         guard let fork = self.forks[replica.id]?.last(where: { !$0.isCut }) else { return false }

@@ -19,6 +19,8 @@ struct LogFork {
     private var keptEpoch = LeaderEpoch.unknown
     /// The batches that are given up and were observed.
     private(set) var lostBatches: [BatchDigest] = []
+    /// The new leader when it was first seen to lead.
+    private var leader: PartitionFigures?
 
     init(epoch: LeaderEpoch, isAllowed: Bool, committedEnd: Offset) {
         (self.epoch, self.isAllowed, self.end) = (epoch, isAllowed, committedEnd)
@@ -59,6 +61,15 @@ struct LogFork {
         return Array(self.lostBatches[...index])
     }
 
+    /// Whether `earlier` gave up the last record that `replica` takes for committed, and this election's leader has it.
+    func bringsBack(committedOf replica: PartitionFigures, lostIn earlier: LogFork) -> Bool {
+        let last: Offset = replica.highWatermark - 1
+        guard !earlier.isCut, earlier.lost.contains(last), let leader = self.leader, last < leader.logEndOffset,
+            let epoch = replica.epoch(at: last)
+        else { return false }
+        return epoch < earlier.epoch && leader.epoch(at: last) == epoch
+    }
+
     /// Finds the start from the epochs of the new leader, because its records may be unreadable. Logs that have the same
     /// epoch at one offset are equal up to it.
     ///
@@ -71,6 +82,7 @@ struct LogFork {
         let next = committed.batches[committed.index(after: sharedEnd)...].first?.baseOffset ?? ownEnd
         let start = max(min(next, ownEnd), storedEnd)
         self.start = start
+        self.leader = leader
         self.lostBatches = Array(committed.batches[committed.index(after: start)...])
         self.keptEpoch = committed.batch(at: start - 1)?.epoch ?? leader.epoch(at: start - 1) ?? self.epoch
     }

@@ -133,6 +133,30 @@ struct ClusterMemoryTests {
         #expect(self.memory.committedEnd(self.partition) == 2)
     }
 
+    @Test("A follower keeps its high watermark only for committed records that an election has brought back")
+    func highWatermarkReturns() {
+        func isExcused(committedEnd: Offset = 9, returnedEnd: Offset = 9, followerEpoch: LeaderEpoch = 2) -> Bool {
+            let memory = ClusterMemory()
+            memory.committed[self.partition] = BatchList()
+            memory.forks[self.partition] = [LogFork(epoch: 5, isAllowed: true, committedEnd: committedEnd)]
+            var emptied = self.figures(.leader, epoch: 5, highWatermark: 0)
+            emptied.epochs = [.init(epoch: 5, startOffset: 0)]
+            memory.claim(emptied, of: 3, after: nil)
+            memory.forks[self.partition]?.append(LogFork(epoch: 7, isAllowed: true, committedEnd: 0))
+            var leader = self.figures(.leader, epoch: 7, highWatermark: 6)
+            leader.epochs = [.init(epoch: 2, startOffset: 0), .init(epoch: 7, startOffset: returnedEnd)]
+            memory.claim(leader, of: 2, after: nil)
+            var follower = self.figures(.follower(of: 2), epoch: 7, highWatermark: 9)
+            follower.epochs = [.init(epoch: followerEpoch, startOffset: 0)]
+            return memory.hasReturnedRecords(follower)
+        }
+        #expect(isExcused())
+        #expect(!isExcused(committedEnd: 8))
+        #expect(!isExcused(returnedEnd: 8))
+        #expect(!isExcused(followerEpoch: 3))
+        #expect(!isExcused(returnedEnd: 8, followerEpoch: 7))
+    }
+
     @Test("Only a lost batch of a compacted log brings back the lost batches before it")
     func lostBatchesReturn() {
         var lost = BatchList()
