@@ -439,6 +439,14 @@ def test_an_ambiguous_id_that_a_registry_client_reads_is_a_finding(apus, request
             return [name for name in names if "ambiguous-schema" in findings and f"\"topic '{name}'\"" in findings]
 
         wait_until(lambda: reported() == names[1:], 120, "the finding names the ambiguous topics", pause=0.5)
+        # The creator of a subject of RecordNameStrategy may have had Write too.
+        name = topic(own, name="unnamed")
+        produce(own.client, name, [struct.pack(">bib", 0, 1, 100)])
+        assert "warning" not in decoded(own, name)[0]
+        allow(own, ResourceType.TOPIC, ":.c:shop.Order", AclOperation.WRITE)
+        path = "/subjects/:.c:shop.Order/versions"
+        wait_until(lambda: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")
+        wait_until(lambda: "warning" in decoded(own, name)[0], 20, "the read warns of the other context")
 
 
 def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):

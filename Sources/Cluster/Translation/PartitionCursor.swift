@@ -25,10 +25,13 @@ package struct PartitionCursor: Sendable {
         package var stableEnd: Offset = 0
         /// The markers of the transactions that the round can read are below.
         package var highWatermark = TablePosition(offset: 0, epoch: .unknown)
+        /// The recoveries that the log descends from.
+        package var plans: [String] = []
 
         /// - Parameters:
         ///   - offsets: from the log start offset to the log end offset.
         ///   - epochEnds: for each epoch of the position, the log's largest epoch up to it with its end (KIP-279).
+        ///     None is above `TablePosition.comparableEpochMax`.
         package init(leaderEpoch: LeaderEpoch, offsets: Range<Offset>, epochEnds: [LeaderEpoch: TablePosition]) {
             self.leaderEpoch = leaderEpoch
             self.offsets = offsets
@@ -100,12 +103,16 @@ package struct PartitionCursor: Sendable {
     /// What to propose; nil if the position stays and nothing is lost.
     package var range: TableRange? {
         var end = self.reached[self.reached.count - 1]
-        if let start = self.start, start.offset == end.offset, start.epoch == end.epoch, self.divergedCount == 0 {
+        if let start = self.start, start.offset == end.offset, start.epoch == end.epoch, self.divergedCount == 0,
+            start.plans == self.log.plans
+        {
             return nil
         }
         let others = Self.furthest(of: self.history + self.reached).filter { $0 != end }
         end.earlier = Array(others.prefix(Self.earlierCountMax))
         end.abandoned = self.abandoned
+        end.plans = self.log.plans
+        if !end.plans.isEmpty { end.readerEpoch = self.leaderEpoch }
         if end.epoch < 0, end.offset > 0 { end.epochMax = self.leaderEpoch }
         if let markers = self.markers, markers.offset > end.offset {
             end.markersEnd = markers.offset
@@ -189,6 +196,9 @@ package struct PartitionCursor: Sendable {
         }
         let lost: [TablePosition] = history.filter { $0.epoch >= 0 && $0.offset > shared.offset }
         self.abandoned = Array(Self.furthest(of: start.abandoned + lost).prefix(Self.abandonedCountMax))
+        // The next round would take this log's records for those of the rival, and skip them.
+        let comparable: LeaderEpoch = start.comparableEpochMax(plans: log.plans, leaderEpoch: log.leaderEpoch)
+        self.abandoned.removeAll { $0.epoch > comparable }
         var passed: [TablePosition] = history.filter { $0.offset <= shared.offset }
         var next = shared
         for read in start.abandoned.reversed() {

@@ -53,6 +53,8 @@ final class TableJob: Sendable {
         let hasRegistry: Bool
         /// Of the whole topic.
         let partitionCount: Int
+        /// `QuorumLineage.plans`. Empty for a cloud topic, because all recoveries continue its log in the store.
+        let plans: [String]
 
         var ids: [TopicIDPartition] { self.partitions.map { TopicIDPartition(topicID: self.id, partition: $0) } }
     }

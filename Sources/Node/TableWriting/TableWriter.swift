@@ -94,7 +94,8 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
             guard !partitions.isEmpty else { continue }
             led[topic.id] = TableJob.Table(
                 id: topic.id, name: name, config: image.tableConfig(ofTopic: name), partitions: partitions,
-                hasRegistry: hasRegistry, partitionCount: topic.partitions.count)
+                hasRegistry: hasRegistry, partitionCount: topic.partitions.count,
+                plans: image.isCloudTopic(name) ? [] : image.quorumLineage.plans)
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {

@@ -50,7 +50,7 @@ final class TopicSchemas {
     /// - Parameter name: nil for a value that names no schema.
     func find(_ name: SchemaFrame.Name?) -> SchemaLookup {
         self.awaitsLatest = false
-        if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) { return self.parse(SchemaKey(id)) }
+        if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) { return self.acceptOwn(id) }
         guard self.freshness != .unknown else { return .pending }
         let subject = self.registry.resolve(self.subject, isReadable: self.isTrusted)
         let latest = self.registry.versions(of: subject).last { !$0.isDeleted }
@@ -125,11 +125,24 @@ final class TopicSchemas {
 
     /// Reports a rival whose creator lacks Write. It may be a former writer, or a stranger, who must not cause errors.
     private func accept(_ key: SchemaKey, for name: SchemaFrame.Name) -> SchemaLookup {
-        if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: { $0.namesTopic })
-        {
-            self.reportAmbiguity("\(name) may mean another schema of the context '\(other.context.text.excerpt)'")
+        if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: { _ in true }) {
+            self.report(name, mayBeIn: other.context)
         }
         return self.parse(key)
+    }
+
+    /// Only a writer's subject casts doubt on an id of the topic's own subject.
+    private func acceptOwn(_ id: Int32) -> SchemaLookup {
+        let fingerprint = self.registry[SchemaKey(id)]?.fingerprint
+        let rival = self.registry.topicSubjects(with: id, near: self.subject).first { (other: Subject) -> Bool in
+            self.registry[SchemaKey(id, in: other.context)]?.fingerprint != fingerprint && self.isTrusted(other)
+        }
+        if let rival { self.report(.id(id), mayBeIn: rival.context) }
+        return self.parse(SchemaKey(id))
+    }
+
+    private func report(_ name: SchemaFrame.Name, mayBeIn context: ExactText) {
+        self.reportAmbiguity("\(name) may mean another schema of the context '\(context.text.excerpt)'")
     }
 
     private func parse(_ key: SchemaKey) -> SchemaLookup {

@@ -83,8 +83,11 @@ final class TranslationRound: @unchecked Sendable {
         var random = SeededRandom(seed: ~job.seed)
         for id in job.table.ids.shuffled(using: &random) {
             let start = state.positions[id.partition]
+            func comparable(_ epoch: LeaderEpoch, under leaderEpoch: LeaderEpoch) -> LeaderEpoch {
+                min(epoch, start?.comparableEpochMax(plans: job.table.plans, leaderEpoch: leaderEpoch) ?? epoch)
+            }
             guard let replica = job.services.tier.services.replicas[id], let source = replica.tableSource,
-                source.leaderEpoch >= (start?.epoch ?? .unknown)
+                source.leaderEpoch >= comparable(start?.epoch ?? .unknown, under: source.leaderEpoch)
             else {
                 plan.cause = "partition \(id.partition) is not ready on its leader"
                 continue
@@ -93,13 +96,15 @@ final class TranslationRound: @unchecked Sendable {
             for epoch in start?.epochs ?? [] {
                 // A log without records of the newest epochs ends with its last one.
                 let last = source.epochs.epoch(of: source.offsets.upperBound) ?? epoch
-                let end = source.epochs.end(of: min(epoch, last), logEndOffset: source.offsets.upperBound)
+                let wanted = comparable(min(epoch, last), under: source.leaderEpoch)
+                let end = source.epochs.end(of: wanted, logEndOffset: source.offsets.upperBound)
                 if end.endOffset >= 0 { ends[epoch] = TablePosition(offset: end.endOffset, epoch: end.epoch) }
             }
             var endOffset = source.stableOffset
             if let waited { endOffset = min(endOffset, waited[id.partition] ?? 0) }
             var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
             log.isMirror = source.isMirror
+            log.plans = job.table.plans
             log.compactedEnd = source.compactedEnd
             // The replica and the job learn of a new config at different times.
             log.hold = min(source.hold, job.table.config.hold ?? source.hold)

@@ -64,13 +64,9 @@ extension Call {
         -> String?
     {
         guard case .id = name else { return nil }
+        // Records outlast the Write of their producer, so the subjects that `mayMean` skips count too.
         let other = registry.alternative(to: key, near: hint) { (subject: Subject) -> Bool in
-            if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
-            guard self.allows(.describe, on: subject) else { return false }
-            // Records outlast the Write of their producer.
-            if subject.namesTopic { return true }
-            // The creator may have joined such a group since, or its own Write may have moved to one.
-            return self.node.image.accessControl.hasGroupWriter(hint.resource)
+            self.allows(.describe, on: subject)
         }
         guard let other else { return nil }
         return

@@ -61,7 +61,7 @@ import Testing
         let grants: [(String, String)] = [("Group:g", "a"), ("Role:team", "b"), ("Role:own", "c"), ("Group:ops", "*")]
         let entries: [AccessControlEntry] = grants.map { self.entry(.allow, $0.0, $0.1) }
         let list = try self.list(entries, members: ["team:Group:g", "own:User:ann"])
-        let found: [String] = ["a", "b", "c", "d"].filter { list.hasGroupWriter($0) }
+        let found: [String] = ["a", "b", "c", "d"].filter { list.hasGroupWriter($0, and: $0) }
         #expect(found == ["a", "b"])
     }
 

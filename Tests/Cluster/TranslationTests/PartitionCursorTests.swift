@@ -79,6 +79,38 @@ import Translation
         #expect(cursor.range?.divergedCount == 3)
     }
 
+    @Test("epochs are comparable up to the first leap of a rival recovery") func comparableEpochs() {
+        var position = self.at(10, 1)
+        position.plans = ["a.1", "b.1"]
+        position.readerEpoch = 200_003
+        func limit(_ plans: [String], _ epoch: LeaderEpoch) -> Int32 {
+            position.comparableEpochMax(plans: plans, leaderEpoch: epoch).rawValue
+        }
+        #expect(limit(["a.1", "b.1", "c.1"], 300_004) == Int32.max)
+        #expect(limit([], 300_004) == Int32.max)
+        #expect(limit(["a.1", "b.2"], 200_002) == 199_999)
+        #expect(limit(["a.1", "c.1"], 300_004) == 199_999)
+        #expect(limit(["c.1"], 100_002) == 99_999)
+    }
+
+    @Test("the offsets that a rival recovery has used are read again, also after an empty round") func rival() throws {
+        func resume(_ start: TablePosition, plan: String, end: TablePosition) -> PartitionCursor {
+            let ends: [LeaderEpoch: TablePosition] = [1: self.at(5, 1), 100_002: end]
+            var log = PartitionCursor.Log(leaderEpoch: 100_002, offsets: Offset(0)..<Offset(20), epochEnds: ends)
+            log.plans = [plan]
+            return PartitionCursor(0, from: start, to: 20, in: log)
+        }
+        var first = resume(self.at(5, 1), plan: "a.1", end: self.at(20, 100_002))
+        first.advance(to: 10, epoch: 100_002)
+        let read = try #require(first.range)
+        let second = resume(read.end, plan: "b.1", end: self.at(5, 1))
+        let rewound = try #require(second.range)
+        #expect(rewound.divergedCount == 5)
+        let third = resume(rewound.end, plan: "b.1", end: self.at(20, 100_002))
+        #expect(third.offset.rawValue == 5)
+        #expect(third.range == nil)
+    }
+
     @Test("a lost marker beyond the position is reported once") func lostMarker() throws {
         var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(10), epochEnds: [:])
         log.highWatermark = self.at(10, 1)

@@ -69,10 +69,10 @@ import Testing
 
     @Test("an id is refused if one writer may mean another schema") func rivals() throws {
         let ofWriter = try self.verdicts("shop.Order", owner: "writer", .confirmed, rival: ":.a:own.Item")
-        let ofStranger = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:own.Item")
+        let ofRecordName = try self.verdicts("shop.Order", owner: "former", .confirmed, rival: ":.a:own.Item")
         let ofMember = try self.verdicts(":.a:orders-value", owner: "member", .confirmed, hasGroupWriter: true)
         #expect(ofWriter == "refused bytes bytes")
-        #expect(ofStranger == "schema bytes bytes")
+        #expect(ofRecordName == "reported bytes bytes")
         let ofFormerWriter = try self.verdicts("shop.Order", owner: "former", .confirmed, rival: ":.a:orders-value")
         #expect(ofFormerWriter == "reported bytes bytes")
         #expect(ofMember == "refused bytes bytes")
@@ -83,7 +83,9 @@ import Testing
         let ofTwo = try self.verdicts(":.a:orders-value", owner: "writer", .confirmed, rival: ":.b:orders-value")
         let ofOwn = try self.verdicts("orders-value", owner: "writer", .confirmed, rival: ":.b:orders-value")
         #expect(ofTwo == "refused refused refused")
-        #expect(ofOwn == "schema refused refused")
+        #expect(ofOwn == "reported refused refused")
+        let ofStranger = try self.verdicts("orders-value", owner: "stranger", .confirmed, rival: ":.b:orders-value")
+        #expect(ofStranger == "schema refused refused")
     }
 
     @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {

@@ -61,10 +61,7 @@ extension AccessControlList {
         return self.holdings[principal] != nil || self.rolesByMember[principal] != nil
     }
 
-    /// Whether an ACL grants Write on a topic to a group or to its role. Those that may write all topics do not count.
-    package func hasGroupWriter(_ topic: String) -> Bool { !self.writingGroups(of: topic).isEmpty }
-
-    /// Whether one such group has Write on both names.
+    /// Whether ACLs grant Write on both names to one group or its role. Those that may write all topics do not count.
     package func hasGroupWriter(_ topic: String, and other: String) -> Bool {
         !self.writingGroups(of: topic).isDisjoint(with: self.writingGroups(of: other))
     }

@@ -54,7 +54,8 @@ enum IncidentCheck {
         case .ambiguousSchema:
             return (
                 "records may be read with the wrong schema",
-                "A registry client or a table asked for an id that has different schemas in several contexts.",
+                "A registry client or a table asked for an id that has different schemas in several contexts. "
+                    + "That is harmless if no producer of the topic has ever used the other context.",
                 "Keep the topic's subjects in one context, whose creator has Write on the topic, or send GUIDs."
             )
         case .doubtfulRetry:

@@ -71,6 +71,8 @@ extension TablePosition: ReportPart {
         self.epochMax = try LeaderEpoch(from: &reader)
         self.holdChange = try Int64(from: &reader)
         self.holdMilliseconds = try Int64(from: &reader)
+        self.plans = try [String](from: &reader)
+        self.readerEpoch = try LeaderEpoch(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
@@ -84,6 +86,8 @@ extension TablePosition: ReportPart {
         (self.epochMax as LeaderEpoch).encode(into: &writer)
         (self.holdChange as Int64).encode(into: &writer)
         (self.holdMilliseconds as Int64).encode(into: &writer)
+        (self.plans as [String]).encode(into: &writer)
+        (self.readerEpoch as LeaderEpoch).encode(into: &writer)
     }
 }
 

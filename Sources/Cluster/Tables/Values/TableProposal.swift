@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import Iceberg
 
 /// Files that a broker has stored, for one commit. The coordinator takes all of it or nothing.
@@ -41,6 +42,10 @@ package struct TablePosition: Hashable, Sendable {
     package var markersEnd: Offset = 0
     /// The leader epoch of the record before `markersEnd`.
     package var markersEpoch: LeaderEpoch = .unknown
+    /// `QuorumLineage.plans` of the leader that has read the records.
+    package var plans: [String] = []
+    /// That leader's epoch; unknown without `plans`.
+    package var readerEpoch: LeaderEpoch = .unknown
 
     /// The epochs whose ends a leader compares with its log.
     package var epochs: [LeaderEpoch] {
@@ -57,6 +62,20 @@ package struct TablePosition: Hashable, Sendable {
     package init(offset: Offset, epoch: LeaderEpoch) {
         self.offset = offset
         self.epoch = epoch
+    }
+
+    /// The highest epoch that means the same records to this position and to a leader whose quorum descends from `plans`.
+    /// Rival recoveries use the same epochs, so only those before their first leap count.
+    package func comparableEpochMax(plans: [String], leaderEpoch: LeaderEpoch) -> LeaderEpoch {
+        let count: Int = min(self.plans.count, plans.count)
+        let fork: Int? = (0..<count).first { !QuorumLineage.matches(self.plans[$0], plans[$0]) }
+        guard let fork else { return LeaderEpoch(Int32.max) }
+        let leap = Int(MetadataLeap.epochs)
+        let ownLeaps: Int = Int(self.readerEpoch.rawValue) / leap - (self.plans.count - fork)
+        let otherLeaps: Int = Int(leaderEpoch.rawValue) / leap - (plans.count - fork)
+        let sharedLeaps: Int = max(min(ownLeaps, otherLeaps), 0)
+        let firstRival: Int = (sharedLeaps + 1) * leap
+        return LeaderEpoch(Int32(clamping: firstRival - 1))
     }
 }
 
