@@ -37,8 +37,9 @@ enum IncidentCheck {
             )
         case .missingRecords:
             return (
-                "records are missing", "At the start, a segment was gone or too short.",
-                "Restore the segment from a backup, or copy the partition from another replica."
+                "records are missing",
+                "At the start, a segment was gone or too short, on the disk or in the object store.",
+                "Restore the records from a backup or a stray directory, or copy the partition from another replica."
             )
         case .undeletedRecords:
             return (
