@@ -125,6 +125,7 @@ def test_a_drill_there_and_back_keeps_every_record(east, west, there, back):
     plan = back.run("failback", "--source", back.file.name, "--dry-run").stdout
 
     assert f"{topic}-0 at offset 10; it ends at 35 here, and at 50 at the other site" in plan
+    assert "compared only near their divergence" in plan
     assert (east.offsets(topic), east.shell.json("mirror list")["data"], aside_topics(east)) == ([35, 0], [], [])
 
     answer = back.turn("failback")

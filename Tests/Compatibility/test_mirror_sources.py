@@ -340,7 +340,11 @@ def test_a_source_that_is_gone_stops_a_promotion_but_not_a_failover(apus, tmp_pa
         wait_until(lambda: mirror.status(topic)["lag_records"] is None, 10, "the lag is unknown", pause=0.3)
         assert mirror.json("promote", "--wait", 1, code=1)["step"] == "refused"
         assert target.is_read_only(topic)
-        assert f"{topic}: 0 offsets at the source's last answer" in mirror.run("failover").stdout
+        assert "before you replace the source's registry" in mirror.run("alter", "--schemas").stdout
+        assert "wrong schema" in mirror.run("alter", "--no-schemas").stdout
+        report = mirror.run("failover").stdout
+        assert f"{topic}: 0 offsets at the source's last answer" in report
+        assert "only some of its partitions" in report
         target.node.stop(signal.SIGKILL)
         target.node.start()
         target.write(topic, [b"here"])
@@ -431,12 +435,25 @@ def test_deleted_records_that_may_not_be_copies_are_a_finding(source, target, mi
         source.delete_records(topic, 0, 1)
     target.node.start()
 
-    def findings():
+    def findings(aspect="uncompared"):
         status, result = Client(target).request("GET", "findings", state="open")
-        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: uncompared"]
+        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: {aspect}"]
 
     wait_until(lambda: target.offsets(proven, EARLIEST) == [1], 15, "the deletion is copied", pause=0.3)
+    wait_until(lambda: target.offsets(plain, EARLIEST) == [1], 15, "the uncompared deletion is copied", pause=0.3)
+    assert f"without a comparison:\n  {plain}: " in mirror.run("status").stdout
+    source.shell.run(f"topics delete -t {proven}")
+    mirror.topic("proven")
+    wait_until(lambda: findings("failed"), 30, "the mirror is inspected after the deletion", pause=0.3)
+    assert findings() == [], "there is no sign of lost metadata"
+
+    target.node.stop(signal.SIGKILL)
+    mark = target.node.folder / "data" / ".apus_metadata_loss"
+    mark.touch()
+    target.node.start()
+
     [finding] = wait_until(findings, 30, "the deletion is a finding", pause=0.3)
+    mark.unlink()
     assert [topic in finding["value"] for topic in (plain, proven)] == [True, False]
 
 

@@ -60,6 +60,9 @@ enum MirrorShapes {
         o.field("upstream_skipped_records", .int64, "Earlier mirrors of a chain have skipped up to this many.") {
             $0.mirror.gaps.upstreamSkippedCount
         }
+        o.field("uncompared_at", .time.orNull, "When it last followed a deletion without comparing the records.") {
+            $0.mirror.gaps.uncomparedAt
+        }
         o.field("open_transactions", .int, "The partitions that have one. A failover aborts them.") { topic in
             topic.partitions.count { $0?.openTransaction != nil }
         }

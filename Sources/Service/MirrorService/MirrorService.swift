@@ -28,7 +28,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
     let mirrors: Mirrors
     let figures = Mutex<[Figures]>([])
     private let services: CopyServices
-    private let replicas: ReplicaRegistry
+    fileprivate let replication: ReplicaServices
     private var copiers: [String: LinkCopier] = [:]
     private var keepers: [Int64: LinkKeeper] = [:]
     private var isServing = false
@@ -51,7 +51,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         guard let files = mirrors.files else { return nil }
         let clients = try copying()
         self.mirrors = mirrors
-        self.replicas = replication.replicas
+        self.replication = replication
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: ownClientID),
             files: files, mirrors: mirrors, storageWork: replication.storageWork, log: replication.log)
@@ -132,7 +132,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         guard let topic = self.image.topic(id: id.topicID) else { return }
         guard let state = topic[id.partition], state.leader == self.mirrors.localID,
             let mirror = self.image.mirrorTopic(named: topic.name), mirror.isFollowing || mirror.state == .failed,
-            let copier = self.copiers[mirror.link], let partition = self.replicas[id]
+            let copier = self.copiers[mirror.link], let partition = self.replication.replicas[id]
         else { return self.drop(TopicPartition(topic: topic.name, partition: id.partition)) }
         copier.lead(partition, in: state.leaderEpoch, mirror: mirror)
     }
@@ -208,8 +208,10 @@ private struct MirrorFindings: FindingSource {
     let checks = [MirrorChecks.name]
 
     func observe(at time: Timestamp) -> [Observation]? {
-        self.service.figures.withLock { $0 }.flatMap {
-            MirrorChecks($0.link, pace: self.pace).observe($0.report, image: self.service.mirrors.image, at: time)
+        let mayHaveLostMetadata = self.service.replication.mayHaveLostMetadata
+        return self.service.figures.withLock { $0 }.flatMap {
+            MirrorChecks($0.link, pace: self.pace).observe(
+                $0.report, image: self.service.mirrors.image, mayHaveLostMetadata: mayHaveLostMetadata, at: time)
         }
     }
 }

@@ -12,22 +12,25 @@ import Testing
 private final class Driver: CopyView {
     let scratch = CompressionScratch()
     var now = Instant(nanoseconds: 0)
-    var machine = LinkCopy(MirrorLink(name: "old", id: 7, file: "old"))
+    var machine: LinkCopy
     var connection: SourceConnection? = SourceConnection { _, newest in min(newest, 12) }
     var refusal = ErrorCode.noError
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []
     private(set) var tailReader: CopyID?
     private var endOffset: Offset
+    private let rules: CopyRules
+    private var sentGaps = CopyGaps()
 
     /// Ends with the first lookup in flight.
     init(endOffset: Offset = 0, retentionMilliseconds: Int64 = -1) {
         self.endOffset = endOffset
-        var rules = CopyRules(link: self.machine.link, leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
+        let link = MirrorLink(name: "old", id: 7, file: "old")
+        self.machine = LinkCopy(link)
+        var rules = CopyRules(link: link, leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
         rules.retentionMilliseconds = retentionMilliseconds
-        let mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
-        let id = TopicIDPartition(topicID: .zero, partition: 0)
-        self.machine.lead(TopicPartition(topic: "t", partition: 0), id: id, mirror: mirror, rules: rules, self)
+        self.rules = rules
+        self.commitGaps()
         self.machine.tick(self)
         _ = self.machine.fileRead("old", isNew: true, self)
         self.advance()
@@ -66,11 +69,19 @@ private final class Driver: CopyView {
         return self.advance()
     }
 
+    /// The metadata shows the topic with all gaps that were sent.
+    func commitGaps() {
+        var mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
+        mirror.gaps = self.sentGaps
+        let id = TopicIDPartition(topicID: .zero, partition: 0)
+        self.machine.lead(TopicPartition(topic: "t", partition: 0), id: id, mirror: mirror, rules: self.rules, self)
+        self.machine.gapsSent()
+    }
+
     /// The source refuses the fetch in flight, and then tells its first offset.
     func sourceBegins(at start: Offset) -> [String] {
         self.receive(fetched(sourceAnswer([], end: start, error: .offsetOutOfRange)))
         let effects: [String] = self.receive(.starts([TopicPartition(topic: "t", partition: 0): start]))
-        self.machine.account(MirrorReport(), now: self.now)
         return effects + self.advance(milliseconds: 1000)
     }
 
@@ -93,7 +104,9 @@ private final class Driver: CopyView {
         case .readTail(let id, _, _):
             self.tailReader = id
             return "read tail"
-        case .storeGaps: return "store gaps"
+        case .storeGaps(let changes):
+            for case .note(let gaps, _) in changes { self.sentGaps = self.sentGaps.merging(gaps) }
+            return "store gaps"
         case .copySchemas: return "import"
         case .disconnect: return "disconnect"
         case .log: return "log"
@@ -166,17 +179,44 @@ struct LinkCopyTests {
         #expect(effects.contains("fetch 1") == hasExpired)
     }
 
-    @Test("a skip is sent to the controller before our log passes it, but only one skip delays an append")
+    @Test("our log passes no skip until the metadata has it, even after a failed report")
     func reportedSkip() throws {
         let driver = Driver()
         driver.findLeader()
         try driver.receive(records(0, "a"))
-        let effects: [String] = driver.sourceBegins(at: 5)
-        #expect(effects.contains("store gaps"))
-        #expect(!effects.contains("fetch 5"))
-        driver.machine.gapsSent()
-        try #require(driver.advance(milliseconds: 1000).contains("fetch 5"))
-        #expect(driver.sourceBegins(at: 9).contains("fetch 9"))
+        for start: Offset in [5, 9] {
+            let fetch = "fetch \(start)"
+            var effects: [String] = driver.sourceBegins(at: start)
+            driver.machine.gapsSent()
+            driver.machine.account(MirrorReport(), now: driver.now)
+            effects += driver.advance(milliseconds: 1000)
+            let reports: [String] = effects.filter { $0 == "store gaps" }
+            #expect(reports.count == 2)
+            #expect(!effects.contains(fetch))
+            #expect(driver.machine.report(driver).partitions.first?.problem != nil)
+            driver.commitGaps()
+            try #require(driver.advance(milliseconds: 1000).contains(fetch))
+        }
+    }
+
+    @Test("records with an unknown schema wait until the metadata names it")
+    func reportedSchema() throws {
+        let guid = [UInt8](repeating: 1, count: 17)
+        var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+        let header = RecordHeader(key: ByteSlice(Array("__value_schema_id".utf8)), value: ByteSlice(guid))
+        builder.append(timestamp: 1, key: nil, value: ByteSlice([7]), headers: [header])
+        let framed = try #require(try builder.finish(scratch: CompressionScratch()))
+        let driver = Driver()
+        var link = driver.machine.link
+        link.copiesSchemas = true
+        driver.machine.follow(link, driver)
+        driver.findLeader()
+        driver.receive(fetched(sourceAnswer(framed.array, end: 1)))
+        let need = try #require(SchemaWatch().needs(of: framed, in: "t", scratch: driver.scratch).first)
+        driver.machine.schemasCopied([need: .success(false)], ours: Registry(), driver)
+        #expect(!driver.advance(milliseconds: 1000).contains("fetch 0"))
+        driver.commitGaps()
+        #expect(driver.advance(milliseconds: 1000).contains("fetch 0"))
     }
 
     @Test("a late response shows the source as of its request, so a later tombstone still counts as unseen")

@@ -2,7 +2,7 @@ package import ApusCore
 
 /// What the copy of a topic lacks. The metadata keeps it, so that it outlives the leaders that have noticed it.
 ///
-/// A leader logs a gap at once and sends it within a second, so a crash can leave it in the log only.
+/// A leader passes a gap only once it is committed here. After a crash before that, the next leader finds the gap again.
 package struct CopyGaps: Hashable, Sendable {
     /// The offsets of a partition that the source has deleted before they were copied.
     package struct Skip: Hashable, Sendable {

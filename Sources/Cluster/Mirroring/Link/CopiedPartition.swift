@@ -18,7 +18,8 @@ struct CopiedPartition {
     private var tailTimestamp = Timestamp.none
     /// See `CopyGaps.uncomparedAt`.
     private var uncomparedAt: Timestamp?
-    var gapReport = GapReport.idle
+    /// The copy waits until the metadata has these gaps, because a new leader cannot find a gap that our log has passed.
+    private var awaitedGaps: CopyGaps?
 
     /// Nil until the source's leader is known.
     var route: SourceRoute?
@@ -38,12 +39,6 @@ struct CopiedPartition {
     private var window = ReplicationWindow()
     /// The pauses while the followers, the disk or a schema are behind.
     private var logBackoff = Backoff(first: .milliseconds(10), maximum: LinkCopy.refusalPause)
-
-    /// The copy waits for the report of a gap, because a new leader cannot find a gap that our log has passed.
-    ///
-    /// It waits for one attempt between two appends. Otherwise a controller of 0.3.0, or a source that keeps deleting, would
-    /// stop the copy.
-    enum GapReport { case idle, due, inFlight, attempted }
 
     enum Step {
         case fetch(SourceSession.Position)
@@ -86,6 +81,7 @@ struct CopiedPartition {
         self.mirror = mirror
         self.rules = rules
         self.recallSkips()
+        if let gaps = self.awaitedGaps, mirror.gaps.merging(gaps) == mirror.gaps { self.awaitedGaps = nil }
     }
 
     private mutating func recallSkips() {
@@ -121,7 +117,7 @@ struct CopiedPartition {
         case .failed: return .idle
         case .verifying, .probing, .copying:
             self.window.slide(endOffset: log.bounds.endOffset, highWatermark: log.highWatermark, now: view.now)
-            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas, !self.awaitsGapReport else {
+            guard self.window.isOpen(now: view.now), !self.isDiskBehind, !lacksSchemas, self.awaitedGaps == nil else {
                 return .wait(self.logBackoff.next())
             }
             self.logBackoff.reset()
@@ -188,7 +184,7 @@ struct CopiedPartition {
         if self.copy.skippedCount > before.skippedCount {
             effects.append(.log(.skipped(self.id.name, first: max(end, self.copy.firstOffset), last: start - 1)))
         }
-        if self.gapReport == .idle, self.unstoredGaps(unknownSchema: nil) != nil { self.gapReport = .due }
+        if before.phase == .locating { self.awaitGaps(unknownSchema: nil) }
     }
 
     // MARK: - Our log
@@ -237,7 +233,6 @@ struct CopiedPartition {
             return
         }
         self.isDiskBehind = isDiskBehind
-        self.gapReport = .idle
         self.lookupBackoff.reset()
         self.copy.appended(batches, time: self.answeredAt)
         self.window.appended(batches.bytes.count)
@@ -268,9 +263,9 @@ struct CopiedPartition {
 
     var hasGaps: Bool { self.copy.skippedCount > 0 || self.uncomparedAt != nil }
 
-    private var awaitsGapReport: Bool {
-        guard self.gapReport == .due || self.gapReport == .inFlight else { return false }
-        return self.unstoredGaps(unknownSchema: nil) != nil
+    /// Stops the fetches until the metadata shows all gaps.
+    mutating func awaitGaps(unknownSchema: String?) {
+        self.awaitedGaps = self.unstoredGaps(unknownSchema: unknownSchema)
     }
 
     /// Nil if the metadata shows all gaps.
@@ -300,6 +295,11 @@ struct CopiedPartition {
         progress.safeSince = self.copy.currency.safeSince
         progress.skippedCount = self.copy.skippedCount
         progress.problem = self.isWanted ? self.problem : self.failure.map { MirrorProblem($0) }
+        if self.isWanted, progress.problem == nil, self.awaitedGaps != nil {
+            progress.problem = MirrorProblem(
+                "it waits until the controller has stored what the copy lacks; if that lasts, check the quorum, and "
+                    + "upgrade controllers that run Apus 0.3.0")
+        }
         return progress
     }
 }

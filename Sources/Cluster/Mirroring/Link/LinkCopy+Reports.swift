@@ -69,25 +69,19 @@ extension LinkCopy {
     }
 
     /// The attempt to store gaps has ended, with or without success.
-    package mutating func gapsSent() {
-        self.reporting.isStoringGaps = false
-        for name in Array(self.partitions.keys) where self.partitions[name]?.gapReport == .inFlight {
-            self.partitions[name]?.gapReport = .attempted
-        }
-    }
+    package mutating func gapsSent() { self.reporting.isStoringGaps = false }
 
     mutating func note(_ problem: MirrorProblem) {
         if problem != self.reporting.sourceProblem { self.effects.append(.log(.cannotCopy(problem))) }
         self.reporting.sourceProblem = problem
     }
 
-    private mutating func storeGaps() {
+    mutating func storeGaps() {
         guard !self.reporting.isStoringGaps else { return }
         var unstored: [TopicID: CopyGaps] = [:]
         let affected = self.partitions.filter { $0.value.hasGaps || self.schemas.unknown[$0.key] != nil }
         for (name, partition) in affected.sorted(by: { $0.key < $1.key }) {
             guard let gaps = partition.unstoredGaps(unknownSchema: self.schemas.unknown[name]) else { continue }
-            if partition.gapReport == .due { self.partitions[name]?.gapReport = .inFlight }
             let topic = partition.id.partition.topicID
             unstored[topic] = (unstored[topic] ?? CopyGaps()).merging(gaps)
         }

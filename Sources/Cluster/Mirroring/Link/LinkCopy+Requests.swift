@@ -60,6 +60,7 @@ extension LinkCopy {
         guard let route = self.partitions[name]?.route else { return }
         guard self.partitions[name]?.isWanted == true else { return self.unroute(name, view) }
         let log = self.settle(name, view)
+        if let schema = self.schemas.unknown[name] { self.partitions[name]?.awaitGaps(unknownSchema: schema) }
         let lacksSchemas = self.schemas.holds(name)
         guard let step = self.partitions[name]?.nextStep(on: route, log, lacksSchemas: lacksSchemas, view) else {
             return

@@ -12,6 +12,7 @@ extension LogStore {
         /// Whether the page cache of the previous process is gone.
         var hasRebooted = false
         var isUnsaved = false
+        var mayHaveLostMetadata = false
     }
 
     private static let incidentsName = "log-incidents"
@@ -27,7 +28,8 @@ extension LogStore {
         let others = texts.filter { !$0.hasPrefix("boot \(bootID)\n") }
         let state = IncidentState(
             incidents: LogIncidents(text: texts.joined(separator: "\n")),
-            hasRebooted: others.contains(where: { $0.hasPrefix("boot ") }), isUnsaved: !others.isEmpty)
+            hasRebooted: others.contains(where: { $0.hasPrefix("boot ") }), isUnsaved: !others.isEmpty,
+            mayHaveLostMetadata: self.hasFile(named: LogDirectory.metadataLossName))
         self.incidentState.withLock { $0 = state }
         // The marks of the clean shutdown are gone, so a kill before the logs are open would look like a power loss.
         if self.directories.allSatisfy({ $0.isClean }) { self.saveIncidents() }

@@ -166,6 +166,7 @@ extension LogStore {
 
     /// Inspection reports the mark, also after a power loss. Blocks on the disk.
     func reportOlderMetadata(shownBy witness: String) {
+        self.incidentState.withLock { $0.mayHaveLostMetadata = true }
         self.log.warn(
             "this broker has seen newer metadata than the controllers have, so committed metadata is lost",
             ["evidence": LogValue(witness), "remedy": "stop all nodes, and use 'apus quorum recover'"])

@@ -208,6 +208,15 @@ enum MirrorCommand {
         }
     }
 
+    /// The risk that the options about schemas bring.
+    private static func registryNote(_ parsed: ParsedCommand) -> String {
+        switch self.choice("schemas", parsed) {
+        case .boolean(true): "Pause the mirror before you replace the source's registry, or reused ids go unnoticed.\n"
+        case .boolean(false): "Schema ids are not compared now, so consumers here may decode with the wrong schema.\n"
+        default: ""
+        }
+    }
+
     private static func create(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
         let throttle = try self.number("--throttle", least: 1024, parsed)
         let factor = try self.number("--replication-factor", least: 1, parsed)
@@ -225,7 +234,7 @@ enum MirrorCommand {
                     "dry_run": self.choice("dry-run", parsed),
                 ])
         }
-        APIView(json).print(or: MirrorText.preview(json), parsed, terminal)
+        APIView(json).print(or: MirrorText.preview(json) + self.registryNote(parsed), parsed, terminal)
         return 0
     }
 
@@ -267,7 +276,7 @@ enum MirrorCommand {
                     "reserved_topics": self.patterns("--reserved-topics", parsed),
                 ])
         }
-        APIView(json).print(or: "Changed mirror \(json.shown("name")).\n", parsed, terminal)
+        APIView(json).print(or: "Changed mirror \(json.shown("name")).\n" + self.registryNote(parsed), parsed, terminal)
         return 0
     }
 

@@ -116,9 +116,14 @@ enum MirrorText {
         }
         let rest = json.flag("paused") || ["promoted", "turning"].contains(json.shown("state")) ? "" : self.round(json)
         let excluded = json.texts("exclude_patterns").map(\.printable).joined(separator: ", ")
+        let emptied: [String] = topics.filter { $0.text("uncompared_at") != nil }.map { row -> String in
+            "\(row.shown("topic")): \(row.shown("uncompared_at"))"
+        }
+        let notes: [String] =
+            self.listed("Problems:", problems) + self.listed("Emptied like the source, without a comparison:", emptied)
         return head + ".\n" + (excluded.isEmpty ? "" : "It begins no copy of \(excluded).\n")
             + (topics.isEmpty ? "It has no topics yet.\n" : table.text)
-            + self.text(self.listed("Problems:", problems)) + rest
+            + self.text(notes) + rest
     }
 
     static func round(_ json: JSONValue) -> String {
@@ -182,6 +187,10 @@ enum MirrorText {
             lines += self.listed("To print the records that were set aside:", aside.map { "apus mirror export \($0)" })
         }
         lines += self.omissions(json, title: "Notes:")
+        if isFailback {
+            lines.append(
+                "The logs are compared only near their divergence. Earlier and deleted records count as equal.")
+        }
         switch step {
         case "planned": lines.append("This is only the plan. Nothing was changed.")
         case "undone": lines = ["The switch is undone. Clients can write at the source again."]
@@ -226,8 +235,11 @@ enum MirrorText {
             }
             return "\(row.shown("topic")): " + parts.joined(separator: "; ")
         }
+        var notes: [String] = self.omissions(json)
+        if !topics.isEmpty {
+            notes.append("A recent transaction may be visible in only some of its partitions. Check the last ones.")
+        }
         return self.text(
-            ["\(verb) \(Wording.count(topics.count, "topic"))."] + self.listed("What may be missing:", lines)
-                + self.omissions(json))
+            ["\(verb) \(Wording.count(topics.count, "topic"))."] + self.listed("What may be missing:", lines) + notes)
     }
 }

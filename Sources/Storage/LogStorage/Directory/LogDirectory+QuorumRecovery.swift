@@ -68,7 +68,9 @@ extension LogDirectory {
     }
 
     /// An empty file that says that the quorum may have forgotten committed metadata. Only an operator deletes it.
-    package static func metadataLossPath(in directory: String) -> String { "\(directory)/.apus_metadata_loss" }
+    package static let metadataLossName = ".apus_metadata_loss"
+
+    package static func metadataLossPath(in directory: String) -> String { "\(directory)/\(Self.metadataLossName)" }
 
     /// Survives a power loss when it returns.
     package func writeMetadataLossMark() throws(LogError) {
