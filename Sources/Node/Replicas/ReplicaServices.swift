@@ -50,6 +50,8 @@ package final class ReplicaServices: Sendable {
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()
     private let knownStoreAge = Mutex(FormerOwners.StoreAge.unexamined)
+    /// The latest `StoreContract.untestedPeers`.
+    package let untestedPeers = Mutex<[NodeID]>([])
     /// The loops for the connections to leaders.
     let dataLoops: [EventLoop]
     let delayedRequests: any DelayedRequests
