@@ -50,6 +50,8 @@ package final class ReplicaServices: Sendable {
     package let recentElections = RecentElections()
     package let brokerEpoch = CurrentBrokerEpoch()
     private let knownStoreAge = Mutex(FormerOwners.StoreAge.unexamined)
+    /// The latest `StoreContract.untestedPeers`.
+    package let untestedPeers = Mutex<[NodeID]>([])
     /// The loops for the connections to leaders.
     let dataLoops: [EventLoop]
     let delayedRequests: any DelayedRequests
@@ -84,6 +86,12 @@ package final class ReplicaServices: Sendable {
     package var storeAge: FormerOwners.StoreAge {
         get { self.knownStoreAge.withLock { $0 } }
         set { self.knownStoreAge.withLock { $0 = newValue } }
+    }
+
+    /// Whether a log directory had the mark of lost metadata at the start, or this broker has seen such a loss since.
+    package var mayHaveLostMetadata: Bool {
+        guard let store = self.store.withLock({ $0 }) else { return false }
+        return store.incidentState.withLock { $0.mayHaveLostMetadata }
     }
 
     /// Makes an incident a finding. Uses no file: it survives a power loss once a thread of the disk has written it.
