@@ -104,6 +104,8 @@ def check_swift(path: str, allowed: set[str]) -> list[str]:
                 found.append(f"{path}:{number}: {UNCHECKED.search(code).group(0)} without its proof in a comment above")
         if path.startswith(SIMULATED) and REAL_TIME.search(code):
             found.append(f"{path}:{number}: the system's time is not simulated; use that of the loop or of ClusterClient")
+        if path.startswith(SIMULATED) and "Task.yield" in code:
+            found.append(f"{path}:{number}: Task.yield escapes the simulator's executor; do the work in a new Task")
         if EXIT.search(code) and not path.startswith(SINGLE_THREADED):
             found.append(f"{path}:{number}: exit handlers free what other threads still use; call _exit")
         for pattern, reason in FORBIDDEN:

@@ -100,10 +100,14 @@ package struct RegistryAccess: Sendable {
         try self.requireEnabled()
         let copy = self.copy
         // The check of a popular schema may visit thousands of subjects, so it leaves the loop.
-        if let key = copy.key(of: name, near: hint), key.context != hint.context || !copy.hasFewUses(key) {
-            await Task.yield()
+        let found: (key: SchemaKey, registry: Registry)
+        if let known = copy.key(of: name, near: hint), known.context != hint.context || !copy.hasFewUses(known) {
+            let check = Task { try await self.find(name, near: hint, call) }
+            found = try await check.value
+        } else {
+            found = try await self.find(name, near: hint, call)
         }
-        let (key, registry) = try await self.find(name, near: hint, call)
+        let (key, registry) = found
         guard !registry.has(id: key.id, under: hint), let topic = (hint.topic ?? hint.recordTopic)?.text,
             call.node.image.topic(named: topic) != nil, call.allows(.describe, on: .topic, topic)
         else { return (key, registry) }
