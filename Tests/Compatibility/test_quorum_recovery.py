@@ -215,30 +215,61 @@ def test_hidden_files_of_an_earlier_cluster_are_no_loss(apus, tmp_path):
         site.run("apus topics create --topic orders --replica-assignment " + ",".join("0" * 50))
         site.end(0, signal.SIGTERM)
         site.run("rm -r data-0*/*")
-        assert list(tmp_path.glob("data-*/.apus_metadata_offset"))
+        assert list(tmp_path.glob("data-*/.kafka_cleanshutdown"))
         site.found(*CONFIGS)
         assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
 
 
-@pytest.mark.parametrize("evidence", ["offset", "leader epoch"])
-def test_a_backup_of_the_whole_metadata_directory_is_a_lasting_finding(apus, tmp_path, evidence):
+@pytest.mark.parametrize("remedy", ["recovery", "newest disk"])
+def test_a_backup_of_the_whole_metadata_directory_is_refused(apus, tmp_path, remedy):
+    def logs():
+        return {path: path.read_bytes() for path in tmp_path.glob("data-*/*/*")}
+
+    with contextlib.closing(Site(apus, tmp_path, "static")) as site:
+        site.first_voters, metadata = (0,), tmp_path / "metadata"
+        site.found(*CONFIGS, f"metadata.log.dir={metadata}")
+        site.run("apus topics create --topic orders --replica-assignment 0")
+        site.end(0, signal.SIGTERM)
+        older = shutil.copytree(metadata, tmp_path / "older")
+        site.start(0)
+        site.run("apus topics create --topic later --replica-assignment " + ",".join("0" * 200))
+        for topic in ("orders", "later"):
+            write(site, topic, "kept")
+        site.end(0, signal.SIGTERM)
+        newest, before = metadata.rename(tmp_path / "newest"), logs()
+        older.rename(metadata)
+        for _ in range(2):
+            refused = subprocess.run([apus, "server", site.file(0)], capture_output=True, text=True, timeout=60, check=False)
+            assert refused.returncode == 1 and "metadata is older than" in refused.stdout + refused.stderr
+        assert before and logs() == before
+        [mark] = tmp_path.glob("data-*/metadata-refused")
+        if remedy == "recovery":
+            site.kind = "dynamic"
+            recover(site, 0, f"metadata.log.dir={metadata}")
+            assert not mark.exists() and has(site, 0, "later-*-stray/*.log", "kept")
+        else:
+            shutil.rmtree(metadata)
+            newest.rename(metadata)
+            mark.unlink()
+            site.start(0)
+        write(site, "orders", "new")
+        assert site.run("apus consume --topic orders --from-beginning -n 2").split() == ["kept", "new"]
+
+
+def test_a_later_leader_epoch_alone_is_a_lasting_finding(apus, tmp_path):
     with contextlib.closing(Site(apus, tmp_path, "static")) as site:
         site.first_voters, metadata = (0,), tmp_path / "metadata"
         site.found(*CONFIGS, f"metadata.log.dir={metadata}", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
                    "offsets.topic.replication.factor=1")
         site.run("apus topics create --topic orders --replica-assignment 0")
         older = shutil.copytree(metadata, tmp_path / "older")
-        if evidence == "offset":
-            site.run("apus topics create --topic later --replica-assignment " + ",".join("0" * 200))
-            site.end(0, signal.SIGTERM)
-        else:
-            for _ in range(3):
-                site.end(0)
-                site.start(0)
-                write(site, "orders", "later")
+        for _ in range(3):
             site.end(0)
-            for path in tmp_path.glob("data-*/.apus_metadata_offset"):
-                path.unlink()
+            site.start(0)
+            write(site, "orders", "later")
+        site.end(0)
+        for path in tmp_path.glob("data-*/metadata-applied"):
+            path.unlink()
         assert not list(tmp_path.glob("*/.apus_metadata_loss"))
         shutil.rmtree(metadata)
         older.rename(metadata)

@@ -52,6 +52,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private var reportedDirectories: Set<KafkaUUID> = []
     /// The metadata applied before this process was registered.
     private var replayed: Replayed?
+    /// Whether the metadata is older than the logs. Accessed on the storage loop.
+    private var hasRefusedMetadata = false
     private var isCaughtUp = false
     private var isReady = false
     private var isServing = false
@@ -151,6 +153,11 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
 
     private func follow(_ publication: MetadataPublication, controller: NodeID, isFirst: Bool) {
         self.storage.execute {
+            if isFirst, self.assigner.refuseIfOlder(publication.image) {
+                self.hasRefusedMetadata = true
+                self.control.execute { self.end(clean: false) }
+            }
+            guard !self.hasRefusedMetadata else { return }
             if isFirst { self.assigner.setStraysAside(publication.image) }
             self.assigner.apply(publication)
             self.checkDirectories()
@@ -386,8 +393,10 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             let partitions = self.replication.replicas.all
             for partition in partitions { partition.stop(refusal: .notLeaderOrFollower) }
             self.flush(partitions)
+            // With an epoch from older metadata, the right controllers would take these disks for an older copy.
+            let epoch: BrokerEpoch = self.hasRefusedMetadata ? .unknown : self.replication.brokerEpoch.value
             do {
-                try self.store.close(partitions, brokerEpoch: self.replication.brokerEpoch.value)
+                try self.store.close(partitions, brokerEpoch: epoch)
                 self.log.info("closed all logs", ["partitions": LogValue(partitions.count)])
             } catch {
                 self.log.error(

@@ -60,7 +60,7 @@ package final class ReplicaAssigner: Sendable {
         self.loop.assertInEventLoop()
         let image = publication.image
         let delta = publication.delta
-        self.store.metadataOffset.withLock { $0 = image.lastOffset }
+        self.store.appliedMetadata.withLock { $0 = image.position }
         if delta.hasChangedBrokerConfigurations { self.applySettings(image) }
         self.services.lossReports.withLock { $0 = image.lossReports }
         self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
@@ -139,6 +139,12 @@ package final class ReplicaAssigner: Sendable {
             self.observers[partition.topicPartition.topic]?.removed(partition)
             self.services.recordDeletions.wake(partition.id)
         }
+    }
+
+    /// Whether the first complete image is older than the logs, so that no metadata may be applied. Logs the remedy.
+    package func refuseIfOlder(_ image: MetadataImage) -> Bool {
+        self.loop.assertInEventLoop()
+        return self.store.refuseIfOlder(image)
     }
 
     /// Renames log directories of partitions that the metadata does not assign to this broker.

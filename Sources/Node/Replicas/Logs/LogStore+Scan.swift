@@ -11,8 +11,9 @@ extension LogStore {
         let mark: CleanShutdownMark?
         /// See `LogDirectory.recoveryPlan`.
         let recoveryPlan: String?
-        /// See `LogDirectory.metadataOffset`.
-        let metadataOffset: Offset?
+        /// See `MetadataPosition.File`.
+        let appliedMetadata: MetadataPosition?
+        let refusedMetadata: MetadataPosition?
         let recoveryPoints: [TopicPartition: Offset]
         let highWatermarks: [TopicPartition: Offset]
         let logStarts: [TopicPartition: Offset]
@@ -42,7 +43,8 @@ extension LogStore {
             self.id = try Self.id(of: directory, clusterID: clusterID, nodeID: nodeID)
             self.mark = try directory.cleanShutdownMark()
             self.recoveryPlan = try directory.recoveryPlan()
-            self.metadataOffset = try directory.metadataOffset()
+            self.appliedMetadata = try directory.metadataPosition(.applied)
+            self.refusedMetadata = try directory.metadataPosition(.refused)
             self.recoveryPoints = try directory.offsets(.recoveryPoint, reportingTo: log)
             self.highWatermarks = try directory.offsets(.highWatermark, reportingTo: log)
             self.logStarts = try directory.offsets(.logStart, reportingTo: log)

@@ -49,8 +49,8 @@ package final class LogStore: Sendable {
     let closedCaches = Mutex<[TopicIDPartition: [ClosedCache]]>([:])
     /// The stray directories at the start whose replicas a recovered quorum lacks, by the index of their log directory.
     let unknownLogs = Mutex<[Int: [PartitionFolder]]>([:])
-    /// The last offset of the metadata that the replicas follow.
-    let metadataOffset = Mutex<Offset?>(nil)
+    /// The metadata that the replicas follow.
+    let appliedMetadata = Mutex<MetadataPosition?>(nil)
     /// The number of completed moves.
     let moveCount = Atomic(0)
     /// For each log directory, held while its checkpoint files are written.
@@ -393,8 +393,8 @@ package final class LogStore: Sendable {
             }
         }
         try Self.write(entries, in: self.directories[index].directory)
-        if let offset = self.metadataOffset.withLock({ $0 }) {
-            try self.directories[index].directory.setMetadataOffset(offset)
+        if let position = self.appliedMetadata.withLock({ $0 }) {
+            try self.directories[index].directory.setMetadataPosition(position, .applied)
         }
         self.outdated.withLock { $0[index].subtract(plan.outdated) }
         return entries

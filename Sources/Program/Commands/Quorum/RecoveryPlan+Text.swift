@@ -60,7 +60,8 @@ extension RecoveryPlan {
         var warnings: [String] = []
         if self.hasMajority {
             warnings.append(
-                "A majority of the voters has its metadata log. Start them instead, unless they cannot run.")
+                "A majority of the voters has its metadata log. Start them instead, unless they cannot run "
+                    + "or their metadata is older than the brokers' logs.")
         }
         if !self.missingBrokers.isEmpty {
             warnings.append(

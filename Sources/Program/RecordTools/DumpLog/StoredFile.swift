@@ -34,7 +34,7 @@ struct StoredFile {
         "lowered-recovery-point": .recoveryMarker, "transaction-indexes": .recoveryMarker,
         "compacted-ranges": .recoveryMarker, "store-mark": .recoveryMarker, "restart-offset": .recoveryMarker,
         "store-stamp": .recoveryMarker, "store-breaches": .recoveryMarker, "flushed-offset": .recoveryMarker,
-        "log-incidents": .recoveryMarker,
+        "log-incidents": .recoveryMarker, "metadata-applied": .recoveryMarker, "metadata-refused": .recoveryMarker,
         LogDirectory.recreatedMarkName: .recoveryMarker, LogDirectory.cacheMarkName: .recoveryMarker,
     ]
 
