@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import select
 import subprocess
 import time
 import uuid
@@ -124,6 +125,20 @@ def test_the_command_leaves_its_group_when_its_output_ends(cluster, option, read
     assert (described["members"], sum(row["committed"] or 0 for row in described["partitions"])) == ([], 3 if reads else 0)
 
 
+def test_head_takes_one_job_and_leaves_the_others(cluster):
+    topic, group = queue(cluster, 1, 6, limit=3)
+    for job in range(6):
+        with subprocess.Popen([cluster.program, "consume", "-t", topic, "--share-group", group, "-b", cluster.plain],
+                              stdout=subprocess.PIPE) as process:
+            try:
+                assert subprocess.check_output(["head", "-1"], stdin=process.stdout, timeout=20 * PATIENCE) == b"%d\n" % job
+                process.stdout.close()
+                assert process.wait(10 * PATIENCE) == 141
+            finally:
+                process.kill()
+        assert offsets(cluster, group) == [(job + 1, 5 - job)]
+
+
 JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]
 SHORT_LOCKS = {"share.record.lock.duration.ms": "4000"}
 
@@ -135,6 +150,7 @@ def stalled(cluster, topic, options):
     with subprocess.Popen([cluster.program, "consume", "-t", topic, *options.split(), "-b", cluster.plain], stdout=subprocess.PIPE) as process:
         try:
             assert process.stdout.peek()
+            assert select.select([process.stdout], [], [], 10 * PATIENCE)[0]
             yield process
         finally:
             process.kill()
@@ -152,7 +168,7 @@ def test_a_stalled_pipe_fails_if_locks_cannot_be_renewed(cluster):
     group = new_group(cluster, **SHORT_LOCKS, **{"share.renew.acknowledge.enable": "false"})
     with stalled(cluster, new_topic(cluster, 1), f"--share-group {group}") as process:
         assert process.wait(10 * PATIENCE) == 1
-        count = len(process.stdout.readlines())
+        count = len(process.stdout.readlines()) - 1  # The last job was still in the pipe.
     assert offsets(cluster, group) == [(count, 400 - count)]
 
 
@@ -161,8 +177,9 @@ def test_a_member_with_a_stalled_pipe_leaves_the_unprinted_jobs_to_the_next(clus
     topic, options = new_topic(cluster, 1), f"{option} {new_group(cluster)}"
     with stalled(cluster, topic, options) as process:
         process.terminate()
-        assert process.wait(10 * PATIENCE) == 0
-        printed = process.stdout.read().decode().split()
+        repeats = option == "--share-group"  # The job in the pipe is not accepted.
+        assert process.wait(10 * PATIENCE) == (1 if repeats else 0)
+        printed = process.stdout.read().decode().split()[:-1 if repeats else None]
     assert printed + shell(cluster).run(f"consume -t {topic} {options} -n {400 - len(printed)}").stdout.split() == JOBS
 
 
@@ -187,7 +204,7 @@ def test_a_state_topic_with_too_few_replicas_is_named(own_cluster):
 @pytest.mark.parametrize("own_cluster", [[*QUICK, "share.coordinator.state.topic.min.isr=3"]], indirect=True, ids=["strict"])
 def test_the_command_fails_if_printed_jobs_are_not_accepted(own_cluster):
     topic = new_topic(own_cluster, 1)
-    with stalled(own_cluster, topic, f"--share-group {new_group(own_cluster)} -n 100") as process:
+    with stalled(own_cluster, topic, f"--share-group {new_group(own_cluster)} -n 2") as process:
         own_cluster.leave((leader(own_cluster, topic).leader_id + 1) % 3)
         process.stdout.read()
         assert process.wait() == 1

@@ -10,12 +10,16 @@ struct PendingOutput {
     private(set) var printedCount = 0
     /// Why the output cannot be written.
     var error: CInt?
+    /// If set, the output is a pipe that gets one line at a time, and a line counts as written when the reader has taken it.
+    var awaitsReader = false
     private let terminal: Terminal
     /// Where each record's line ends in `bytes`.
     private var lines: [(end: Int, offset: Offset)] = []
     /// Where the first line begins. The rest of a line that `cut` has left comes before it.
     private var start = 0
     private var position = 0
+    /// The bytes from `position` on that are in the pipe. Always 0 without `awaitsReader`.
+    private var unreadCount = 0
 
     /// How long `cut` waits. It leaves time to acknowledge within the 5 s in which a member leaves.
     private static let cutMax = Interval.seconds(2)
@@ -34,8 +38,8 @@ struct PendingOutput {
     /// Writes what the output takes until `deadline`; everything if that is nil.
     mutating func write(until deadline: Instant?) {
         let countBefore = self.position == 0 ? 0 : self.lineCount(before: self.position)
-        while self.position < self.bytes.count, self.error == nil {
-            var end = self.bytes.count
+        while self.waitForReader(until: deadline), self.position < self.bytes.count, self.error == nil {
+            var end = self.awaitsReader ? self.endOfCurrentLine : self.bytes.count
             if let deadline {
                 let room = self.terminal.room(withinMilliseconds: (deadline - MonotonicClock.now()).milliseconds)
                 if room == 0 { break }
@@ -47,7 +51,8 @@ struct PendingOutput {
             }
             let isAll = end - self.position == self.bytes.count
             self.error = self.terminal.tryWriting(isAll ? self.bytes : Array(self.bytes[self.position..<end]))
-            if self.error == nil { self.position = end }
+            guard self.error == nil else { break }
+            if self.awaitsReader { self.unreadCount = end - self.position } else { self.position = end }
         }
         if self.position == 0, !self.isEmpty { return }
         self.printedCount += self.lineCount(before: self.position) - countBefore
@@ -59,7 +64,7 @@ struct PendingOutput {
     /// - Returns: the first record that is not written whole.
     mutating func cut() -> Offset? {
         var count = self.lineCount(before: self.position)
-        if count < self.lines.count, self.position > self.end(ofLines: count) { count += 1 }
+        if count < self.lines.count, self.position + self.unreadCount > self.end(ofLines: count) { count += 1 }
         let discarded = self.lines.dropFirst(count).first?.offset
         let surplus = self.bytes.count - self.end(ofLines: count)
         self.bytes.removeLast(surplus)
@@ -68,6 +73,25 @@ struct PendingOutput {
         let first = self.firstUnwritten ?? discarded
         self.forgetLines()
         return first
+    }
+
+    /// Returns whether no byte is unread.
+    private mutating func waitForReader(until deadline: Instant?) -> Bool {
+        guard self.unreadCount > 0 else { return true }
+        // A reader may take its last line just before it goes, so the pipe is examined after the error.
+        let error: CInt? = self.error ?? self.terminal.outputError
+        let wait: Int64 = deadline.map { ($0 - MonotonicClock.now()).milliseconds } ?? 0
+        guard self.terminal.isDrained(withinMilliseconds: error == nil ? wait : 0) else {
+            self.error = error
+            return false
+        }
+        self.position += self.unreadCount
+        self.unreadCount = 0
+        return true
+    }
+
+    private var endOfCurrentLine: Int {
+        self.position < self.start ? self.start : self.end(ofLines: self.lineCount(before: self.position) + 1)
     }
 
     private func lineCount(before position: Int) -> Int { self.lines.partitioningIndex { $0.end > position } }

@@ -116,7 +116,8 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             configuration, memberID: .random(using: &random), coordination: coordination, fetching: fetching,
             handler: self)
         return self.print(as: .queue(member)) {
-            member.recordsLeft = self.limit
+            self.output.awaitsReader = self.terminal.isPipe
+            member.recordsLeft = self.recordsLeft
             member.start()
         }
     }
@@ -215,7 +216,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         let next = self.progress(unwritten, countBefore: countBefore)
         self.current = nil
         if !self.output.isEmpty, self.output.error == nil {
-            self.reportRepeat("\(partition): the output has taken only a part of a record, which is delivered again")
+            self.reportRepeat("\(partition): the output has not taken a whole record in time, so it is delivered again")
         }
         if case .group(let member) = self.reader, let next { member.consumed(partition, upTo: next) }
         if self.printedCount == self.limit {
@@ -379,6 +380,12 @@ extension RecordPrinter: ShareConsumerHandler {
         member.proceed(at: node)
     }
 
+    /// Each record that the reader of a pipe leaves uses up a delivery, so the fetches grow only with what it has read.
+    private var recordsLeft: Int? {
+        let left: Int? = self.limit.map { $0 - self.printedCount }
+        return self.output.awaitsReader ? min(left ?? Int.max, max(1, self.printedCount)) : left
+    }
+
     private func printHeld(_ member: ShareConsumer) {
         let now = self.loop.now
         // The current batch belongs to the first delivery that has batches left.
@@ -396,7 +403,7 @@ extension RecordPrinter: ShareConsumerHandler {
         }
         self.held.removeAll { $0.isFinished }
         if !self.held.isEmpty { self.scheduleTurn() }
-        member.recordsLeft = self.limit.map { $0 - self.printedCount }
+        member.recordsLeft = self.recordsLeft
         member.hold(self.held.map(\.delivery))
     }
 

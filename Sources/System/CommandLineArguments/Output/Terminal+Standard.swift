@@ -36,6 +36,23 @@ extension Terminal {
         return max(Self.roomMin, isEmpty ? Int(fcntl(descriptor, Self.getPipeSize)) : 0)
     }
 
+    /// Whether results go to a pipe.
+    package var isPipe: Bool { self.descriptor.map { fcntl($0, Self.getPipeSize) > 0 } ?? false }
+
+    /// Whether the reader of a pipe takes all results within about this time. No event announces an empty pipe, so this polls.
+    package func isDrained(withinMilliseconds wait: Int64) -> Bool {
+        guard let descriptor = self.descriptor else { return true }
+        var waitedMicroseconds: Int64 = 0
+        var unread: CInt = 0
+        while ioctl(descriptor, UInt(FIONREAD), &unread) == 0, unread > 0 {
+            guard waitedMicroseconds / 1000 < wait else { return false }
+            let pause: Int64 = min(10 + waitedMicroseconds / 2, 5000)
+            _ = usleep(UInt32(pause))
+            waitedMicroseconds += pause
+        }
+        return true
+    }
+
     /// `PIPE_BUF`, which a writable pipe always takes.
     private static let roomMin = 4096
     /// `F_GETPIPE_SZ`, which Glibc does not export.
