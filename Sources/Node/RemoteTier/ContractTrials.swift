@@ -126,6 +126,8 @@ package final class ContractTrials: @unchecked Sendable {
         for trial in trials { self.run(trial) }
         guard self.saved != nil else { return }
         self.save()
+        let untested = self.contract.untestedPeers
+        if let tier = self.tier { tier.services.untestedPeers.withLock { $0 = untested } }
         self.state = self.contract.state
         if case .broken(let breach) = self.state {
             return self.problems.report(

@@ -144,7 +144,7 @@ package struct ServiceAssembly {
             let pace = Pace(interval: host.configuration.inspection.interval)
             inspector.add(
                 local: StoreProbe(
-                    store, broker: host.configuration.nodeID, replicas: host.replication.replicas, pace: pace,
+                    store, broker: host.configuration.nodeID, replication: host.replication, pace: pace,
                     loop: clients.loop, metrics: host.metrics))
         }
         return inspector

@@ -385,6 +385,18 @@ struct NodeHealthChecksTests {
             ])
     }
 
+    @Test("report a peer that answers no trial of the store for ten minutes")
+    func untestedPeer() {
+        var check = StoreCheck(broker: 1, pace: pace)
+        let steps: [(minute: Int64, peers: [NodeID])] = [(0, [2]), (9, [2, 3]), (10, [2, 3]), (11, [3]), (12, [2])]
+        let seen = steps.map { step -> [String] in
+            let now = Instant(nanoseconds: 0) + Interval.seconds(60 * step.minute)
+            return check.take(untestedPeers: step.peers, now: now).map(\.value)
+        }
+        let expected: [[String]] = [[], [], ["no test was answered by broker 2"], [], []]
+        #expect(seen == expected)
+    }
+
     @Test("report an unreachable store, and uploads that only fall behind")
     func store() {
         var check = StoreCheck(broker: 1, pace: pace)

@@ -43,6 +43,19 @@ struct StoreContractTests {
         #expect(contract.state == .kept)
     }
 
+    @Test("A peer is untested until it answers or is fenced")
+    func untestedPeers() {
+        var contract = StoreContract(localID: 2)
+        for trial in contract.brokersChanged(registered: self.brokers, fenced: []) {
+            contract.trialEnded(with: trial.peer, .unanswered)
+        }
+        #expect(contract.untestedPeers == [3, 1])
+        _ = contract.brokersChanged(registered: self.brokers, fenced: [3])
+        #expect(contract.untestedPeers == [1])
+        for trial in contract.timerFired() { contract.trialEnded(with: trial.peer, .passed) }
+        #expect(contract.untestedPeers.isEmpty)
+    }
+
     @Test("The peers take turns, and nothing waits for these trials")
     func turns() {
         var contract = self.kept()

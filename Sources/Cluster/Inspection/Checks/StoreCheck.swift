@@ -7,6 +7,7 @@ package struct StoreCheck: Sendable {
     /// The upload lag when it was last zero or falling, and the latest one.
     private var low: (bytes: Int64, at: Instant)?
     private var lag: Int64 = 0
+    private var untestedSince: [NodeID: Instant] = [:]
 
     package init(broker: NodeID, pace: Pace) {
         self.broker = broker
@@ -41,6 +42,25 @@ package struct StoreCheck: Sendable {
             cause:
                 "The upload lag has not fallen for \(Wording.duration(milliseconds: (now - low.at).milliseconds)), so local disks fill.",
             remedy: "Raise remote.log.manager.copy.max.bytes.per.second, or the bandwidth to the store.")
+        seen.witness = self.broker
+        return [seen]
+    }
+
+    /// Reports the peers that stay untested. Each has its own time, so that a rolling restart raises no finding.
+    package mutating func take(untestedPeers: [NodeID], now: Instant) -> [Observation] {
+        let before = exchange(&self.untestedSince, with: [:])
+        var late: [String] = []
+        for peer in untestedPeers {
+            let since: Instant = before[peer] ?? now
+            self.untestedSince[peer] = since
+            if now - since >= self.pace.minutes(10) { late.append("broker \(peer)") }
+        }
+        guard !late.isEmpty else { return [] }
+        var seen = Observation(
+            check: "store", subject: "consistency tests of broker \(self.broker)", severity: .warning,
+            value: "no test was answered by \(Wording.list(late))",
+            cause: "It is unknown whether these brokers see each other's objects. If not, a failover loses records.",
+            remedy: "Upgrade brokers of earlier releases. Otherwise check their /health and the network between them.")
         seen.witness = self.broker
         return [seen]
     }

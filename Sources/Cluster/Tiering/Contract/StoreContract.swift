@@ -65,6 +65,9 @@ package struct StoreContract: Sendable {
         return self.ring.isEmpty || self.ring.contains { self.running[$0]?.isAwaited == true } ? .checking : .kept
     }
 
+    /// The serving neighbours whose process has answered no trial yet. Writes do not wait for them.
+    package var untestedPeers: [NodeID] { self.ring.dropFirst().filter { self.unproven.contains($0) } }
+
     /// What the next process of this broker must know. It could not repeat a trial with a peer that has died.
     package var saved: SavedBreaches {
         var saved = SavedBreaches()

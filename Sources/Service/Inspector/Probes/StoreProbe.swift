@@ -19,16 +19,16 @@ package final class StoreProbe: Sendable {
     private let key: String
     private let loop: EventLoop
     private let metrics: MetricRegistry
-    private let replicas: ReplicaRegistry
+    private let replication: ReplicaServices
     private let state: Mutex<State>
 
     private static let content = ByteSlice([0] + "apus probe".utf8)
 
     package init(
-        _ store: ObjectStore, broker: NodeID, replicas: ReplicaRegistry, pace: Pace, loop: EventLoop,
+        _ store: ObjectStore, broker: NodeID, replication: ReplicaServices, pace: Pace, loop: EventLoop,
         metrics: MetricRegistry
     ) {
-        self.replicas = replicas
+        self.replication = replication
         self.store = store
         self.key = "probes/\(broker)"
         self.loop = loop
@@ -39,17 +39,18 @@ package final class StoreProbe: Sendable {
     /// Begins a probe unless one is under way, and judges by the last one that has ended.
     func observations() -> [Observation] {
         let isFailing = self.metrics.sum("apus_cloud_store_failing") > 0
-        let lag = self.replicas.all.reduce(0) { $0 + $1.uploadBacklog }
+        let lag = self.replication.replicas.all.reduce(0) { $0 + $1.uploadBacklog }
         let now = self.loop.clock.monotonic
-        let (observations, isIdle) = self.state.withLock { state in
+        let untested: [NodeID] = self.replication.untestedPeers.withLock { $0 }
+        let (observations, isIdle) = self.state.withLock { state -> ([Observation], Bool) in
             let silence = state.began.flatMap { now - $0 > ProbeResult.timeout ? "a probe gets no answer" : nil }
             let failure =
                 silence ?? state.failure
                 ?? (isFailing ? "requests fail, an object is missing or damaged, or the store contradicts a log" : nil)
             defer { state.began = state.began ?? now }
-            return (
-                state.check.take(store: self.store.name, failure: failure, uploadLag: lag, now: now), state.began == nil
-            )
+            var seen = state.check.take(store: self.store.name, failure: failure, uploadLag: lag, now: now)
+            seen += state.check.take(untestedPeers: failure == nil ? untested : [], now: now)
+            return (seen, state.began == nil)
         }
         if isIdle { self.probe() }
         return observations
