@@ -348,6 +348,7 @@ final class TierLeader: @unchecked Sendable {
     private func noteGap(after draft: Manifest, to offset: Offset) {
         let first = max(draft.endOffset, self.partition.logStartOffset)
         guard first < offset else { return }
+        self.tier.services.report(.missingRecords, in: self.partition, from: first)
         self.tier.services.log.warn(
             "neither the log nor the object store has some records",
             ["partition": self.name, "first": LogValue(first), "last": LogValue(offset - 1)])

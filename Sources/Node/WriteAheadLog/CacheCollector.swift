@@ -52,7 +52,10 @@ struct CacheCollector: Sendable {
                 self.store.closedCaches(of: id).filter { self.store.hasDirectory(of: $0) }, by: manifest,
                 store: identity, allowsUncleanElection: isUnclean, hasSeenOlderStore: hasSeenOlderStore)
             for (cache, verdict) in verdicts {
+                let storedEnd: Offset = manifest?.endOffset ?? 0
                 switch verdict {
+                // A takeover has yet to upload these records, or to report their loss.
+                case .success(.expire) where self.store.unmarkedEnd(of: cache) > storedEnd: break
                 case .success(let disposition): self.store.settle(cache, disposition, id: .random(using: &random))
                 case .failure(let found): problem = "partition \(cache.folder.partition): \(found.problem)"
                 }

@@ -206,7 +206,7 @@ final class TakeoverGroup: @unchecked Sendable {
             lacking.first.map { $0.cache.describe(missing: $0.missing) }
             ?? self.inquiry.owners?.loss(of: id, after: takeover.manifest, log: log, store: self.tier.storeID)
         guard let loss = damage?.description ?? shown else {
-            return self.finish(takeover, problem: nil)
+            return self.finish(takeover, reportingUnmarkedLogsBeyond: log.endOffset)
         }
         // If a later leader has freed the chunks, the look cancels this takeover.
         self.tier.look(for: self.scope) { image in
@@ -221,6 +221,22 @@ final class TakeoverGroup: @unchecked Sendable {
             self.tier.offLoop(for: self.scope) {
                 let kept = StoreAgreement.kept(self.store.closedCaches(of: id), lacking: lacking.map { $0.cache })
                 for cache in kept { self.store.settle(cache, .keep, id: .zero) }
+            } then: {
+                self.finish(takeover, problem: nil)
+            }
+        }
+    }
+
+    /// Keeps and reports the closed logs that have lost their marks, but had committed more than the store has.
+    private func finish(_ takeover: Takeover, reportingUnmarkedLogsBeyond end: Offset) {
+        let id = takeover.term.partition
+        let longer = self.store.closedCaches(of: id).filter { self.store.unmarkedEnd(of: $0) > end }
+        guard !longer.isEmpty else { return self.finish(takeover, problem: nil) }
+        self.tier.look(for: self.scope) { image in
+            guard image.partition(id)?.leaderEpoch == takeover.term.epoch else { return }
+            self.tier.services.report(.missingRecords, in: takeover.partition, from: end)
+            self.tier.offLoop(for: self.scope) {
+                for cache in longer { self.store.settle(cache, .keep, id: .zero) }
             } then: {
                 self.finish(takeover, problem: nil)
             }

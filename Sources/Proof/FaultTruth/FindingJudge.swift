@@ -90,6 +90,8 @@ package struct FindingJudge: Sendable {
         case "clock":
             // The cluster takes the time of a majority for the right one.
             return !blamed.isDisjoint(with: hit(by: .wrongClock)) || 2 * hit(by: .wrongClock).count > self.nodes.count
+        case "store" where seen.subject.hasPrefix("consistency tests"):
+            return !ill.isEmpty || isShared
         case "store":
             return !hit(by: .store).isEmpty || hasDelays || isShared
         default:

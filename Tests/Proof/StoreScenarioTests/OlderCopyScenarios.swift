@@ -74,6 +74,33 @@ struct OlderCopyScenarios {
         }
     }
 
+    @Test("A log without mark and stamp still reports what an older store lacks", arguments: [false, true])
+    func lostMarkAndStamp(isTiered: Bool) throws {
+        try Scenario.run(self.lone) { s in
+            let events = try s.topic("events", on: [1], isTiered ? self.trimmed : self.cached)
+            try s.write(5, to: events)
+            try s.wait(until: "there is a manifest") { s.manifest(of: events) != nil }
+            try s.inflict(.olderStore)
+            try s.write(35, to: events)
+            if isTiered { try s.waitForLocalDeletion(of: events, on: 1, beyond: 20) }
+            try s.pass(.seconds(2))
+            try s.inflict(.shutDown(1))
+            try s.wait(until: "it has stopped") { !s.node(1).isRunning }
+            s.expectLoss(in: events)
+            try s.node(1).disk.remove("/logs/events-0/store-mark")
+            try s.node(1).disk.remove("/logs/store-stamp")
+            s.node(1).bootNumber = 0
+            try s.heal()
+            let line = "0 missing-records events 0 \(isTiered ? 0 : 5) "
+            try s.wait(until: "the loss is reported") {
+                let bytes: [UInt8] = s.node(1).disk.content(of: "/logs/log-incidents") ?? []
+                return String(decoding: bytes, as: UTF8.self).contains(line)
+            }
+            try s.pass(.seconds(2))
+            if !isTiered { #expect(!self.strayFiles(on: 1, s).isEmpty) }
+        }
+    }
+
     @Test("An owner uploads its records again if the only manifest is lost")
     func lostFirstManifest() throws {
         try Scenario.run(self.lone) { s in

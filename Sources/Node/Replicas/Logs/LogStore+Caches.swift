@@ -46,6 +46,15 @@ extension LogStore {
         }
     }
 
+    /// For a cache that has lost its mark, the high watermark in the checkpoint at the start; otherwise 0. Without a leader
+    /// epoch it claims nothing, but a store that ends before it is worth a report. Uses no file.
+    package func unmarkedEnd(of cache: ClosedCache) -> Offset {
+        let place = self.directories[cache.index]
+        let name = cache.folder.partition
+        guard cache.mark.epoch < 0, place.topicID(of: name) == cache.id.topicID else { return 0 }
+        return place.highWatermarks[name] ?? 0
+    }
+
     func addClosedCache(_ folder: PartitionFolder, of id: TopicIDPartition, in index: Int, mark: StoreMark) {
         let cache = ClosedCache(
             id: id, index: index, directory: self.directories[index].directory, folder: folder, mark: mark)
