@@ -241,6 +241,16 @@ def test_tiered_and_cloud_topics_match_their_export(files, tmp_path):
     files.shell.run("apply --check", tmp_path / "export")
 
 
+def test_a_plan_knows_the_table_of_a_topic(files):
+    topic = "{kind: Topic, name: NAME-rows, partitions: 1, config: {apus.table: upsert}}"
+    files.write(topic)
+    files.run()
+    files.write(topic.replace("1", "2"))
+    assert "a table with upserts" in files.run("--dry-run", code=1).stderr
+    files.write("")
+    assert "LOSS: its table is deleted" in files.run("--prune-all", "--yes").stdout
+
+
 def test_copied_topics_are_left_to_their_mirror(apus, broker, files, tmp_path):
     link = "- {kind: Mirror, name: NAME, source: NAME.properties, topics: [NAME-orders]}\n"
     topic = "- {kind: Topic, name: NAME-orders}\n"
@@ -284,6 +294,15 @@ def test_a_run_waits_for_the_quota_of_partitions(apus, tmp_path):
         files.declare()
         assert files.steps("--prune-all", "--yes") == ["delete Topic"] * 6
         assert files.topics() == []
+
+
+def test_an_export_names_the_topics_whose_configs_are_hidden(apus, tmp_path):
+    with mirroring_broker(apus, tmp_path / "node", lambda port: [AUTHORIZER[0], "allow.everyone.if.no.acl.found=true"]) as broker:
+        for name in ("own", "foreign"):
+            broker.shell.run(f"topics create -t {name}")
+        broker.shell.run("acls add --allow-principal User:ANONYMOUS --topic foreign --operation Read")
+        wait_until(lambda: "foreign is left out" in broker.shell.run("export --kind Topic").stderr, 10, "the ACL applies")
+        assert "name: own" in broker.shell.run("export --kind Topic").stdout
 
 
 def test_missing_rights_are_explained(apus, tmp_path):

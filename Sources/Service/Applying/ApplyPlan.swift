@@ -144,7 +144,7 @@ package struct ApplyPlan: Sendable {
     }
 
     /// A failback lets the readers of a topic read the records that it sets aside.
-    private static func isFromFailback(_ acl: AccessControlEntry) -> Bool {
+    static func isFromFailback(_ acl: AccessControlEntry) -> Bool {
         guard acl.resourceType == .topic, acl.patternType == .literal, acl.resourceName.hasPrefix(AsideTopic.prefix)
         else { return false }
         return acl.operation == .read || acl.operation == .describe
@@ -212,7 +212,9 @@ package struct ApplyPlan: Sendable {
                 self.problems.append("\(key) still has topics; promote them or fail them over before you prune it")
             }
             let loss = key.kind == .topic ? "all of its records are deleted" : "it is deleted"
-            self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: [loss]))
+            var losses: [String] = [loss]
+            if key.kind == .topic, old.configs[TableConfig.key] != nil { losses.append("its table is deleted") }
+            self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: losses))
         } else {
             self.notes.append("\(key) is not in the files; --prune deletes it")
         }
@@ -254,6 +256,11 @@ package struct ApplyPlan: Sendable {
             if name == "replicas", step.old != nil, old == nil { continue }
             let change = Self.change(name, old?.text, new?.text)
             if step.old != nil, let obstacle = Self.obstacle(name, old, new) {
+                self.problems.append("\(step.resource.label): \(change): \(obstacle)")
+                continue
+            }
+            if step.old != nil, name == "partitions", TableConfig(step.resource.configs).isKeyed {
+                let obstacle = "a topic cannot grow once it has a table with upserts; correct the file"
                 self.problems.append("\(step.resource.label): \(change): \(obstacle)")
                 continue
             }

@@ -10,6 +10,8 @@ import SASL
 struct ClusterReader {
     let admin: Admin
     var state = ObservedCluster()
+    /// The topics that a reading of all topics has skipped, because the user may not describe their configs.
+    var deniedTopics: [String] = []
 
     static let rulesPath = "/apus/v1/alerts/rules"
     static let mirrorsPath = "/apus/v1/mirrors"
@@ -125,6 +127,10 @@ struct ClusterReader {
             let outcomes = try await self.admin.settings(of: batch.map { SettingOwner.topic($0.name) })
             for (topic, outcome) in zip(batch, outcomes) where outcome.error?.code != .refused(.unknownTopicOrPartition)
             {
+                if wanted == nil, outcome.error?.code == .refused(.topicAuthorizationFailed) {
+                    self.deniedTopics.append(topic.name)
+                    continue
+                }
                 var resource = Resource(.topic, topic.name, ["partitions": .integer(Int64(topic.partitions.count))])
                 resource.id = topic.id.description
                 var effective: [String: String] = [:]

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import Configuration
 package import KafkaAdmin
 import KafkaClient
@@ -94,6 +95,16 @@ package struct ResourceExport: Sendable {
         if kind == .connector { return try await self.connectors(admin) }
         var reader = ClusterReader(admin: admin)
         try await reader.read(kind, nil)
+        for name in reader.deniedTopics {
+            self.notes.append("Topic \(name) is left out: your user lacks DescribeConfigs on it")
+        }
+        for resource in reader.state.resources.values.sorted(by: { $0.key < $1.key }) {
+            let isAside: Bool = kind == .topic && resource.key.name.hasPrefix(AsideTopic.prefix)
+            let opensAside: Bool = resource.acl.map { $0.permission == .allow && ApplyPlan.isFromFailback($0) } ?? false
+            guard isAside || opensAside else { continue }
+            reader.state.resources[resource.key] = nil
+            self.notes.append("\(resource.key) is left out: it belongs to a failback")
+        }
         guard kind == .topic else { return Array(reader.state.resources.values) }
         try await reader.readCopies()
         for key in reader.state.copies.keys.sorted() {

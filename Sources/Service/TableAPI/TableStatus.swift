@@ -123,7 +123,7 @@ package struct TableStatus: Sendable {
         }
         if summary.divergedCount > 0 {
             values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
-            causes.append("An unclean election or a restore has shortened the log.")
+            causes.append("An unclean election, a restore or a failback has shortened the log.")
             remedies.append("Tell rows with the same offset apart by _kafka_epoch.")
             if self.config.isKeyed {
                 remedies.append("Rows that lost records replaced or deleted return only if you build the table again.")

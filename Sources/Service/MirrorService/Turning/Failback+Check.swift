@@ -40,11 +40,35 @@ extension Failback {
             guard DeletionProtection.isOn(in: image.configuration(of: .topic(topic.name))) else { continue }
             throw TurnHalt.refusal("it must be copied anew, but \(DeletionProtection.explanation)", topic: topic.name)
         }
+        try self.checkTables(of: topics)
         var groups = GroupTurn(link: plan.link, clients: clients, isPlanned: false)
         groups.shortened = Set(topics.filter { $0.verdict.action != .resume }.map(\.name))
         try await groups.requireNoReaders()
         let aside = SetAside(link: plan.link, mirrors: self.mirrors, clients: clients)
         for topic in topics where topic.logs.contains(where: \.hasTail) { try await aside.check(topic.name) }
+    }
+
+    /// A table is deleted with its topic, and may have rows whose records neither side has kept. This lists what happens
+    /// to tables, and refuses a deletion without consent.
+    func checkTables(of topics: [ComparedTopic]) throws {
+        let image = self.mirrors.image
+        var notes: [Omission] = []
+        for topic in topics {
+            let table: TableConfig = image.tableConfig(ofTopic: topic.name)
+            // A table that was switched off still has its rows.
+            guard table.isOn || table.holdChange > 0 else { continue }
+            if topic.verdict.action == .cut {
+                let reason = "its table keeps the effect of the records that are cut, until you build the table again"
+                notes.append(Omission(.topic, topic.name, reason))
+            } else if topic.verdict.action == .recopy {
+                let loss = "copying it anew deletes its table, and rows return only if the other side has their records"
+                guard self.turn.request.discardsEarlier else {
+                    throw TurnHalt.refusal("\(loss); save what you need, and add --discard-earlier", topic: topic.name)
+                }
+                notes.append(Omission(.topic, topic.name, loss))
+            }
+        }
+        self.turn.note(omissions: notes)
     }
 
     /// The other side's topics, in the order of `pairs`.

@@ -38,6 +38,7 @@ extension Failback {
         guard current == lineage, self.turn.isWanted else {
             throw TurnHalt.delay("the other side has changed its mirror")
         }
+        try self.checkTables(of: topics)
         self.turn.reach(.cutting)
         for index in changed {
             let id = plan.pairs[index].topic.id
