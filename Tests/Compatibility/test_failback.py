@@ -362,6 +362,22 @@ def test_a_protected_topic_is_not_copied_again_and_stays_writable(east, west, th
     assert exported_values(east) == [b"stranded", b"later"]
 
 
+@pytest.mark.parametrize("mode", ["append", "off"])
+def test_a_table_is_deleted_only_with_consent(east, there, back, mode):
+    topic = begin(there, apus_storage="cloud", apus_table="append")
+    east.shell.run(f"topics alter -t {topic} -c apus.table={mode}")
+    there.run("failover")
+    east.write(topic, [b"stranded"])
+
+    for options in (["--dry-run"], []):
+        assert "deletes its table" in back.refusal("failback", *options)
+
+    east.write(topic, [b"later"])
+    assert actions(back.turn("failback", "--discard-earlier")) == {topic: "recopy"}
+    assert exported_values(east) == [b"stranded", b"later"]
+    assert "__aside." not in east.shell.run("export --kind Topic").stdout
+
+
 def test_topics_that_were_created_deleted_or_grown_meanwhile(east, west, there, back):
     grown, deleted, again = topics = [there.topic(name) for name in ("grown", "deleted", "again")]
     there.create()
