@@ -147,17 +147,17 @@ extension LogStore {
         }
     }
 
-    /// Reports older metadata once. The offsets of a rival quorum prove nothing.
+    /// Reports signs of older metadata once, and ends an earlier refusal. The offsets of a rival quorum prove nothing.
     private func checkMetadataOffsets(_ image: MetadataImage) {
         // `rm -r DIR/*` leaves the hidden files of an earlier cluster.
         let used = self.directories.filter { !$0.logs.isEmpty || !$0.recoveryPoints.isEmpty }
         if let place = used.first(where: { $0.isAhead(of: image) && $0.origin(image) == .same }) {
             self.reportOlderMetadata(shownBy: place.directory.path)
         }
-        for (index, place) in self.directories.enumerated()
-        where place.isAhead(of: image) && !self.isFailed(directory: index) {
+        for (index, place) in self.directories.enumerated() where !self.isFailed(directory: index) {
             do throws(LogError) {
-                try place.directory.setMetadataOffset(image.lastOffset)
+                if place.isAhead(of: image) { try place.directory.setMetadataPosition(image.position, .applied) }
+                if place.refusedMetadata != nil { try place.directory.setMetadataPosition(nil, .refused) }
             } catch {
                 self.fail(index, error)
             }
@@ -364,7 +364,7 @@ extension LogStore.Opened {
     func isAhead(of image: MetadataImage) -> Bool {
         // A broker epoch is an offset in the metadata log.
         let registered: Int64 = self.mark?.brokerEpoch.rawValue ?? -1
-        let applied: Int64 = self.metadataOffset?.rawValue ?? -1
+        let applied: Int64 = self.appliedMetadata?.offset.rawValue ?? -1
         return max(registered, applied) >= image.lastOffset.rawValue
     }
 

@@ -1,4 +1,4 @@
-package import ApusCore
+import ApusCore
 import FileSystem
 import KafkaPrimitives
 
@@ -46,24 +46,6 @@ extension LogDirectory {
         try self.setStoreMark(nil, of: folder)
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.synchronizeDirectory(self.path(of: folder))
-        }
-    }
-
-    private var metadataOffsetPath: String { "\(self.path)/.apus_metadata_offset" }
-
-    /// An offset of committed metadata that the broker has applied to these logs; nil without a valid file.
-    ///
-    /// Format: like the checkpoints, with one line `offset`.
-    package func metadataOffset() throws(LogError) -> Offset? {
-        guard let text = try self.word(at: self.metadataOffsetPath), let offset = Int64(text) else { return nil }
-        return Offset(offset)
-    }
-
-    /// Survives a power loss when it returns.
-    package func setMetadataOffset(_ offset: Offset) throws(LogError) {
-        let bytes = CheckpointText.encode(["\(offset.rawValue)"])
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.replaceContents(of: self.metadataOffsetPath, with: bytes)
         }
     }
 
