@@ -64,8 +64,9 @@ enum ConnectCommand {
         "up", "Set up a Connect cluster, and start its workers in the background.",
         discussion: """
             Creates the topics connect-NAME-configs, -offsets and -status, and registers the workers at the brokers. On \
-            a listener with SASL, it also creates the user NAME.connect with its ACLs. Returns when the workers are \
-            ready. Give all options each time. Java gets the options in KAFKA_HEAP_OPTS and KAFKA_OPTS.
+            a listener with SASL, it also creates the users NAME.connect and connect-NAME.worker with their ACLs. \
+            Returns when the workers are ready. Give all options each time. Java gets the options in KAFKA_HEAP_OPTS \
+            and KAFKA_OPTS.
             """,
         options: Self.upOptions + Self.options, operands: [Self.name])
 
