@@ -120,7 +120,7 @@ def test_a_frozen_table_continues_and_reports_what_was_deleted_meanwhile(small_l
     set_config(lake.admin, topic, apus_table="append")
     assert column(lake.rows(topic), "_kafka_offset") == [0, 1, 2, 8, 9]
     assert lake.status(topic)["skipped_records"] == "5"
-    assert "up to 5 records were deleted" in lake.shell.run("tables list").stdout
+    assert "deleted too early, or not applied: up to 5 records" in lake.shell.run("tables list").stdout
     lake.await_finding(topic, "table-loss")
 
 
