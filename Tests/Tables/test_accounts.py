@@ -22,8 +22,8 @@ def test_an_account_gets_half_of_the_tables_that_others_leave_free(own_lake):
 
 def test_usage_counts_the_files_of_a_table(small_lake):
     lake = small_lake
-    # The first log is older and larger, so only the table, with a file for each row, can outweigh it.
-    plain, topic = lake.topic(mode="off"), lake.topic(1, {"apus.table.partition.by": "truncate(1, _kafka_offset)"})
+    # The first log is older and larger, so only the table, with a file for almost each row, can outweigh it.
+    plain, topic = lake.topic(mode="off"), lake.topic(1, {"apus.table.partition.by": "bucket(1000, _kafka_offset)"})
     lake.write(plain, [bytes(10_000)])
     lake.write(topic, numbered("row", 100))
 

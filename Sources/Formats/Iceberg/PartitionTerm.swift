@@ -9,6 +9,9 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
 
     /// Each term multiplies the number of files.
     static let countMax = 8
+    /// Of all terms together. Each commit can write a file for each bucket.
+    private static let bucketCountMax = 1000
+    private static let offsetWidthMin: Int32 = 100_000
 
     package init(transform: PartitionTransform, column: String) {
         self.transform = transform
@@ -27,6 +30,7 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
             throw IcebergError(code: .invalidPartitioning, message: "partition by at most \(Self.countMax) columns")
         }
         var terms: [PartitionTerm] = []
+        var bucketCount = 1
         for item in items {
             guard let term = Self.term(item.trimmed) else {
                 throw IcebergError(
@@ -35,11 +39,17 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
                         "cannot partition by '\(item.trimmed.excerpt)'; write COLUMN, year(COLUMN), month(COLUMN), "
                         + "day(COLUMN), hour(COLUMN), bucket(N, COLUMN) or truncate(N, COLUMN), with N above 0")
             }
-            if term.transform == .identity, term.column == "_kafka_offset" || term.column == "_kafka_timestamp" {
+            if let coarser = term.coarserTerm {
                 throw IcebergError(
                     code: .invalidPartitioning,
-                    message: "partitioning by \(term.column) writes a file for almost every row; "
-                        + "use hour(_kafka_timestamp) or truncate(1000000, _kafka_offset)")
+                    message: "partitioning by \(term) can write too many small files; use \(coarser)")
+            }
+            if case .bucket(let count) = term.transform { bucketCount *= Int(count) }
+            guard bucketCount <= Self.bucketCountMax else {
+                throw IcebergError(
+                    code: .invalidPartitioning,
+                    message: "each commit can write a file for each of \(bucketCount) buckets; "
+                        + "use at most \(Self.bucketCountMax), as the product of all bucket counts")
             }
             guard !terms.contains(where: { $0.column == term.column }) else {
                 throw IcebergError(
@@ -77,6 +87,23 @@ package struct PartitionTerm: Hashable, Sendable, CustomStringConvertible {
             if let child = Self.field(at: String(path.dropFirst(field.name.count + 1)), in: children) { return child }
         }
         return nil
+    }
+
+    /// What to use instead, if the term keeps too many values of a metadata column apart.
+    private var coarserTerm: String? {
+        var width: Int32 = 1
+        switch self.transform {
+        case .identity: break
+        case .truncate(let number): width = number
+        case .bucket, .year, .month, .day, .hour: return nil
+        }
+        switch self.column {
+        case "_kafka_offset":
+            return width < Self.offsetWidthMin ? "truncate(\(Self.offsetWidthMin), _kafka_offset) or wider" : nil
+        case "_kafka_timestamp": return "hour(_kafka_timestamp)"
+        case "_kafka_key", "_kafka_raw", "_kafka_error", "_kafka_overflow": return "bucket(16, \(self.column))"
+        default: return nil
+        }
     }
 
     private static func term(_ text: String) -> PartitionTerm? {

@@ -101,13 +101,15 @@ struct PartitionSpecTests {
     @Test("the config is parsed, and mistakes are refused") func config() throws {
         let terms = try PartitionTerm.parse(" DAY( t ),bucket(16 ,id), a.b").map { $0.description }
         #expect(terms == ["day(t)", "bucket(16, id)", "a.b"])
-        #expect(try PartitionTerm.parse("hour(_kafka_timestamp), truncate(1000000, _kafka_offset)").count == 2)
+        #expect(try PartitionTerm.parse("hour(_kafka_timestamp), truncate(100000, _kafka_offset)").count == 2)
+        #expect(try PartitionTerm.parse("bucket(10, a), bucket(100, _kafka_key), _kafka_partition").count == 3)
         #expect(throws: IcebergError.self) { try PartitionTerm.parse("_kafka_offset") }
         #expect(throws: IcebergError.self) { try PartitionTerm.parse("a, _kafka_timestamp") }
         #expect(try PartitionTerm.parse("none").isEmpty)
         let mistakes = [
             "a,", "day(", "day()", "day(a)b", "week(a)", "bucket(a)", "bucket(0, a)", "bucket(2147483648, a)",
-            "day(1, a)", "day(a), hour(a)", "day(day(a))", "a,b,c,d,e,f,g,h,i",
+            "day(1, a)", "day(a), hour(a)", "day(day(a))", "a,b,c,d,e,f,g,h,i", "bucket(2147483647,_kafka_offset)",
+            "bucket(11, a), bucket(91, b)", "truncate(99999, _kafka_offset)", "_kafka_key", "truncate(99, _kafka_raw)",
         ]
         for config in mistakes {
             #expect(throws: IcebergError.self, "\(config)") { try PartitionTerm.parse(config) }

@@ -197,7 +197,7 @@ struct TableKeeper: Sendable {
         let remedy =
             content.ledger.isKeyed
             ? "if merges do not reduce them, divide the keys among several topics"
-            : "set a shorter apus.table.retention.ms"
+            : "set a shorter apus.table.retention.ms, and avoid columns with many values in apus.table.partition.by"
         guard content.files.count < Self.fileCountMax else {
             return "the table has reached the limit of \(Self.fileCountMax) files; \(remedy)"
         }
