@@ -28,6 +28,8 @@ final class TopicSchemas {
     private(set) var awaitsLatest = false
     /// Whether a group writes both the topic and the subjects with this `resource`. `isWriter` misses its members.
     var hasGroupWriter: (String) -> Bool = { _ in false }
+    /// Whether an account may describe the topic.
+    var seesTopic: (Account) -> Bool = { _ in false }
     /// Tells the operator why rows may have the wrong schema.
     var reportAmbiguity: (String) -> Void = { _ in }
     private let subject: Subject
@@ -123,9 +125,17 @@ final class TopicSchemas {
         return self.isWriter(creator)
     }
 
-    /// Reports a rival whose creator lacks Write. It may be a former writer, or a stranger, who must not cause errors.
+    /// Records outlast the Write of their producer. A tenant without rights on the topic must not raise findings.
+    private func mayBeOfProducer(_ subject: Subject) -> Bool {
+        guard let creator = self.registry.creator(of: subject) else { return true }
+        return self.isWriter(creator) || self.seesTopic(creator) || self.hasGroupWriter(subject.resource)
+    }
+
+    /// Reports a rival that is too unlikely for a refusal.
     private func accept(_ key: SchemaKey, for name: SchemaFrame.Name) -> SchemaLookup {
-        if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: { _ in true }) {
+        if case .id = name,
+            let other = self.registry.alternative(to: key, near: self.subject, among: self.mayBeOfProducer)
+        {
             self.report(name, mayBeIn: other.context)
         }
         return self.parse(key)

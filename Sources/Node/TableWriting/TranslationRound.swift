@@ -130,6 +130,7 @@ final class TranslationRound: @unchecked Sendable {
         ) { services.access.isWriter($0, of: table.name) }
         schemas.isOpenToWriters = { services.access.writers(of: table.name, mayDescribe: $0) }
         schemas.hasGroupWriter = { services.access.hasGroupWriter(table.name, and: $0) }
+        schemas.seesTopic = { services.access.isVisible(table.name, to: $0) }
         schemas.reportAmbiguity = {
             services.tier.services.reportAmbiguousSchema(of: table.name, reader: "table", cause: $0)
         }

@@ -64,9 +64,15 @@ extension Call {
         -> String?
     {
         guard case .id = name else { return nil }
-        // Records outlast the Write of their producer, so the subjects that `mayMean` skips count too.
+        let list = self.node.image.accessControl
         let other = registry.alternative(to: key, near: hint) { (subject: Subject) -> Bool in
-            self.allows(.describe, on: subject)
+            if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
+            guard self.allows(.describe, on: subject), let creator = registry.creator(of: subject),
+                let authorizer = self.node.authorizer
+            else { return false }
+            // Records outlast the Write of their producer. A tenant without rights on the topic must not raise warnings.
+            return authorizer.grants(.describe, to: creator, on: hint.resource, in: list)
+                || list.hasGroupWriter(hint.resource, and: subject.resource)
         }
         guard let other else { return nil }
         return

@@ -31,6 +31,7 @@ import Testing
         let rivalResource = rival.map { Subject($0).resource }
         schemas.isOpenToWriters = { $0 != "staff.Salary" && $0 != rivalResource }
         schemas.hasGroupWriter = { _ in hasGroupWriter }
+        schemas.seesTopic = { $0 == Account(of: "former") }
         var isReported = false
         schemas.reportAmbiguity = { _ in isReported = true }
         schemas.freshness = freshness
@@ -76,6 +77,12 @@ import Testing
         let ofFormerWriter = try self.verdicts("shop.Order", owner: "former", .confirmed, rival: ":.a:orders-value")
         #expect(ofFormerWriter == "reported bytes bytes")
         #expect(ofMember == "refused bytes bytes")
+    }
+
+    @Test("a tenant without rights on the topic raises no finding", arguments: [":.a:own.Item", ":.a:orders-value"])
+    func strangers(rival: String) throws {
+        let found = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: rival)
+        #expect(found == "schema bytes bytes")
     }
 
     @Test("an id is refused if the topic has it in two contexts, unless its own subject has it") func contexts() throws

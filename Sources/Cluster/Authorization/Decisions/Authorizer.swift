@@ -42,19 +42,25 @@ package struct Authorizer: Sendable {
         return allowed.subtracting(denied)
     }
 
-    /// Whether an ACL grants Write on a topic to a user of the account or to such a user's role, or the topic is open to
-    /// the account anyway.
     package func isWriter(_ account: Account, of topic: String, in list: AccessControlList) -> Bool {
+        self.grants(.write, to: account, on: topic, in: list)
+    }
+
+    /// Whether an ACL grants the operation on a topic to a user of the account or to such a user's role, or the topic is
+    /// open to the account anyway.
+    package func grants(_ operation: AccessOperation, to account: Account, on topic: String, in list: AccessControlList)
+        -> Bool
+    {
         let principal = Principal(type: Principal.userType, name: account.name.text)
         // An account has no address, so the ACLs for all hosts decide.
         if let host = HostAddress("0.0.0.0"),
             self.operations(allowedTo: Subject(principal: principal, host: host), on: .topic, topic, in: list)
-                .allows(.write)
+                .allows(operation)
         {
             return true
         }
         let wanted = Account(of: principal.description)
-        for granted in list.principals(granted: .write, on: .topic, topic) {
+        for granted in list.principals(granted: operation, on: .topic, topic) {
             if Account(of: granted) == wanted { return true }
             guard let role = Principal(granted), role.type == Principal.roleType,
                 let members = list.membersByRole[ExactText(role.name)]

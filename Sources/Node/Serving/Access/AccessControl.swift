@@ -147,6 +147,12 @@ package final class AccessControl: Sendable {
         self.authorizer?.isWriter(account, of: topic, in: self.metadata.current.image.accessControl) ?? true
     }
 
+    /// Whether the current ACLs let the account describe a topic.
+    package func isVisible(_ topic: String, to account: Account) -> Bool {
+        let list = self.metadata.current.image.accessControl
+        return self.authorizer?.grants(.describe, to: account, on: topic, in: list) ?? true
+    }
+
     /// Whether every writer of a topic may describe the topic `other`, by the current ACLs.
     package func writers(of topic: String, mayDescribe other: String) -> Bool {
         self.authorizer?.writers(of: topic, mayDescribe: other, in: self.metadata.current.image.accessControl) ?? true
