@@ -425,9 +425,9 @@ def test_a_subject_with_topic_and_record_chooses_the_context_and_a_second_contex
 def test_an_ambiguous_id_that_a_registry_client_reads_is_a_finding(apus, request):
     configs = [AUTHORIZER, "super.users=User:admin", REGISTRY, "apus.inspection.enable=true", "apus.inspection.interval.ms=5000"]
     with started(SecuredCluster, apus, request, "SASL_PLAINTEXT", configs) as own:
-        names = [topic(own, name=name) for name in ("clear", "former", "moved", "twice")]
-        register(own, "unrelated-value", '"long"')
-        for name in "clear", "moved", "twice":
+        names = [topic(own, name=name) for name in ("clear", "former", "moved", "twice", "default")]
+        register(own, "default-value", '"long"')
+        for name in "clear", "moved", "twice", "default":
             register(own, f":.a:{name}-value", '"int"')
         register(own, ":.b:twice-value", '"string"')
         for name in "former", "moved":

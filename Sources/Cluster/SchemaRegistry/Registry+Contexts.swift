@@ -23,7 +23,6 @@ extension Registry {
 
     /// A different schema that the id may mean just as well as `key`, which is the result of `key(ofID:near:preferring:)`.
     package func alternative(to key: SchemaKey, near hint: Subject, among isUsable: (Subject) -> Bool) -> SchemaKey? {
-        guard !self.has(id: key.id, under: hint) else { return nil }
         let fingerprint = self[key]?.fingerprint
         var others = self.topicSubjects(with: key.id, near: hint)
         if !self.isOfTopic(key, near: hint) { others += self.recordNameSubjects(with: key.id, near: hint) }

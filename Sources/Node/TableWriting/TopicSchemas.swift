@@ -52,7 +52,10 @@ final class TopicSchemas {
     /// - Parameter name: nil for a value that names no schema.
     func find(_ name: SchemaFrame.Name?) -> SchemaLookup {
         self.awaitsLatest = false
-        if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) { return self.acceptOwn(id) }
+        if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) {
+            // Only a writer's subject casts doubt on an id of the topic's own subject.
+            return self.accept(SchemaKey(id), for: .id(id), rivals: self.isTrusted)
+        }
         guard self.freshness != .unknown else { return .pending }
         let subject = self.registry.resolve(self.subject, isReadable: self.isTrusted)
         let latest = self.registry.versions(of: subject).last { !$0.isDeleted }
@@ -68,7 +71,7 @@ final class TopicSchemas {
                 return .refused(
                     "the topic has schemas with \(name) in several contexts; send GUIDs, or use one context")
             }
-            return self.accept(key, for: name)
+            return self.accept(key, for: name, rivals: self.mayBeOfProducer)
         }
         guard self.freshness == .confirmed, !self.awaitsCopies else { return .pending }
         if case .id(let id) = name,
@@ -96,7 +99,7 @@ final class TopicSchemas {
                 return .refused("several contexts have a schema with \(name); send GUIDs, or use TopicNameStrategy")
             }
             for use in self.registry.uses(of: key) where !use.subject.namesTopic {
-                if isOpen(use.subject) { return self.accept(key, for: name) }
+                if isOpen(use.subject) { return self.accept(key, for: name, rivals: self.mayBeOfProducer) }
                 result = .refused(
                     "not all writers of the topic may read the schema with \(name); allow them Describe on its subject")
             }
@@ -132,27 +135,11 @@ final class TopicSchemas {
     }
 
     /// Reports a rival that is too unlikely for a refusal.
-    private func accept(_ key: SchemaKey, for name: SchemaFrame.Name) -> SchemaLookup {
-        if case .id = name,
-            let other = self.registry.alternative(to: key, near: self.subject, among: self.mayBeOfProducer)
-        {
-            self.report(name, mayBeIn: other.context)
+    private func accept(_ key: SchemaKey, for name: SchemaFrame.Name, rivals: (Subject) -> Bool) -> SchemaLookup {
+        if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: rivals) {
+            self.reportAmbiguity("\(name) may mean another schema of the context '\(other.context.text.excerpt)'")
         }
         return self.parse(key)
-    }
-
-    /// Only a writer's subject casts doubt on an id of the topic's own subject.
-    private func acceptOwn(_ id: Int32) -> SchemaLookup {
-        let fingerprint = self.registry[SchemaKey(id)]?.fingerprint
-        let rival = self.registry.topicSubjects(with: id, near: self.subject).first { (other: Subject) -> Bool in
-            self.registry[SchemaKey(id, in: other.context)]?.fingerprint != fingerprint && self.isTrusted(other)
-        }
-        if let rival { self.report(.id(id), mayBeIn: rival.context) }
-        return self.parse(SchemaKey(id))
-    }
-
-    private func report(_ name: SchemaFrame.Name, mayBeIn context: ExactText) {
-        self.reportAmbiguity("\(name) may mean another schema of the context '\(context.text.excerpt)'")
     }
 
     private func parse(_ key: SchemaKey) -> SchemaLookup {

@@ -65,11 +65,14 @@ extension Call {
     {
         guard case .id = name else { return nil }
         let list = self.node.image.accessControl
+        let isOwn: Bool = registry.has(id: key.id, under: hint)
         let other = registry.alternative(to: key, near: hint) { (subject: Subject) -> Bool in
+            guard self.allows(.describe, on: subject) else { return false }
+            guard let creator = registry.creator(of: subject), let authorizer = self.node.authorizer else {
+                return true
+            }
+            if isOwn { return authorizer.isWriter(creator, of: hint.resource, in: list) }
             if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
-            guard self.allows(.describe, on: subject), let creator = registry.creator(of: subject),
-                let authorizer = self.node.authorizer
-            else { return false }
             // Records outlast the Write of their producer. A tenant without rights on the topic must not raise warnings.
             return authorizer.grants(.describe, to: creator, on: hint.resource, in: list)
                 || list.hasGroupWriter(hint.resource, and: subject.resource)

@@ -108,7 +108,7 @@ package struct RegistryAccess: Sendable {
             found = try await self.find(name, near: hint, call)
         }
         let (key, registry) = found
-        guard !registry.has(id: key.id, under: hint), let topic = (hint.topic ?? hint.recordTopic)?.text,
+        guard let topic = (hint.topic ?? hint.recordTopic)?.text,
             call.node.image.topic(named: topic) != nil, call.allows(.describe, on: .topic, topic)
         else { return (key, registry) }
         // This search may visit all contexts, so it leaves the loop.

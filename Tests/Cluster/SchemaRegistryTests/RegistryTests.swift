@@ -87,6 +87,9 @@ struct RegistryTests {
         try harness.delete("new-orders-Other")
         try harness.delete("new-orders-Other", permanently: true)
         #expect(meanings("new-orders-key") == [".eu"])
+        try harness.register(9, under: ":.eu:unrelated-value")
+        #expect(meanings("unrelated-value") == [".", ".eu"])
+        #expect(meanings(":.eu:unrelated-value") == [".eu"])
     }
 
     @Test("The config validateNewSchemas is stored, inherited and removed")
