@@ -263,6 +263,21 @@ def test_records_that_the_source_deletes_during_a_pause_are_counted(source, targ
     wait_until(lambda: mirror.status(topic)["skipped_records"] == "10", 10, "the loss is counted", pause=0.3)
 
 
+def test_records_that_an_empty_copy_misses_while_it_is_down_are_counted(source, target, mirror):
+    topic = mirror.topic()
+    mirror.create()
+    wait_until(lambda: mirror.status(topic).get("lag_records") == "0", 10, "the source has answered", pause=0.3)
+    mirror.run("sync")
+    target.node.stop(signal.SIGKILL)
+    source.write(topic, numbered("later", 20))
+    source.delete_records(topic, 0, 15)
+
+    target.node.start()
+
+    mirror.await_ends(topic)
+    wait_until(lambda: mirror.status(topic)["skipped_records"] == "15", 10, "the loss is counted", pause=0.3)
+
+
 def test_a_deletion_that_the_source_has_forgotten_stops_a_full_comparison_until_it_is_repeated(apus, tmp_path, target):
     with apus_node(apus, tmp_path) as node, Mirror(Broker(apus, node.start().port, node), target) as mirror:
         topic = mirror.topic()

@@ -241,6 +241,23 @@ struct PartitionCopyTests {
         #expect(copier.failure.contains("ends before offset 2"))
     }
 
+    @Test(
+        "deletions before the first copied record count from the first start that was seen", arguments: [false, true])
+    func overtakenWhileEmpty(isNewLeader: Bool) {
+        var copier = Copier()
+        var mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
+        if isNewLeader {
+            mirror.addSeenStarts([Offset.unknown, Offset(0)])
+            mirror.addSeenStarts([Offset.unknown, Offset(8)])
+        } else {
+            copier.answer([], end: 0)
+        }
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 8, expected: mirror.expectedStart(at: 1), hasOpenTransaction: false)
+        #expect(copier.copy.skippedCount == 8)
+        #expect(mirror.expectedStart(at: 0) == nil)
+    }
+
     @Test("a partition that is empty at offset one million ends there too")
     func emptySource() {
         var copier = Copier()

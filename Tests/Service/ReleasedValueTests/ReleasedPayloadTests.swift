@@ -113,15 +113,15 @@ struct ReleasedPayloadTests {
         topic.safeSince = 4
         try self.check(
             topic, is: "00026c00000000000000010000000000000002010a0a6d6972726f72696e67000800",
-            appending: "01010000ff00050b436f7079476170732e3002030000"
+            appending: "01010000ff00060b436f7079476170732e3002030000"
                 + "0e4d6972726f72546f7069632e30020300010e4d6972726f72546f7069632e31020300010e4d"
-                + "6972726f72546f7069632e3202030001")
+                + "6972726f72546f7069632e32020300010e4d6972726f72546f7069632e3302030001")
         let followed = FollowedTopic(
             name: "t", sourceID: self.id.topicID, partitionCount: 2, configs: [.init("k", "v")])
         try self.check(
             MirrorChange.follow([followed], link: 7),
             is: "000602027400000000000000010000000000000002040102026b0276000e",
-            appending: "ff000210466f6c6c6f776564546f7069632e3002030001")
+            appending: "ff000310466f6c6c6f776564546f7069632e300203000110466f6c6c6f776564546f7069632e3102030001")
         try self.check(
             MirrorChange.move([MovedTopic(self.id.topicID, .promote(ends: 9))], link: 7),
             is: "0008020000000000000001000000000000000208120e",

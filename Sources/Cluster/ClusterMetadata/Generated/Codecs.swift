@@ -251,6 +251,7 @@ extension MirrorTopic: ConfigPart {
         self.sharedEnds = try reader.tagged("MirrorTopic.0", or: [] as [Offset])
         self.starts = try reader.tagged("MirrorTopic.1", or: [] as [Offset])
         self.cuts = try reader.tagged("MirrorTopic.2", or: [] as [LogCut])
+        self.seenStarts = try reader.tagged("MirrorTopic.3", or: [] as [Offset])
     }
     package func encode(into writer: inout PartWriter) {
         (self.link as String).encode(into: &writer)
@@ -266,6 +267,7 @@ extension MirrorTopic: ConfigPart {
         writer.put(self.sharedEnds as [Offset], tagged: "MirrorTopic.0")
         writer.put(self.starts as [Offset], tagged: "MirrorTopic.1")
         writer.put(self.cuts as [LogCut], tagged: "MirrorTopic.2")
+        writer.put(self.seenStarts as [Offset], tagged: "MirrorTopic.3")
     }
 }
 
@@ -509,6 +511,7 @@ extension FollowedTopic: ReportPart {
         self.configs = try [Config]?(from: &reader)
         self.safeSince = try Timestamp?(from: &reader)
         self.starts = try reader.tagged("FollowedTopic.0", or: [] as [Offset])
+        self.seenStarts = try reader.tagged("FollowedTopic.1", or: [] as [Offset])
     }
     package func encode(into writer: inout PartWriter) {
         (self.name as String).encode(into: &writer)
@@ -517,6 +520,7 @@ extension FollowedTopic: ReportPart {
         (self.configs as [Config]?).encode(into: &writer)
         (self.safeSince as Timestamp?).encode(into: &writer)
         writer.put(self.starts as [Offset], tagged: "FollowedTopic.0")
+        writer.put(self.seenStarts as [Offset], tagged: "FollowedTopic.1")
     }
 }
 

@@ -41,6 +41,9 @@ package struct MirrorTopic: Hashable, Sendable {
     package var sharedEnds: [Offset] = []
     /// Where the copy of each partition begins; 0 if missing. Empty after the promotion.
     package var starts: [Offset] = []
+    /// Where the source began while our log had no offsets yet, by partition; -1 or missing if unknown. It tells a later loss
+    /// from a deletion before the mirror existed. Empty after the promotion.
+    package var seenStarts: [Offset] = []
     /// The cuts that in-sync replicas may still have to make. Empty unless it is stopped.
     package var cuts: [LogCut] = []
 
@@ -50,7 +53,7 @@ package struct MirrorTopic: Hashable, Sendable {
     }
 
     package static let key = "apus.mirror"
-    /// The most `starts` and `cuts`. They must fit into the value of a config.
+    /// The most `starts`, `seenStarts` and `cuts`. They must fit into the value of a config.
     package static let offsetsMax = 500
 
     package init(link: String, sourceID: TopicID, followsConfigs: Bool, at time: Timestamp) {
@@ -82,6 +85,21 @@ package struct MirrorTopic: Hashable, Sendable {
 
     /// Whether a topic of the source with this id may be the one that was copied.
     package func mayBeCopy(of id: TopicID) -> Bool { id == .zero || self.sourceID == .zero || id == self.sourceID }
+
+    /// The offset from which the copy of a partition should have all records; nil if unknown.
+    package func expectedStart(at index: Int) -> Offset? {
+        let known: [Offset] = index < self.starts.count ? self.starts : self.seenStarts
+        return known.indices.contains(index) && known[index] >= 0 ? known[index] : nil
+    }
+
+    /// Keeps the first start that was seen for each partition.
+    package mutating func addSeenStarts(_ starts: [Offset]) {
+        for (index, start) in starts.prefix(Self.offsetsMax).enumerated() {
+            guard start >= 0, self.expectedStart(at: index) == nil else { continue }
+            while self.seenStarts.count <= index { self.seenStarts.append(Offset.unknown) }
+            self.seenStarts[index] = start
+        }
+    }
 
     /// The topic after `move`; nil if its state does not allow that.
     package func moved(by move: MirrorMove, cause: MirrorCause? = nil, at time: Timestamp) -> MirrorTopic? {
@@ -123,7 +141,10 @@ package struct MirrorTopic: Hashable, Sendable {
             (.hold, _), (.seal, _), (.cut, _), (.endCut, _), (.recopy, _), (.join, _):
             return nil
         }
-        if next.state == .promoted { next.starts = [] }
+        if next.state == .promoted {
+            next.starts = []
+            next.seenStarts = []
+        }
         // An in-sync replica may still have the records beyond a cut.
         return next.cuts.isEmpty || next.state == .stopped ? next : nil
     }

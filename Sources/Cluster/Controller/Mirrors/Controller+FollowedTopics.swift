@@ -125,6 +125,7 @@ extension MirrorTopic {
         var next = self
         if self.sourceID == .zero { next.sourceID = source.sourceID }
         if source.configs != nil { next.followsConfigs = true }
+        next.addSeenStarts(source.seenStarts)
         let oldRetention = ownConfigs["delete.retention.ms"].flatMap { Int64($0) }
         let newRetention = source.configsByName?["delete.retention.ms"].flatMap { Int64($0) }
         let latest = max(self.safeSince, source.safeSince ?? Timestamp.none)

@@ -225,8 +225,11 @@ package struct PartitionCopy: Sendable {
 
     /// The source has told its first offset.
     ///
-    /// - Parameter hasOpenTransaction: whether our log has one.
-    package mutating func located(start: Offset, hasOpenTransaction: Bool) {
+    /// - Parameters:
+    ///   - expected: see `MirrorTopic.expectedStart`.
+    ///   - hasOpenTransaction: whether our log has one.
+    package mutating func located(start: Offset, expected: Offset? = nil, hasOpenTransaction: Bool) {
+        let earlierStart: Offset? = expected ?? self.sourceStart
         self.sourceStart = max(start, self.firstOffset)
         guard self.phase == .locating else { return }
         let end = max(self.endOffset, self.firstOffset)
@@ -241,7 +244,9 @@ package struct PartitionCopy: Sendable {
                 "the source has deleted offsets \(self.endOffset) to \(start - 1) before they were copied, which may have "
                     + "ended an open transaction")
         }
-        if end > 0 { self.skippedCount += max(0, start - max(end, self.skippedEnd)) }
+        // What the source had deleted before its first answer is not a loss.
+        let firstMissing: Offset = end > 0 ? end : (earlierStart ?? start)
+        self.skippedCount += max(0, start - max(firstMissing, self.skippedEnd))
         self.skippedEnd = max(self.skippedEnd, start)
         self.position = start
         self.phase = self.isVerified ? .copying : .verifying

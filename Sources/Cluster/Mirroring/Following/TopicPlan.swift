@@ -169,6 +169,16 @@ extension FollowedTopic {
         {
             self.safeSince = since
         }
+        let starts: [Offset] = ours.partitions.map { progress -> Offset in
+            guard let progress, progress.highWatermark == 0 else { return Offset.unknown }
+            return progress.sourceStart ?? Offset.unknown
+        }
+        var mirror = ours.mirror
+        mirror.addSeenStarts(starts)
+        if mirror != ours.mirror {
+            self.seenStarts = mirror.seenStarts
+            return
+        }
         guard
             self.configs != nil || self.safeSince != nil || source.partitionCount > ours.partitions.count
                 || ours.mirror.sourceID == .zero && source.id != .zero

@@ -172,7 +172,8 @@ struct CopiedPartition {
 
     mutating func located(start: Offset, _ log: MirroredLog, time: Timestamp, effects: inout [CopyEffect]) {
         let before = self.copy
-        self.copy.located(start: start, hasOpenTransaction: log.openTransaction != nil)
+        let expected: Offset? = self.mirror.expectedStart(at: Int(self.id.name.partition.rawValue))
+        self.copy.located(start: start, expected: expected, hasOpenTransaction: log.openTransaction != nil)
         let end = log.bounds.endOffset
         // The copy goes on, because a true copy looks the same after the source's retention has passed it.
         if before.phase == .locating, self.copy.phase == .verifying, log.bounds.startOffset < end, start >= end,
@@ -181,8 +182,9 @@ struct CopiedPartition {
             self.uncomparedAt = time
             effects.append(.log(.uncompared(self.id.name, first: log.bounds.startOffset, last: end - 1)))
         }
-        if self.copy.skippedCount > before.skippedCount {
-            effects.append(.log(.skipped(self.id.name, first: max(end, self.copy.firstOffset), last: start - 1)))
+        let skipped: Int64 = self.copy.skippedCount - before.skippedCount
+        if skipped > 0 {
+            effects.append(.log(.skipped(self.id.name, first: Offset(start.rawValue - skipped), last: start - 1)))
         }
         if before.phase == .locating { self.awaitGaps(unknownSchema: nil) }
     }
