@@ -16,10 +16,8 @@ struct OlderMetadataTests {
     private let disk = SimulatedFileSystem(observer: nil)
 
     init() throws {
-        let directory = try self.directory()
-        try directory.write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 5, low: 1)))
-        let folder = PartitionFolder(TopicPartition(topic: "t", partition: 0))
-        try directory.createFolder(folder, topicID: TopicID(KafkaUUID(high: 1, low: 9)))
+        try self.directory().write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 5, low: 1)))
+        try self.createLog()
         let store = try self.start()
         store.appliedMetadata.withLock { $0 = MetadataPosition(offset: 100, plan: nil) }
         try store.writeCheckpoints([])
@@ -30,17 +28,26 @@ struct OlderMetadataTests {
         return try LogDirectory(path: "/a", cache: OpenFileCache(fileSystem: self.disk, capacity: 10))
     }
 
+    private func createLog() throws {
+        let folder = PartitionFolder(TopicPartition(topic: "t", partition: 0))
+        try self.directory().createFolder(folder, topicID: TopicID(KafkaUUID(high: 1, low: 9)))
+    }
+
     private func start() throws -> LogStore {
         try LogStore(
             directories: [try self.directory()], clusterID: "c", nodeID: 1,
             log: LogSink(levels: LogLevels(.error)) { _ in }.logger("test"))
     }
 
-    private func refuses(at offset: Int64, plans: [String] = []) throws -> Bool {
+    private func image(at offset: Int64, plans: [String] = []) throws -> MetadataImage {
         var image = MetadataImage()
         if !plans.isEmpty { try image.apply(QuorumLineage(plans: plans).record, at: 0, epoch: 1) }
         try image.apply(.noOp(NoOpRecord()), at: Offset(offset), epoch: 1)
-        return try self.start().refuseIfOlder(image)
+        return image
+    }
+
+    private func refuses(at offset: Int64, plans: [String] = []) throws -> Bool {
+        try self.start().refuseIfOlder(self.image(at: offset, plans: plans))
     }
 
     @Test("refuses older metadata, also after it has grown, until it is recovered or restored")
@@ -71,10 +78,15 @@ struct OlderMetadataTests {
         #expect(try self.refuses(at: 50) == false)
     }
 
-    @Test("starts when its logs were moved away")
+    @Test("starts when its logs were moved away, and again with new logs")
     func noLogs() throws {
         #expect(try self.refuses(at: 50))
         try self.disk.removeTree("/a/t-0")
         #expect(try self.refuses(at: 50) == false)
+        var random = SeededRandom(seed: 1)
+        _ = try self.start().reconcile(with: self.image(at: 50), localID: 1, isOnlyVoter: true, random: &random)
+        self.disk.restartAfterPowerLoss(seed: 1)
+        try self.createLog()
+        #expect(try self.refuses(at: 51) == false)
     }
 }
