@@ -1,9 +1,11 @@
 """A queue gives up only the jobs that fail by themselves, and says so."""
 
 import contextlib
+import fcntl
 import json
-import select
 import subprocess
+import sys
+import termios
 import time
 import uuid
 
@@ -125,18 +127,51 @@ def test_the_command_leaves_its_group_when_its_output_ends(cluster, option, read
     assert (described["members"], sum(row["committed"] or 0 for row in described["partitions"])) == ([], 3 if reads else 0)
 
 
+@contextlib.contextmanager
+def piped(cluster, topic, options, **streams):
+    with subprocess.Popen([cluster.program, "consume", "-t", topic, *options.split(), "-b", cluster.plain],
+                          stdout=subprocess.PIPE, **streams) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def unread(process):
+    return int.from_bytes(fcntl.ioctl(process.stdout, termios.FIONREAD, bytes(4)), sys.byteorder)
+
+
 def test_head_takes_one_job_and_leaves_the_others(cluster):
     topic, group = queue(cluster, 1, 6, limit=3)
     for job in range(6):
-        with subprocess.Popen([cluster.program, "consume", "-t", topic, "--share-group", group, "-b", cluster.plain],
-                              stdout=subprocess.PIPE) as process:
-            try:
-                assert subprocess.check_output(["head", "-1"], stdin=process.stdout, timeout=20 * PATIENCE) == b"%d\n" % job
-                process.stdout.close()
-                assert process.wait(10 * PATIENCE) == 141
-            finally:
-                process.kill()
+        with piped(cluster, topic, f"--share-group {group}") as process:
+            head = subprocess.Popen(["head", "-1"], stdin=process.stdout, stdout=subprocess.PIPE)
+            process.stdout.close()
+            assert head.communicate(timeout=20 * PATIENCE)[0] == b"%d\n" % job
+            assert process.wait(10 * PATIENCE) == 141
         assert offsets(cluster, group) == [(job + 1, 5 - job)]
+
+
+@pytest.mark.parametrize("limit", ["-n 3", ""], ids=["limit", "signal"])
+def test_a_parent_may_read_the_pipe_after_the_command_has_ended(cluster, limit):
+    topic, group = queue(cluster, 1, 3)
+    with piped(cluster, topic, f"--share-group {group} {limit}") as process:
+        if not limit:
+            wait_until(lambda: unread(process), 20, "a job is in the pipe")
+            process.terminate()
+        assert process.wait(20 * PATIENCE) == 0
+        count = len(process.stdout.readlines())
+    assert count >= (3 if limit else 1)
+    assert offsets(cluster, group) == [(count, 3 - count)]
+
+
+def test_accepted_jobs_that_stay_in_the_pipe_are_reported(cluster):
+    topic, group = queue(cluster, 1, 3)
+    with piped(cluster, topic, f"--share-group {group}", stderr=subprocess.PIPE) as process:
+        wait_until(lambda: unread(process) == 6, 20, "all jobs are in the pipe")
+        process.stdout.close()
+        assert process.wait(10 * PATIENCE) == 141
+        assert b"accepted records are unread" in process.stderr.read()
 
 
 JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]
@@ -147,13 +182,9 @@ SHORT_LOCKS = {"share.record.lock.duration.ms": "4000"}
 def stalled(cluster, topic, options):
     """The command, after it has begun to print more jobs than its pipe takes."""
     write(cluster, topic, JOBS)
-    with subprocess.Popen([cluster.program, "consume", "-t", topic, *options.split(), "-b", cluster.plain], stdout=subprocess.PIPE) as process:
-        try:
-            assert process.stdout.peek()
-            assert select.select([process.stdout], [], [], 10 * PATIENCE)[0]
-            yield process
-        finally:
-            process.kill()
+    with piped(cluster, topic, options) as process:
+        wait_until(lambda: unread(process) > 4000, 20, "the command fills the pipe")
+        yield process
 
 
 def test_a_pipe_that_stalls_beyond_the_locks_gets_each_job_once(cluster):
@@ -168,7 +199,7 @@ def test_a_stalled_pipe_fails_if_locks_cannot_be_renewed(cluster):
     group = new_group(cluster, **SHORT_LOCKS, **{"share.renew.acknowledge.enable": "false"})
     with stalled(cluster, new_topic(cluster, 1), f"--share-group {group}") as process:
         assert process.wait(10 * PATIENCE) == 1
-        count = len(process.stdout.readlines()) - 1  # The last job was still in the pipe.
+        count = len(process.stdout.readlines())
     assert offsets(cluster, group) == [(count, 400 - count)]
 
 
@@ -177,9 +208,8 @@ def test_a_member_with_a_stalled_pipe_leaves_the_unprinted_jobs_to_the_next(clus
     topic, options = new_topic(cluster, 1), f"{option} {new_group(cluster)}"
     with stalled(cluster, topic, options) as process:
         process.terminate()
-        repeats = option == "--share-group"  # The job in the pipe is not accepted.
-        assert process.wait(10 * PATIENCE) == (1 if repeats else 0)
-        printed = process.stdout.read().decode().split()[:-1 if repeats else None]
+        assert process.wait(10 * PATIENCE) == 0
+        printed = process.stdout.read().decode().split()
     assert printed + shell(cluster).run(f"consume -t {topic} {options} -n {400 - len(printed)}").stdout.split() == JOBS
 
 
@@ -204,7 +234,7 @@ def test_a_state_topic_with_too_few_replicas_is_named(own_cluster):
 @pytest.mark.parametrize("own_cluster", [[*QUICK, "share.coordinator.state.topic.min.isr=3"]], indirect=True, ids=["strict"])
 def test_the_command_fails_if_printed_jobs_are_not_accepted(own_cluster):
     topic = new_topic(own_cluster, 1)
-    with stalled(own_cluster, topic, f"--share-group {new_group(own_cluster)} -n 2") as process:
+    with stalled(own_cluster, topic, f"--share-group {new_group(own_cluster)} -n 100") as process:
         own_cluster.leave((leader(own_cluster, topic).leader_id + 1) % 3)
         process.stdout.read()
         assert process.wait() == 1

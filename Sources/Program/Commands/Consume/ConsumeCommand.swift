@@ -22,7 +22,7 @@ enum ConsumeCommand {
             applies to partitions without a committed offset.
 
             With --share-group, the topic is a queue: each record goes to one member, which accepts it when it has printed it. \
-            A pipe gets one record at a time, which counts as printed when the reader has taken it. \
+            A record in a pipe can count as printed even if it is never read, so prefer --max-messages to head. \
             The group's configs share.auto.offset.reset and share.isolation.level say which records it reads.
             """,
         options: [

@@ -10,19 +10,21 @@ struct PendingOutput {
     private(set) var printedCount = 0
     /// Why the output cannot be written.
     var error: CInt?
-    /// If set, the output is a pipe that gets one line at a time, and a line counts as written when the reader has taken it.
-    var awaitsReader = false
+    /// How much longer the waits for the reader of a pipe may take in all.
+    private var patience = Interval.zero
     private let terminal: Terminal
     /// Where each record's line ends in `bytes`.
     private var lines: [(end: Int, offset: Offset)] = []
     /// Where the first line begins. The rest of a line that `cut` has left comes before it.
     private var start = 0
     private var position = 0
-    /// The bytes from `position` on that are in the pipe. Always 0 without `awaitsReader`.
+    /// The bytes from `position` on that are in the pipe. They do not count as written yet.
     private var unreadCount = 0
 
     /// How long `cut` waits. It leaves time to acknowledge within the 5 s in which a member leaves.
     private static let cutMax = Interval.seconds(2)
+    /// A parent may read only after the command has ended. Less than `cutMax`, so that `cut` leaves no line undecided.
+    private static let patienceMax = Interval.seconds(1)
 
     init(_ terminal: Terminal) {
         self.terminal = terminal
@@ -30,8 +32,22 @@ struct PendingOutput {
 
     var isEmpty: Bool { self.bytes.isEmpty }
 
+    /// Whether a pipe gets one line at a time, which counts as written when the reader has taken it.
+    var awaitsReader: Bool { self.patience > Interval.zero }
+
+    /// Whether the reader of a pipe has gone without bytes that count as written.
+    var hasLostBytes: Bool {
+        self.error != nil && self.unreadCount == 0 && self.terminal.isPipe
+            && !self.terminal.isDrained(withinMilliseconds: 0)
+    }
+
     /// The first record that is not written whole.
     var firstUnwritten: Offset? { self.lines.dropFirst(self.lineCount(before: self.position)).first?.offset }
+
+    /// Keeps a reader like `head` from getting more lines than it wants.
+    mutating func awaitReaderAtFirst() {
+        if self.terminal.isPipe { self.patience = Self.patienceMax }
+    }
 
     mutating func endLine(of offset: Offset) { self.lines.append((self.bytes.count, offset)) }
 
@@ -75,13 +91,18 @@ struct PendingOutput {
         return first
     }
 
-    /// Returns whether no byte is unread.
+    /// Returns whether all bytes in the pipe count as written.
     private mutating func waitForReader(until deadline: Instant?) -> Bool {
         guard self.unreadCount > 0 else { return true }
+        let began = MonotonicClock.now()
+        let left: Int64 = deadline.map { ($0 - began).milliseconds } ?? 0
+        let wait: Int64 = self.error == nil ? min(left, self.patience.milliseconds + 1) : 0
+        _ = self.terminal.isDrained(withinMilliseconds: wait)
+        let waited: Interval = MonotonicClock.now() - began
+        self.patience = self.patience - waited
         // A reader may take its last line just before it goes, so the pipe is examined after the error.
         let error: CInt? = self.error ?? self.terminal.outputError
-        let wait: Int64 = deadline.map { ($0 - MonotonicClock.now()).milliseconds } ?? 0
-        guard self.terminal.isDrained(withinMilliseconds: error == nil ? wait : 0) else {
+        if error != nil || self.awaitsReader, !self.terminal.isDrained(withinMilliseconds: 0) {
             self.error = error
             return false
         }

@@ -116,7 +116,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             configuration, memberID: .random(using: &random), coordination: coordination, fetching: fetching,
             handler: self)
         return self.print(as: .queue(member)) {
-            self.output.awaitsReader = self.terminal.isPipe
+            self.output.awaitReaderAtFirst()
             member.recordsLeft = self.recordsLeft
             member.start()
         }
@@ -216,7 +216,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         let next = self.progress(unwritten, countBefore: countBefore)
         self.current = nil
         if !self.output.isEmpty, self.output.error == nil {
-            self.reportRepeat("\(partition): the output has not taken a whole record in time, so it is delivered again")
+            self.reportRepeat("\(partition): the output has taken only a part of a record, which is delivered again")
         }
         if case .group(let member) = self.reader, let next { member.consumed(partition, upTo: next) }
         if self.printedCount == self.limit {
@@ -443,6 +443,10 @@ extension RecordPrinter: ShareConsumerHandler {
 
     package func ended(_ error: ClientError?) {
         for held in self.held { self.answered(held.acceptances, of: held.delivery.partition, error: nil) }
+        if case .queue = self.reader, self.printedCount > 0, self.output.hasLostBytes {
+            self.terminal.complain(
+                "the reader of the pipe has ended, and accepted records are unread; take fewer with --max-messages")
+        }
         var failure = error
         if failure == nil, case .failure(let own)? = self.outcome { failure = own }
         if failure == nil, self.hasTimedOut, case .queue(let member) = self.reader, let obstacle = member.obstacle {
