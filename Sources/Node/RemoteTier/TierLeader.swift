@@ -348,7 +348,11 @@ final class TierLeader: @unchecked Sendable {
     private func noteGap(after draft: Manifest, to offset: Offset) {
         let first = max(draft.endOffset, self.partition.logStartOffset)
         guard first < offset else { return }
-        self.tier.services.report(.missingRecords, in: self.partition, from: first)
+        // A crash can undo the log start that retention set while the topic was local. The leader epochs still begin there.
+        let retained: Offset = self.partition.localLog.epochs.first?.startOffset ?? offset
+        if retained < offset {
+            self.tier.services.report(.missingRecords, in: self.partition, from: max(first, retained))
+        }
         self.tier.services.log.warn(
             "neither the log nor the object store has some records",
             ["partition": self.name, "first": LogValue(first), "last": LogValue(offset - 1)])

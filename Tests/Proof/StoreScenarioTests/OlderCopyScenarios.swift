@@ -101,6 +101,29 @@ struct OlderCopyScenarios {
         }
     }
 
+    @Test("Records that expired before tiering was switched on are no loss, also if a crash undoes the log start")
+    func expiredBeforeTiering() throws {
+        try Scenario.run(self.lone) { s in
+            let events = try s.topic("events", on: [1], ["internal.segment.bytes": "3000", "retention.bytes": "3000"])
+            try s.write(40, to: events)
+            try s.waitForLocalDeletion(of: events, on: 1)
+            let reading = s.hold(.list, s.folder(.manifest, of: events), of: 1)
+            try s.configure(events, ["remote.storage.enable": "true"])
+            try s.wait(for: reading)
+            try s.inflict(.kill(1))
+            let checkpoint = "/logs/log-start-offset-checkpoint"
+            if s.node(1).disk.content(of: checkpoint) != nil { try s.node(1).disk.remove(checkpoint) }
+            s.node(1).bootNumber = 0
+            try s.release(reading)
+            try s.heal()
+            try s.wait(until: "the manifest has passed the gap") { s.manifest(of: events)?.logStartOffset ?? 0 > 0 }
+            try s.pass(.seconds(2))
+            let bytes: [UInt8] = s.node(1).disk.content(of: "/logs/log-incidents") ?? []
+            let incidents = String(decoding: bytes, as: UTF8.self)
+            #expect(!incidents.contains("missing-records"))
+        }
+    }
+
     @Test("An owner uploads its records again if the only manifest is lost")
     func lostFirstManifest() throws {
         try Scenario.run(self.lone) { s in
