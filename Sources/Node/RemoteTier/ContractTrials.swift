@@ -126,8 +126,14 @@ package final class ContractTrials: @unchecked Sendable {
         for trial in trials { self.run(trial) }
         guard self.saved != nil else { return }
         self.save()
-        let untested = self.contract.untestedPeers
-        if let tier = self.tier { tier.services.untestedPeers.withLock { $0 = untested } }
+        if let tier = self.tier {
+            // Trials came with the same release as roles. An earlier broker cannot answer.
+            let brokers = tier.image.brokers
+            let untested: [NodeID] = self.contract.untestedPeers.filter {
+                brokers[$0]?.features[RoleFeature.name] != nil
+            }
+            tier.services.untestedPeers.withLock { $0 = untested }
+        }
         self.state = self.contract.state
         if case .broken(let breach) = self.state {
             return self.problems.report(

@@ -60,7 +60,7 @@ package struct StoreCheck: Sendable {
             check: "store", subject: "consistency tests of broker \(self.broker)", severity: .warning,
             value: "no test was answered by \(Wording.list(late))",
             cause: "It is unknown whether these brokers see each other's objects. If not, a failover loses records.",
-            remedy: "Upgrade brokers of earlier releases. Otherwise check their /health and the network between them.")
+            remedy: "Check their /health and the network between them.")
         seen.witness = self.broker
         return [seen]
     }
