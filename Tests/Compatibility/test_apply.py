@@ -251,6 +251,19 @@ def test_a_plan_knows_the_table_of_a_topic(files):
     assert "LOSS: its table is deleted" in files.run("--prune-all", "--yes").stdout
 
 
+def test_a_plan_names_a_frozen_table_that_it_deletes(files):
+    files.write("- {kind: Topic, name: NAME, config: {apus.table: append, apus.table.lag.ms: 100}}\n"
+                "- {kind: Topic, name: NAME-plain, config: {apus.table: 'off'}}\n")
+    files.run()
+    files.shell.run(f"produce -t {files.name}", input="row\n")
+    describe = f"tables describe -t {files.name} --json"
+    wait_until(lambda: json.loads(files.shell.run(describe).stdout)["committed_at"], 30, "the table has a commit", pause=0.2)
+    files.write("{kind: Topic, name: NAME}")
+    assert "its table is deleted" not in files.run("--prune", "--yes").stdout
+    files.write("")
+    assert "LOSS: its table is deleted" in files.run("--prune-all", "--yes").stdout
+
+
 def test_copied_topics_are_left_to_their_mirror(apus, broker, files, tmp_path):
     link = "- {kind: Mirror, name: NAME, source: NAME.properties, topics: [NAME-orders]}\n"
     topic = "- {kind: Topic, name: NAME-orders}\n"

@@ -41,6 +41,10 @@ package struct Applier: Sendable {
         }
         reader.state.facts = facts
         reader.state.unknownRecords = unknown
+        let draft = ApplyPlan(self.resources, state: reader.state, options: self.options)
+        let lossy: [ApplyStep] = draft.steps.filter { $0.key.kind == .topic && !$0.losses.isEmpty }
+        guard !lossy.isEmpty else { return draft }
+        if lossy.contains(where: { $0.action == .delete }) { try await reader.readTables() }
         return ApplyPlan(self.resources, state: reader.state, options: self.options)
     }
 

@@ -24,6 +24,8 @@ package struct ObservedCluster: Sendable {
     package var resources: [ResourceKey: Resource] = [:]
     /// By topic, the values of the configs that can lose records, including inherited ones.
     package var effectiveConfigs: [String: [String: String]] = [:]
+    /// The topics with a table. The configs of a topic do not show a frozen one.
+    var tables: Set<ResourceKey> = []
     /// Those of all sets.
     package var facts: [SetFact] = []
     /// Whether a user has the password of the files; nil if the cluster does not tell.
@@ -213,7 +215,9 @@ package struct ApplyPlan: Sendable {
             }
             let loss = key.kind == .topic ? "all of its records are deleted" : "it is deleted"
             var losses: [String] = [loss]
-            if key.kind == .topic, old.configs[TableConfig.key] != nil { losses.append("its table is deleted") }
+            if key.kind == .topic, TableConfig(old.configs).isOn || self.state.tables.contains(key) {
+                losses.append("its table is deleted")
+            }
             self.steps.append(ApplyStep(action: .delete, resource: old, old: old, losses: losses))
         } else {
             self.notes.append("\(key) is not in the files; --prune deletes it")
@@ -260,7 +264,7 @@ package struct ApplyPlan: Sendable {
                 continue
             }
             if step.old != nil, name == "partitions", TableConfig(step.resource.configs).isKeyed {
-                let obstacle = "a topic cannot grow once it has a table with upserts; correct the file"
+                let obstacle = "a topic cannot grow once it has a table with upserts; add partitions before the table"
                 self.problems.append("\(step.resource.label): \(change): \(obstacle)")
                 continue
             }

@@ -82,6 +82,19 @@ struct ClusterReader {
         }
     }
 
+    mutating func readTables() async throws {
+        do {
+            for offset in stride(from: 0, to: Int(Int32.max), by: 1000) {
+                let page = try await self.admin.find("GET", "/apus/v1/tables", query: "limit=1000&offset=\(offset)")
+                let rows: [JSONValue] = page?["data"]?.array ?? []
+                for row in rows { self.state.tables.insert(ResourceKey(.topic, row["topic"]?.string ?? "")) }
+                if rows.count < 1000 { return }
+            }
+        } catch let error as ClientError where error.code == .unsupported {
+            return
+        }
+    }
+
     private mutating func add(_ resource: Resource) { self.state.resources[resource.key] = resource }
 
     private mutating func comparePassword(of user: Resource) async throws {

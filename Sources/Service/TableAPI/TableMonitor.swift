@@ -39,7 +39,14 @@ package final class TableMonitor: FindingSource {
     /// The topics whose table is on or frozen, by name.
     var topics: [TopicImage] {
         let image = self.metadata.current.image
-        let ids = Set(image.tableTopics.map(\.id)).union(self.tables.summaries.keys)
+        var ids = Set<TopicID>(image.tableTopics.map(\.id))
+        if !self.tables.isInformed {
+            // Until the coordinator responds, any table that was switched off may have rows.
+            for name in image.topicIDs.sortedKeys() where image.tableConfig(ofTopic: name).holdChange > 0 {
+                if let topic = image.topic(named: name) { ids.insert(topic.id) }
+            }
+        }
+        ids.formUnion(self.tables.summaries.keys)
         return ids.compactMap { image.topic(id: $0) }.sorted { $0.name < $1.name }
     }
 
