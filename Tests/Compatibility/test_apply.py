@@ -279,6 +279,7 @@ def test_copied_topics_are_left_to_their_mirror(apus, broker, files, tmp_path):
         files.write(topic)
         assert "still has topics" in files.run("--prune", "--dry-run", code=1).stderr
         mirror.run("failover")
+        assert "LOSS" not in files.run("--dry-run").stdout
         assert files.steps("--prune", "--yes") == ["update Topic", "delete Mirror"]
 
 

@@ -45,6 +45,7 @@ package struct Applier: Sendable {
         let lossy: [ApplyStep] = draft.steps.filter { $0.key.kind == .topic && !$0.losses.isEmpty }
         guard !lossy.isEmpty else { return draft }
         if lossy.contains(where: { $0.action == .delete }) { try await reader.readTables() }
+        if lossy.contains(where: { $0.configs.values.contains(String?.none) }) { try await reader.readDefaults() }
         return ApplyPlan(self.resources, state: reader.state, options: self.options)
     }
 

@@ -24,6 +24,8 @@ package struct ObservedCluster: Sendable {
     package var resources: [ResourceKey: Resource] = [:]
     /// By topic, the values of the configs that can lose records, including inherited ones.
     package var effectiveConfigs: [String: [String: String]] = [:]
+    /// For each broker, its defaults of these configs. Empty unless all brokers have told them.
+    package var defaultConfigs: [[String: String]] = []
     /// The topics with a table. The configs of a topic do not show a frozen one.
     var tables: Set<ResourceKey> = []
     /// Those of all sets.
@@ -293,7 +295,9 @@ package struct ApplyPlan: Sendable {
             step.details.append(Self.change(name, old[name], new))
         }
         guard step.old != nil, !step.configs.isEmpty else { return }
-        step.losses = TopicRules.losses(by: step.configs, from: self.state.effectiveConfigs[step.key.name] ?? [:])
+        step.losses = TopicRules.losses(
+            by: step.configs, from: self.state.effectiveConfigs[step.key.name] ?? [:],
+            defaults: self.state.defaultConfigs)
         if let topic = step.old, TopicRules.isProtected(topic), TopicRules.liftsProtection(step.resource) {
             step.losses.append("without its protection, the topic can be deleted")
         }

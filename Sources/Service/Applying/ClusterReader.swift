@@ -82,6 +82,20 @@ struct ClusterReader {
         }
     }
 
+    /// The defaults stay unknown if a broker is down, or if the user may not describe its configs.
+    mutating func readDefaults() async throws {
+        let cluster = try await self.admin.describeCluster(includesFenced: true)
+        let owners: [SettingOwner] = cluster.brokers.map { SettingOwner.broker($0.node) }
+        var defaults: [[String: String]] = []
+        for outcome in try await self.admin.settings(of: owners) {
+            guard case .success(let settings) = outcome.result else { return }
+            var configs: [String: String] = [:]
+            for setting in settings { configs[setting.name] = setting.value }
+            defaults.append(TopicRules.defaults(ofBroker: configs))
+        }
+        self.state.defaultConfigs = defaults
+    }
+
     mutating func readTables() async throws {
         do {
             for offset in stride(from: 0, to: Int(Int32.max), by: 1000) {

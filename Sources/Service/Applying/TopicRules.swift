@@ -52,13 +52,36 @@ enum TopicRules {
         }
     }
 
+    /// The values of `guarded` that topics inherit from a broker with these configs.
+    static func defaults(ofBroker configs: [String: String]) -> [String: String] {
+        var defaults: [String: String] = [:]
+        for name in Self.guarded {
+            guard let synonym = ConfigSynonym.forTopicConfig(name).first(where: { configs[$0.name] != nil }),
+                let text = configs[synonym.name]
+            else { continue }
+            if synonym.factor == 1 {
+                defaults[name] = Self.normalized(name, text)
+            } else if let count = Int32(text) {
+                defaults[name] = String(Int64(count) * synonym.factor)
+            }
+        }
+        return defaults
+    }
+
     /// How changes can lose records.
     ///
-    /// - Parameter changes: nil removes a config. Each broker may have its own default, so that counts as the worst value.
-    static func losses(by changes: [String: String?], from effective: [String: String]) -> [String] {
+    /// - Parameters:
+    ///   - changes: nil removes a config.
+    ///   - defaults: those of each broker. An unknown default counts as the worst value.
+    static func losses(by changes: [String: String?], from effective: [String: String], defaults: [[String: String]])
+        -> [String]
+    {
         var losses: [String] = []
         func check(_ name: String, _ effect: String, isLoss: (_ old: String, _ new: String?) -> Bool) {
-            guard let new = changes[name], effective[name].map({ isLoss($0, new) }) ?? true else { return }
+            guard let new = changes[name] else { return }
+            var values: [String?] = [new]
+            if new == nil, !defaults.isEmpty { values = defaults.map { $0[name] } }
+            if let old = effective[name], !values.contains(where: { isLoss(old, $0) }) { return }
             losses.append(
                 new == nil ? "without \(name), depending on the default, \(effect)" : "with this \(name), \(effect)")
         }

@@ -89,6 +89,18 @@ struct ApplyPlanTests {
         }
     }
 
+    @Test("removing a config is no loss if the default of every broker keeps as much") func defaults() {
+        func counts(_ defaults: [[String: String]]) -> [Int] {
+            var state = self.cluster("retention.ms: 10")
+            state.defaultConfigs = defaults
+            return self.plan("{kind: Topic, name: t}", state).steps.map { $0.losses.count }
+        }
+        let same: [String: String] = ["retention.ms": "10"]
+        #expect(counts([same, ["retention.ms": "-1"]]) == [0])
+        #expect(counts([same, ["retention.ms": "9"]]) == [1])
+        #expect(counts([same, [:]]) == [1])
+    }
+
     @Test("spellings, throttles and an omitted protection are no drift") func spellings() {
         let kept = "apus.deletion.protection: true, leader.replication.throttled.replicas: '*'"
         let state = self.cluster("cleanup.policy: 'delete, compact', retention.ms: 604800000, \(kept)")

@@ -12,7 +12,7 @@ package struct ConfigSynonym: Hashable, Sendable {
     /// The broker configs that are the default of a topic config. The first one that is set applies.
     ///
     /// Source: Kafka 4.3, `ServerTopicConfigSynonyms`.
-    static func forTopicConfig(_ name: String) -> [ConfigSynonym] {
+    package static func forTopicConfig(_ name: String) -> [ConfigSynonym] {
         switch name {
         case "retention.ms": self.chain("log.retention", minutes: true)
         case "segment.ms": self.chain("log.roll")
