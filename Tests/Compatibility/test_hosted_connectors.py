@@ -9,10 +9,11 @@ import signal
 import subprocess
 
 import pytest
-from cluster import in_background, is_listening, log
+from cluster import free_port, in_background, is_listening, log
 from command_line import Shell
 from connect_workers import BROKER_CONFIGS, HAS_PASSWORD, Workers, install_plugins
 from managed import Client, managed_cluster
+from mirrors import mirroring_broker
 from secured import SECRETS
 from tools import needs_kafka
 
@@ -73,6 +74,15 @@ def test_up_says_what_to_install(apus, tmp_path, monkeypatch):
     (tmp_path / "libs/connect-runtime-4.1.0.jar").rename(tmp_path / "libs/connect-runtime-4.10.0.jar")
     assert "--open-port" in refusal("--kafka-home", tmp_path)
     assert not (tmp_path / "connect").exists()
+
+
+@with_workers
+def test_up_refuses_exactly_once_sources_with_too_few_brokers(apus, tmp_path):
+    config = "transaction.state.log.replication.factor"
+    with mirroring_broker(apus, tmp_path / "node", lambda port: [*BROKER_CONFIGS, f"{config}=3"]) as broker:
+        line = f"connect up etl --host 127.0.0.1 --port {free_port()} --open-port -c exactly.once.source.support=enabled"
+        assert f"lower their {config}" in broker.shell.run(line, "--dir", tmp_path / "connect", code=1).stderr
+        assert "connect-etl" not in broker.shell.run("topics list").stdout
 
 
 @with_workers

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import CommandLineArguments
 import Configuration
 import FoundationEssentials
@@ -70,6 +71,9 @@ struct WorkerSetup: Sendable {
     /// As the brokers spell them.
     var urls: [String] { self.ports.compactMap { WebAddress(self.url(port: $0))?.origin } }
     private var sinkGroupPrefix: String { "\(self.name).sink." }
+    private var usesTransactions: Bool {
+        (self.overrides["exactly.once.source.support"] ?? "disabled").lowercased() != "disabled"
+    }
 
     private func url(port: Int) -> String { "http://\(self.host):\(port)" }
 
@@ -82,6 +86,7 @@ struct WorkerSetup: Sendable {
         let cluster = try await call.admin.describeCluster(includesFenced: true)
         let earlier = try self.folder.plan()
         try await self.refuseTakeover(call, ownURLs: earlier?.clusterID == cluster.clusterID ? earlier?.urls : nil)
+        try await self.refuseTooFewBrokers(call.admin, in: cluster)
         try await self.createTopics(call.admin, replicationFactor: Int16(min(cluster.brokers.count, 3)))
         try await self.grant(call.admin)
         try self.writeFiles(clusterID: cluster.clusterID)
@@ -133,6 +138,27 @@ struct WorkerSetup: Sendable {
         }
     }
 
+    /// Workers wait silently for a coordinator whose topic cannot be created.
+    private func refuseTooFewBrokers(_ admin: Admin, in cluster: DescribedCluster) async throws {
+        var topics: [String: String] = ["offsets.topic.replication.factor": InternalTopic.offsets]
+        if self.usesTransactions { topics["transaction.state.log.replication.factor"] = InternalTopic.transactions }
+        guard let broker = cluster.brokers.first(where: { !cluster.fenced.contains($0.node) }) else { return }
+        do {
+            let outcomes = try await admin.settings(of: [SettingOwner.broker(broker.node)])
+            for setting in try outcomes.first?.result.get() ?? [] {
+                guard let topic = topics[setting.name], let needed = Int(setting.value ?? ""),
+                    needed > cluster.brokers.count, try await admin.topics([topic]).isEmpty
+                else { continue }
+                throw CommandFailure(
+                    "the workers need the topic \(topic), which needs \(needed) brokers, but the cluster has "
+                        + "\(cluster.brokers.count); add brokers, or lower their \(setting.name)")
+            }
+        } catch let error as ClientError {
+            // The setup does not need the right to describe these.
+            guard case .refused = error.code else { throw error }
+        }
+    }
+
     /// A worker checks the cleanup policy and the partitions of topics that exist already.
     private func createTopics(_ admin: Admin, replicationFactor: Int16) async throws {
         for kind in ["configs", "offsets", "status"] {
@@ -181,7 +207,7 @@ struct WorkerSetup: Sendable {
         add(worker, [.read], .group, .literal, self.name)
         // Connect resets the offsets of a sink by deleting its group.
         add(principal, [.read, .delete], .group, .prefixed, self.sinkGroupPrefix)
-        if (self.overrides["exactly.once.source.support"] ?? "disabled").lowercased() != "disabled" {
+        if self.usesTransactions {
             add(worker, [.write], .transactionalID, .literal, "connect-cluster-\(self.name)")
             add(principal, [.write], .transactionalID, .prefixed, "\(self.name)-")
             // A source then writes its offsets in its own transactions.
