@@ -22,7 +22,7 @@ extension MirrorRoutes {
             self.isDryRun = r.field("dry_run", .bool, default: false, "Only tell what would happen to each topic.")
             self.discardsEarlier = r.field(
                 "discard_earlier", .bool, default: false,
-                "Let the old source delete the early records that the new one lacks.")
+                "Let the old source delete early records that the new one lacks, and tables of topics copied anew.")
             self.seconds = r.field("wait_seconds", .int(1...86_400), default: 120, "How long each step may wait.")
         }
     }

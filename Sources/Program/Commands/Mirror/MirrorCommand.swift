@@ -138,7 +138,9 @@ enum MirrorCommand {
         [
             OptionDeclaration("--source", value: "FILE", source + " Not needed to continue."),
             .flag("--dry-run", "Only check, and tell what would happen to each topic."),
-            .flag("--discard-earlier", "Let the old source delete the early records that the new one lacks."),
+            .flag(
+                "--discard-earlier",
+                "Let the old source delete early records that the new one lacks, and tables of topics copied anew."),
             OptionDeclaration("--wait", value: "SECONDS", "How long each step may wait; default: 120."),
         ]
     }
