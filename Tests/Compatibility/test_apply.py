@@ -145,9 +145,9 @@ def test_only_what_the_set_has_created_is_pruned(broker, files, tmp_path):
     assert files.topics() == ["earlier", "kept", "replaced", "shared"]
 
 
-@pytest.mark.parametrize("config", ["retention.ms: 1000", "", "retention.ms: -1, cleanup.policy: compact"])
-def test_a_loss_needs_a_confirmation(files, config):
-    files.write("{kind: Topic, name: NAME, config: {retention.ms: -1}}")
+@pytest.mark.parametrize(("old", "config"), [("", "retention.ms: 1000"), ("cleanup.policy: compact", ""), ("", "cleanup.policy: compact")])
+def test_a_loss_needs_a_confirmation(files, old, config):
+    files.write(f"{{kind: Topic, name: NAME, config: {{{old}}}}}")
     files.run()
     files.write(f"{{kind: Topic, name: NAME, config: {{{config}}}}}")
     assert "LOSS" in files.run(code=1).stdout
