@@ -89,7 +89,7 @@ struct ApplyPlanTests {
         }
     }
 
-    @Test("removing a config is no loss if the default of every broker keeps as much") func defaults() {
+    @Test("removing a config is safe if the default of every broker keeps as much") func defaults() {
         func counts(_ defaults: [[String: String]]) -> [Int] {
             var state = self.cluster("retention.ms: 10")
             state.defaultConfigs = defaults
