@@ -284,11 +284,8 @@ def test_the_context_of_a_tenant_counts_for_an_operator_only_if_the_tenant_write
         return ["refunded" in json.dumps(answer) for answer in answers]
 
     assert uses() == [False] * 4
-    assert "warning" not in decoded(cluster, name)[0]
-    # A tenant that sees the topic may have had Write when the record was produced.
-    allow(cluster, ResourceType.TOPIC, name, AclOperation.DESCRIBE)
-    wait_until(lambda: "may mean another schema" in decoded(cluster, name)[0].get("warning", ""), 20, "the read warns")
-    assert uses() == [False] * 4
+    # The tenant may have had Write when the record was produced.
+    assert "may mean another schema" in decoded(cluster, name)[0]["warning"]
     allow(cluster, ResourceType.TOPIC, name, AclOperation.WRITE)
     wait_until(lambda: all(uses()), 20, "the subject of the topic's writer counts")
 
@@ -431,8 +428,6 @@ def test_an_ambiguous_id_that_a_registry_client_reads_is_a_finding(apus, request
             register(own, f":.a:{name}-value", '"int"')
         register(own, ":.b:twice-value", '"string"')
         for name in "former", "moved":
-            allow(own, ResourceType.TOPIC, name, AclOperation.READ)
-        for name in "clear", "former", "moved":
             allow(own, ResourceType.TOPIC, f":.c:{name}", AclOperation.WRITE)
             path = f"/subjects/:.c:{name}-value/versions"
             wait_until(lambda path=path: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")

@@ -128,9 +128,9 @@ final class TopicSchemas {
         return self.isWriter(creator)
     }
 
-    /// Records outlast the Write of their producer. A tenant without rights on the topic must not raise findings.
+    /// Records outlast the Write of their producer. So a subject counts if its name or its creator ties it to the topic.
     private func mayBeOfProducer(_ subject: Subject) -> Bool {
-        guard let creator = self.registry.creator(of: subject) else { return true }
+        guard !subject.namesTopic, let creator = self.registry.creator(of: subject) else { return true }
         return self.isWriter(creator) || self.seesTopic(creator) || self.hasGroupWriter(subject.resource)
     }
 

@@ -73,8 +73,8 @@ extension Call {
             }
             if isOwn { return authorizer.isWriter(creator, of: hint.resource, in: list) }
             if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
-            // Records outlast the Write of their producer. A tenant without rights on the topic must not raise warnings.
-            return authorizer.grants(.describe, to: creator, on: hint.resource, in: list)
+            // Records outlast the Write of their producer. So a subject counts if its name or its creator ties it to the topic.
+            return subject.namesTopic || authorizer.grants(.describe, to: creator, on: hint.resource, in: list)
                 || list.hasGroupWriter(hint.resource, and: subject.resource)
         }
         guard let other else { return nil }

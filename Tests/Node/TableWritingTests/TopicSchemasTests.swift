@@ -79,10 +79,11 @@ import Testing
         #expect(ofMember == "refused bytes bytes")
     }
 
-    @Test("a tenant without rights on the topic raises no finding", arguments: [":.a:own.Item", ":.a:orders-value"])
-    func strangers(rival: String) throws {
-        let found = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: rival)
-        #expect(found == "schema bytes bytes")
+    @Test("a stranger's subject raises a finding only if it names the topic") func strangers() throws {
+        let unrelated = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:own.Item")
+        let named = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:orders-value")
+        #expect(unrelated == "schema bytes bytes")
+        #expect(named == "reported bytes bytes")
     }
 
     @Test("an id is refused if the topic has it in two contexts, unless its own subject has it") func contexts() throws
