@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import contextlib
+import os
 import threading
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -72,6 +74,18 @@ def test_each_node_fails_in_turn_and_then_all_at_once(own_lake, fault):
 def is_in_sync(lake):
     topics = lake.admin.list_topics(timeout=60).topics.values()
     return all(len(one.isrs) == len(one.replicas) for topic in topics for one in topic.partitions.values())
+
+
+def test_the_coordinator_does_not_give_way_on_a_busy_broker(small_lake):
+    lake, pid = small_lake, small_lake.cluster.process.pid
+    [thread] = [one for one in Path(f"/proc/{pid}/task").iterdir() if (one / "comm").read_text() == "commits-0\n"]
+    assert os.getpriority(os.PRIO_PROCESS, int(thread.name)) == os.getpriority(os.PRIO_PROCESS, pid)
+
+    def sleeps():
+        return int((thread / "status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+    before = sleeps()
+    lake.wait(lake.topic(), lambda: sleeps() > before + 3, "the thread runs the coordinator")
 
 
 def test_retention_and_compaction_wait_while_the_store_is_down(own_lake):

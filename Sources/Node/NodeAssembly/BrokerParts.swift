@@ -122,7 +122,7 @@ package struct BrokerParts: Sendable {
         guard let tier = records.tier else { return nil }
         return TableService(
             tier: tier, coordinators: coordinators, metadata: records.node.metadata, calls: calls, creation: creation,
-            pool: records.node.platform.tables, memoryBytes: records.node.platform.memoryBytes / 8,
+            pool: records.node.platform.tableCommits, memoryBytes: records.node.platform.memoryBytes / 8,
             seed: seed ^ 0x7461_626c_6573)
     }
 

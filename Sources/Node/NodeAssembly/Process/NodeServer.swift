@@ -24,8 +24,9 @@ package final class NodeServer: Sendable {
     private let pool: BlockingPool
     private let diskPools: [DiskPools]
     private let computing: BlockingPool
-    /// Up to a thread for each job of the `TableWriter`, and one for commits.
+    /// Up to a thread for each job of the `TableWriter`.
     private let tables: BlockingPool
+    private let tableCommits: BlockingPool
     private let quorumFlushes: BlockingPool
     private let metadataThread: BlockingPool
     /// Never stopped, because a thread may wait for a disk that hangs.
@@ -63,7 +64,8 @@ package final class NodeServer: Sendable {
             self.pool = try BlockingPool(threadCount: counts.ioThreadCount, name: "io")
             self.diskPools = try Self.makeDiskPools(configuration, counts: counts)
             self.computing = try BlockingPool(threadCount: processorCount, name: "compute")
-            self.tables = try BlockingPool(threadCount: 5, name: "tables", isBackground: true, startsOnDemand: true)
+            self.tables = try BlockingPool(threadCount: 4, name: "tables", isBackground: true, startsOnDemand: true)
+            self.tableCommits = try BlockingPool(threadCount: 1, name: "commits")
             self.quorumFlushes = try BlockingPool(threadCount: 1, name: "quorum")
             self.metadataThread = try BlockingPool(threadCount: 1, name: "metadata")
             self.diskProbes = try BlockingPool(threadCount: 16, name: "probe", startsOnDemand: true)
@@ -80,7 +82,7 @@ package final class NodeServer: Sendable {
             data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
             halt: { Self.halt(logs) })
         platform.computing = self.computing
-        platform.tables = self.tables
+        (platform.tables, platform.tableCommits) = (self.tables, self.tableCommits)
         platform.quorumFlushes = self.quorumFlushes
         platform.onMetadataThread = { [metadataThread = self.metadataThread] work in _ = metadataThread.submit(work) }
         platform.diskProbes = self.diskProbes
@@ -241,6 +243,7 @@ package final class NodeServer: Sendable {
         self.pool.stop()
         for disk in self.diskPools { disk.stop() }
         self.computing.stop()
+        self.tableCommits.stop()
         self.tables.stop()
         self.quorumFlushes.stop()
         self.metadataThread.stop()

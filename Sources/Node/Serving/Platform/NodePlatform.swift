@@ -24,6 +24,8 @@ package struct NodePlatform: Sendable {
     package var computing: BlockingPool
     /// Threads of low priority that write the files of tables.
     package var tables: BlockingPool
+    /// Runs the coordinator of tables. At a low priority, one busy broker would stall the tables of all brokers.
+    package var tableCommits: BlockingPool
     /// Flushes the metadata log, which must not wait behind the disk work for clients.
     package var quorumFlushes: BlockingPool
     /// Reads and writes the files of the metadata log, also while a flush hangs.
@@ -67,6 +69,7 @@ package struct NodePlatform: Sendable {
         self.pool = pool
         self.computing = pool
         self.tables = pool
+        self.tableCommits = pool
         self.quorumFlushes = pool
         self.onMetadataThread = { work in _ = pool.submit(work) }
         self.diskProbes = pool
