@@ -1016,6 +1016,8 @@ declare namespace API {
     progress: number | null;
     /** Earlier mirrors of a chain have skipped up to this many. */
     upstream_skipped_records: Int64;
+    /** When it last followed a deletion without comparing the records. */
+    uncompared_at: Time | null;
     /** The partitions that have one. A failover aborts them. */
     open_transactions: number;
     problem: string | null;
