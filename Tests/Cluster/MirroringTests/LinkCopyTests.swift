@@ -195,7 +195,8 @@ struct LinkCopyTests {
             #expect(!effects.contains(fetch))
             #expect(driver.machine.report(driver).partitions.first?.problem != nil)
             driver.commitGaps()
-            try #require(driver.advance(milliseconds: 1000).contains(fetch))
+            // After five seconds in all, the logs would be compared again.
+            try #require(driver.advance(milliseconds: 500).contains(fetch))
         }
     }
 
