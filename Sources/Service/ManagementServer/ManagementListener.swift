@@ -128,13 +128,13 @@ final class ManagementListener: Sendable {
     }
 
     private func serveSignOn(_ exchange: HTTPExchange, at path: SignOnCall.Path) {
-        guard let signOn = self.signOn else {
-            return self.refuse(
-                exchange, Refusal(404, "Single sign-on is off. It needs apus.oidc.issuer and a listener with SASL."))
-        }
         let methods: [String] = path == .oidc ? ["GET", "POST"] : ["POST"]
         guard methods.contains(exchange.head.method) else {
             return self.refuseMethod(exchange, allowing: methods.joined(separator: ", "))
+        }
+        guard let signOn = self.signOn else {
+            return self.refuse(
+                exchange, Refusal(404, "Single sign-on is off. It needs apus.oidc.issuer and a listener with SASL."))
         }
         if let refusal = SitePolicy.refusal(ofBodyOf: exchange.head) { return self.refuse(exchange, refusal) }
         signOn.serve(exchange, at: path) { result in
