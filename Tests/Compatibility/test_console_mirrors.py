@@ -124,7 +124,8 @@ def test_a_mirror_with_a_start_is_reversed_only_if_earlier_records_may_go(consol
     for discards, outcome in [(True, "Reverse: planned"), (False, "--discard-earlier")]:
         console.choose("Reverse")
         console.dialog.locator("[name=discard]").set_checked(discards)
-        console.complete("Asked", source="new.properties")
+        console.fill({"source": "new.properties"})
+        console.submit()
         expect(console.dialog).to_contain_text(outcome, timeout=6 * TIMEOUT_MS)
         console.page.keyboard.press("Escape")
 

@@ -198,7 +198,14 @@ def test_a_damaged_batch_gets_no_new_checksum_for_an_old_reader(own_cluster):
             with path.open("r+b") as file:
                 file.seek(file.read().index(b"value"))
                 file.write(b"wrong")
-        assert [fetch(wire, version, name, offset=1).error_code for version in (0, 3)] == [corrupt_message] * 2
+
+        def is_refused():
+            answers = [fetch(wire, version, name, offset=1) for version in (0, 3)]
+            # The leader serves its latest batches from memory at first.
+            assert all(answer.error_code or bytes(answer.records).endswith(b"value") for answer in answers)
+            return [answer.error_code for answer in answers] == [corrupt_message] * 2
+
+        wait_until(is_refused, 20, "the damaged batch is refused")
         assert bytes(fetch(wire, 3, name, offset=0).records).endswith(b"sound")
 
 

@@ -315,11 +315,16 @@ def test_a_trailing_marker_raises_no_alert_and_a_dead_consumer_stalls(cluster, a
     rules = {"records": ["0"], "bytes": ["0"], "seconds": ["1"], "stalled": [], "expiring": []}
     for measure, threshold in rules.items():
         succeed(cluster, "alerts", "add", measure, "--group-prefix", "t.", f"--{measure}", *threshold)
-    wait_until(lambda: len(api.list("alerts")) >= len(rules), 20, "all rules fire", pause=0.2)
+    # Retention by size spares the only segment.
+    lags = sorted(set(rules) - {"expiring"})
+    wait_until(lambda: len(api.list("alerts")) >= len(lags), 20, "the rules on lag fire", pause=0.2)
     before = firing(api, "seconds")[0]["value"]
     wait_until(lambda: firing(api, "seconds")[0]["value"] != before, 20, "the lag in seconds grows", pause=0.2)
-    assert sorted((finding["rule"], finding["subject"]) for finding in api.list("alerts")) == [(rule, "group t.dead") for rule in sorted(rules)]
+    assert sorted((finding["rule"], finding["subject"]) for finding in api.list("alerts")) == [(rule, "group t.dead") for rule in lags]
     assert "no members" in firing(api, "stalled")[0]["cause"]
+    api("PATCH", "configs", {"set": {"retention.ms": "1"}}, type="topic", name="ledger")
+    wait_until(lambda: "deleted unread" in json.dumps(firing(api, "expiring")), 20, "the record expires", pause=0.2)
+    assert [finding["subject"] for finding in firing(api, "expiring")] == ["group t.dead"]
     for measure in rules:
         succeed(cluster, "alerts", "remove", measure)
     assert api.list("alerts") == []
