@@ -103,7 +103,8 @@ def parts(sources: str) -> dict[str, Part]:
             needs=("setup-verify", "release")),
         "proxy": Part({"all": f"{clients} --proxy"}, needs=("setup-verify", "release")),
         "file-systems": Part({kind: f"APUS={PROGRAM} scripts/file_systems.sh {kind}"
-                              for kind in ("ext4", "xfs", "tmpfs", "overlay")}, needs=("setup-verify", "release")),
+                              for kind in ("ext4", "xfs", "tmpfs", "overlay", "full")},
+                             needs=("setup-verify", "release")),
         "upgrades": Part({"all": f"APUS={PROGRAM} scripts/upgrades.sh"}, needs=("setup", "release")),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),

@@ -12,6 +12,7 @@ pytest.register_assert_rewrite(*(path.stem for path in pathlib.Path(__file__).pa
                                  if not path.stem.startswith(("test_", "conftest"))))
 
 from cluster import PROGRAM, ROOT, Cluster, free_port, guard, wait_until
+from roomy_disk import hide_used_space
 from side_by_side import Side
 
 # Debian's package of the Python clients' Kerberos library. From PyPI, it would have to be compiled.
@@ -21,6 +22,8 @@ sys.path.append("/usr/lib/python3/dist-packages")
 for variable in ("APUS_BOOTSTRAP_SERVER", "APUS_CONTEXT"):
     os.environ.pop(variable, None)
 os.environ["XDG_CONFIG_HOME"] = str(ROOT / ".local" / "test-config")
+
+hide_used_space()
 
 pytest_plugins = ["selection", "outcomes", "proxy"]
 

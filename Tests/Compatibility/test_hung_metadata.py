@@ -16,7 +16,7 @@ def test_a_hung_metadata_log_fails_health_and_readiness(apus, tmp_path, monkeypa
     nodes.configure(1, f"apus.http.listener={address}", "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=250")
     nodes.format(1, "--standalone")
     with monkeypatch.context() as patch:
-        patch.setenv("LD_PRELOAD", str(PROGRAM.with_name("libapus-fault-disk.so")))
+        patch.setenv("LD_PRELOAD", str(PROGRAM.with_name("libapus-fault-disk.so")), prepend=" ")
         patch.setenv("APUS_FAULT_DISK", str(control))
         patch.setenv("APUS_FAULT_DISK_PREFIX", str(tmp_path / "data-1" / "__cluster_metadata-0"))
         nodes.start(1)

@@ -63,7 +63,7 @@ class TwoDisks(Cluster):
 @pytest.fixture
 def disks(apus, tmp_path, monkeypatch):
     cluster = TwoDisks(apus, tmp_path / "cluster")
-    monkeypatch.setenv("LD_PRELOAD", str(PROGRAM.with_name("libapus-fault-disk.so")))
+    monkeypatch.setenv("LD_PRELOAD", str(PROGRAM.with_name("libapus-fault-disk.so")), prepend=" ")
     monkeypatch.setenv("APUS_FAULT_DISK", str(cluster.control))
     monkeypatch.setenv("APUS_FAULT_DISK_PREFIX", str(cluster.folder / "0" / "bad"))
     with cluster.running():
