@@ -105,13 +105,13 @@ package struct TableStatus: Sendable {
     }
 
     private func loss(at time: Timestamp, pace: Pace) -> Observation? {
-        guard let summary = self.summary, let lostAt = summary.lostAt,
-            lostAt.rawValue > time.rawValue - pace.minutes(60).milliseconds
-        else { return nil }
+        guard let summary = self.summary else { return nil }
+        let since: Int64 = time.rawValue - pace.minutes(60).milliseconds
+        func isRecent(_ event: Timestamp?) -> Bool { event.map { $0.rawValue > since } ?? false }
         var values: [String] = []
         var causes: [String] = []
         var remedies: [String] = []
-        if summary.skippedCount > 0 {
+        if summary.skippedCount > 0, isRecent(summary.lostAt) {
             values.append("lacks up to \(Wording.count(summary.skippedCount, "record"))")
             causes.append("Records were deleted or compacted before they became rows.")
             remedies.append(
@@ -121,7 +121,7 @@ package struct TableStatus: Sendable {
                 remedies.append("A truncation leaves a row whose _kafka_error says what to do.")
             }
         }
-        if summary.divergedCount > 0 {
+        if summary.divergedCount > 0, isRecent(summary.lostAt) {
             values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
             causes.append("An unclean election, a restore or a failback has shortened the log.")
             remedies.append("Tell rows with the same offset apart by _kafka_epoch.")
@@ -129,6 +129,15 @@ package struct TableStatus: Sendable {
                 remedies.append("Rows that lost records replaced or deleted return only if you build the table again.")
             }
         }
+        if isRecent(summary.keysMovedAt) {
+            values.append("may have two rows for a key")
+            causes.append(
+                "The topic has grown, or keys are not in the partitions that clients choose by default. "
+                    + "That is harmless if each key has always gone to the same partition.")
+            remedies.append(
+                "A tombstone in the old partition of a key deletes its old row; for a mirror, write it at the source.")
+        }
+        guard !values.isEmpty else { return nil }
         return self.observation(
             Self.lossCheck, value: "the table \(values.joined(separator: ", and "))",
             cause: causes.joined(separator: " "),

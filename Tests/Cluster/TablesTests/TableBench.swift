@@ -31,6 +31,9 @@ final class TableBench {
     }
 
     var remark: String? { self.machine.notes(self.context).first?.remark }
+    var summary: TableSummary? {
+        if case .committed(let summary)? = self.records.last?.value { summary } else { nil }
+    }
     var notedCause: String? { self.machine.notes(self.context).first?.cause }
 
     func create(_ name: String, id: TopicID) throws {

@@ -86,7 +86,7 @@ struct TableCoordinatorTests {
         let second = try bench.commit(back)
         try bench.elect()
         try bench.expect([first, second], upTo: 8)
-        guard case .committed(let summary)? = bench.records.last?.value else { throw TableRefusal.invalid("no commit") }
+        let summary = try #require(bench.summary)
         #expect(summary.divergedCount == 4)
         #expect(summary.lostAt == bench.context.time)
     }
@@ -198,6 +198,13 @@ struct TableCoordinatorTests {
         try bench.elect()
         let isReported: Bool = bench.remark?.hasPrefix("the topic has grown from 1 to 2 ") ?? false
         #expect(isReported == (mode == "upsert"))
+        try bench.commit()
+        #expect(try #require(bench.summary).keysMovedAt == nil)
+        var proposal = try bench.proposal()
+        proposal.ranges = [TableRange(partition: 1, leaderEpoch: 3, start: nil, end: proposal.ranges[0].end)]
+        try bench.commit(proposal)
+        let expected: Timestamp? = mode == "upsert" ? bench.context.time : nil
+        #expect(try #require(bench.summary).keysMovedAt == expected)
     }
 
     @Test("a sweep reports a lost data file until it is back, and commits continue")
@@ -256,10 +263,15 @@ struct TableCoordinatorTests {
     @Test("moved keys stay reported, also by the next coordinator")
     func movedKeys() throws {
         let bench = try TableBench(mode: "upsert")
-        var proposal = try bench.proposal()
-        proposal.ranges[0].hasMovedKeys = true
-        try bench.commit(proposal)
+        let first: Timestamp = bench.context.time
+        for _ in 0..<2 {
+            var proposal = try bench.proposal()
+            proposal.ranges[0].hasMovedKeys = true
+            try bench.commit(proposal)
+            bench.wait(1)
+        }
         try bench.commit()
+        #expect(bench.summary?.keysMovedAt == first)
         try bench.elect()
         #expect(bench.remark?.hasPrefix("some keys are not in the partitions") == true)
     }

@@ -10,11 +10,13 @@ struct TableStatusTests {
     private static let pace = Pace(interval: .seconds(60))
 
     /// Broker 1 is a second behind, and the table has skipped records at time 0.
-    private func status(mode: String = "append", seconds: Int64?, cause: String? = nil) -> TableStatus {
+    private func status(mode: String = "append", seconds: Int64?, cause: String? = nil, keysMovedAt: Timestamp? = nil)
+        -> TableStatus
+    {
         let summary = TableSummary(
             topic: .zero, metadata: TableKey(table: .zero, kind: .metadata, generation: 1, id: .zero), positions: [:],
             rowCount: 0, byteCount: 0, fileCount: 0, snapshotCount: 1, committedAt: 0, skippedCount: 7,
-            divergedCount: 0, lostAt: 0)
+            divergedCount: 0, lostAt: 0, keysMovedAt: keysMovedAt)
         var reports: [NodeID: TableProgress?] = [1: TableProgress(lagRecords: 1, lag: .seconds(1), cause: nil)]
         if let seconds { reports[2] = TableProgress(lagRecords: 2, lag: .seconds(seconds), cause: cause) }
         return TableStatus(
@@ -41,6 +43,17 @@ struct TableStatusTests {
             leaders: [1], reports: [1: TableProgress(lagRecords: 0, lag: .zero, cause: nil)])
         let values: [String] = TableStatus.observations(of: [table], at: 0, pace: Self.pace).map(\.value)
         #expect(values == ["the table is waiting"])
+    }
+
+    @Test("moved keys are a finding for an hour of their own")
+    func movedKeys() {
+        let table = self.status(mode: "upsert", seconds: 0, keysMovedAt: 1000)
+        func values(at time: Timestamp) -> [String] {
+            TableStatus.observations(of: [table], at: time, pace: Self.pace).map(\.value)
+        }
+        #expect(values(at: 1000) == ["the table lacks up to 7 records, and may have two rows for a key"])
+        #expect(values(at: 3_600_999) == ["the table may have two rows for a key"])
+        #expect(values(at: 3_601_000) == [])
     }
 
     @Test("a loss is a finding for an hour, and many waiting tables share one")

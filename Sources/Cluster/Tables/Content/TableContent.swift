@@ -82,8 +82,8 @@ struct TableContent: Sendable {
             rowCount: Self.rowCount(of: files), byteCount: files.reduce(Int64(0)) { $0.addingClamped($1.byteCount) },
             fileCount: files.count, snapshotCount: self.metadata.snapshots.count,
             committedAt: Timestamp(self.metadata.currentSnapshot?.timestampMs ?? self.metadata.updatedMs),
-            skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount, lostAt: self.ledger.lostAt
-        )
+            skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount,
+            lostAt: self.ledger.lostAt, keysMovedAt: self.ledger.keysMovedAt)
     }
 
     /// The rows of the data files, less those of the delete files.
@@ -106,8 +106,8 @@ package struct TableLedger: Equatable, Sendable {
     var lostAt: Timestamp?
     /// Of the topic, when the table was created.
     var firstPartitionCount: Int64 = 0
-    /// Whether any committed range had moved keys.
-    var hasMovedKeys = false
+    /// See `TableSummary.keysMovedAt`.
+    var keysMovedAt: Timestamp?
 
     /// Its value is the payload in Base64.
     static let property = "apus.state"

@@ -45,9 +45,19 @@ struct TableDraft {
             ledger.skippedCount = ledger.skippedCount.addingClamped(range.skippedCount)
             ledger.divergedCount = ledger.divergedCount.addingClamped(range.divergedCount)
             if range.skippedCount > 0 || range.divergedCount > 0 { ledger.lostAt = time }
-            if range.hasMovedKeys { ledger.hasMovedKeys = true }
+            // With a custom partitioner, all ranges seem to have moved keys, so only the first one counts.
+            if range.hasMovedKeys, ledger.keysMovedAt == nil { ledger.keysMovedAt = time }
+            if self.spreadsKeys(range) { ledger.keysMovedAt = time }
         }
         self.content.ledger = ledger
+    }
+
+    /// Whether a keyed table that has rows gets the first records of a partition that is newer than the table.
+    private func spreadsKeys(_ range: TableRange) -> Bool {
+        let ledger = self.content.ledger
+        guard ledger.isKeyed, Int64(range.partition.rawValue) >= ledger.firstPartitionCount else { return false }
+        guard (range.start?.offset ?? 0) == 0, range.end.offset > 0 else { return false }
+        return ledger.positions.values.contains { $0.offset > 0 }
     }
 
     /// Removes the files whose rows are all older than `time`.

@@ -42,6 +42,7 @@ extension TableSummary: ReportPart {
         self.skippedCount = try Int64(from: &reader)
         self.divergedCount = try Int64(from: &reader)
         self.lostAt = try Timestamp?(from: &reader)
+        self.keysMovedAt = try Timestamp?(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.topic as TopicID).encode(into: &writer)
@@ -55,6 +56,7 @@ extension TableSummary: ReportPart {
         (self.skippedCount as Int64).encode(into: &writer)
         (self.divergedCount as Int64).encode(into: &writer)
         (self.lostAt as Timestamp?).encode(into: &writer)
+        (self.keysMovedAt as Timestamp?).encode(into: &writer)
     }
 }
 
@@ -101,7 +103,7 @@ extension TableLedger: ReportPart {
         self.divergedCount = try Int64(from: &reader)
         self.lostAt = try Timestamp?(from: &reader)
         self.firstPartitionCount = try Int64(from: &reader)
-        self.hasMovedKeys = try Bool(from: &reader)
+        self.keysMovedAt = try Timestamp?(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.mode as String).encode(into: &writer)
@@ -112,7 +114,7 @@ extension TableLedger: ReportPart {
         (self.divergedCount as Int64).encode(into: &writer)
         (self.lostAt as Timestamp?).encode(into: &writer)
         (self.firstPartitionCount as Int64).encode(into: &writer)
-        (self.hasMovedKeys as Bool).encode(into: &writer)
+        (self.keysMovedAt as Timestamp?).encode(into: &writer)
     }
 }
 

@@ -109,7 +109,7 @@ struct TableKeeper: Sendable {
         }
         guard ledger.isKeyed else { return nil }
         guard Int64(topic.partitions.count) > ledger.firstPartitionCount else {
-            guard ledger.hasMovedKeys else { return nil }
+            guard ledger.keysMovedAt != nil else { return nil }
             return "some keys are not in the partitions that clients choose by default; if the topic has grown or its "
                 + "partitioner has changed, a key keeps its old row too, until its old partition gets a tombstone"
         }

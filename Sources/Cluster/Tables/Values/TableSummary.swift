@@ -19,11 +19,13 @@ package struct TableSummary: Equatable, Sendable {
     package var divergedCount: Int64
     /// When one of these sums last grew.
     package var lostAt: Timestamp?
+    /// When a keyed table last got a new sign that keys have moved to other partitions, and so have two rows.
+    package var keysMovedAt: Timestamp?
 
     package init(
         topic: TopicID, metadata: TableKey, positions: [PartitionIndex: TablePosition], rowCount: Int64,
         byteCount: Int64, fileCount: Int, snapshotCount: Int, committedAt: Timestamp, skippedCount: Int64,
-        divergedCount: Int64, lostAt: Timestamp?
+        divergedCount: Int64, lostAt: Timestamp?, keysMovedAt: Timestamp?
     ) {
         self.topic = topic
         self.metadata = metadata
@@ -36,6 +38,7 @@ package struct TableSummary: Equatable, Sendable {
         self.skippedCount = skippedCount
         self.divergedCount = divergedCount
         self.lostAt = lostAt
+        self.keysMovedAt = keysMovedAt
     }
 }
 
