@@ -9,7 +9,7 @@ import signal
 import subprocess
 
 import pytest
-from cluster import free_port, in_background, is_listening, log
+from cluster import free_port, in_background, is_listening, kafka_home, log
 from command_line import Shell
 from connect_workers import BROKER_CONFIGS, HAS_PASSWORD, Workers, install_plugins
 from managed import Client, managed_cluster
@@ -83,6 +83,34 @@ def test_up_refuses_exactly_once_sources_with_too_few_brokers(apus, tmp_path):
         line = f"connect up etl --host 127.0.0.1 --port {free_port()} --open-port -c exactly.once.source.support=enabled"
         assert f"lower their {config}" in broker.shell.run(line, "--dir", tmp_path / "connect", code=1).stderr
         assert "connect-etl" not in broker.shell.run("topics list").stdout
+
+
+@with_workers
+def test_up_stops_workers_that_ignore_their_password(brokers, plugins, tmp_path):
+    libs, source = tmp_path / "kafka" / "libs", tmp_path / "BasicAuthSecurityRestExtension.java"
+    libs.mkdir(parents=True)
+    for jar in kafka_home().glob("libs/*.jar"):
+        if not jar.name.startswith("connect-basic-auth-"):
+            (libs / jar.name).symlink_to(jar)
+    source.write_text("""
+        package org.apache.kafka.connect.rest.basic.auth.extension;
+        import org.apache.kafka.connect.rest.*;
+        public class BasicAuthSecurityRestExtension implements ConnectRestExtension {
+            public void register(ConnectRestExtensionContext context) {}
+            public void configure(java.util.Map<String, ?> configs) {}
+            public void close() {}
+            public String version() { return "0"; }
+        }""")
+    subprocess.run(["javac", "-proc:none", "-cp", f"{libs}/*", "-d", tmp_path / "classes", source], check=True)
+    subprocess.run(["jar", "cf", libs / "connect-basic-auth-extension-0.jar", "-C", tmp_path / "classes", "."], check=True)
+    careless = Workers(brokers, "careless", tmp_path, plugins)
+    try:
+        done = careless.shell.run(f"connect up careless --host 127.0.0.1 --port {careless.port}", "--dir", tmp_path,
+                                  "--kafka-home", libs.parent, code=1, seconds=90)
+        assert "answers without its password" in done.stderr
+        assert careless.pids() == []
+    finally:
+        careless.down("--forget")
 
 
 @with_workers

@@ -153,6 +153,11 @@ enum ConnectCommand {
                 }
                 usleep(250_000)
             }
+            if setup.password != nil, let url = setup.urls.first(where: WorkerSupervisor.isOpen) {
+                throw CommandFailure(
+                    "the worker at \(url) answers without its password, so the workers were stopped; use the "
+                        + "connect-basic-auth-extension-*.jar of Kafka's release, or accept the risk with --open-port")
+            }
             if let reason = try brokers.overview()["error"]?.string {
                 throw CommandFailure("the brokers cannot use the workers: \(reason); choose a --host that they reach")
             }

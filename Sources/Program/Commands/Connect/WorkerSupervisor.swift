@@ -73,8 +73,13 @@ struct WorkerSupervisor {
         for (worker, process) in remaining where process.isRunning { self.execute(.kill(worker)) }
     }
 
-    static func isHealthy(_ url: String, password: String?) -> Bool {
-        var request = WebRequest(url: "\(url)/health")
+    static func isHealthy(_ url: String, password: String?) -> Bool { self.serves("\(url)/health", password: password) }
+
+    /// Whether a worker lists its connectors to anyone.
+    static func isOpen(_ url: String) -> Bool { self.serves("\(url)/connectors", password: nil) }
+
+    private static func serves(_ url: String, password: String?) -> Bool {
+        var request = WebRequest(url: url)
         request.timeout = .seconds(5)
         if let password {
             let credentials = Base64.encode(Array("\(ConnectCluster.user):\(password)".utf8))
