@@ -1,5 +1,6 @@
 """An unclean election with real nodes: its choice, its report, and the records that are set aside."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -52,6 +53,7 @@ def test_an_unclean_election_reports_what_is_lost(own_cluster: Cluster) -> None:
                           text=True, check=True).stdout
     assert dump.count("lost") == 3 and "kept" not in dump, dump
     wait_until(lambda: "offsets 2 to 4 are lost" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
+    assert "shorter-leader" not in (own_cluster.folder / "1" / "data" / "log-incidents").read_text()
 
 
 @pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
@@ -95,6 +97,29 @@ def test_a_power_loss_of_the_only_replica_is_a_finding_after_another_restart(own
     assert own_cluster.leave(1) == 0
     own_cluster.start(1)
     wait_until(lambda: "'orders'[0]: from offset 1" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
+def test_a_follower_reports_committed_records_that_its_leader_has_lost(own_cluster: Cluster) -> None:
+    shell, data = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}"), own_cluster.folder / "1" / "data"
+    shell.run("topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1")
+    own_cluster.await_topic("orders")
+    shell.run("produce -t orders", input="kept\n" * 2)
+    older = shutil.copytree(data / "orders-0", data.with_name("older"))
+    shell.run("produce -t orders", input="lost\n" * 3)
+    checkpoint = own_cluster.folder / "2" / "data" / "replication-offset-checkpoint"
+    wait_until(lambda: checkpoint.exists() and "orders 0 5" in checkpoint.read_text(), 30, "the high watermark is saved")
+    assert (own_cluster.leave(2), own_cluster.leave(1)) == (0, 0)
+    shutil.rmtree(data / "orders-0")
+    older.rename(data / "orders-0")
+    own_cluster.start(1, 2)
+
+    def reported() -> list[Any]:
+        findings = json.loads(shell.run("inspect --json", code=None).stdout or "{}").get("data", [])
+        return [finding["consequences"] for finding in findings if finding["subject"] == "broker 2 shorter-leader"]
+
+    assert wait_until(reported, 60, "the finding", pause=0.5) == [["'orders'[0]: from offset 2"]]
 
 
 @pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)

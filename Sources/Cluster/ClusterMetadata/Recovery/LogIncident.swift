@@ -13,6 +13,8 @@ package struct LogIncident: Hashable, Sendable {
         /// The only replica may have lost the records that it had not flushed.
         case lostEnd = "lost-end"
         case missingRecords = "missing-records"
+        /// A follower has set committed records aside, which its leader lacks although no loss report names them.
+        case shorterLeader = "shorter-leader"
         case undeletedRecords = "undeleted-records"
         /// A tiered log has neither its first producer snapshot nor the spare.
         case lostSnapshot = "lost-snapshot"

@@ -41,6 +41,14 @@ enum IncidentCheck {
                 "At the start, a segment was gone or too short, on the disk or in the object store.",
                 "Restore the records from a backup or a stray directory, or copy the partition from another replica."
             )
+        case .shorterLeader:
+            return (
+                "the leader has lost committed records",
+                "This follower had records that its leader lacks, and no loss report names them. The leader may run on "
+                    + "an older copy of its disk.",
+                "Print one follower's *.set-aside files with 'apus dump-log --records', and produce again what you "
+                    + "need, unless a failback has cut it. Reset the groups that had read beyond these offsets."
+            )
         case .undeletedRecords:
             return (
                 "deleted records are visible again", "The checkpoint of the log directory lacked their deletion.",

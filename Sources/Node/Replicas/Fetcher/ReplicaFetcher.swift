@@ -461,6 +461,9 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                         "new_end": LogValue(progress.log.endOffset), "bytes": LogValue(progress.removedByteCount),
                     ])
                 self.warn(of: progress.tail, in: partition)
+                if let offset = progress.unreportedLoss {
+                    self.services.report(.shorterLeader, in: partition, from: offset)
+                }
                 self.state.truncated(
                     partition.id, leaderEpoch: leaderEpoch, log: progress.log, latestEpoch: progress.latestEpoch)
                 self.awaitDisk(partition, progress, leaderEpoch: leaderEpoch)

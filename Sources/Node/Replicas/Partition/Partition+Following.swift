@@ -25,6 +25,8 @@ package struct FollowerProgress: Sendable {
     package var removedByteCount: Int64 = 0
     /// The mark of the files in which a truncation has kept them.
     var tail: TailMark?
+    /// The offset from which the leader lacks committed records, unless a loss report or a recovery explains that.
+    var unreportedLoss: Offset?
     /// Why a truncation has failed.
     var failure: LogError?
 }
@@ -131,6 +133,7 @@ extension Partition {
             guard let outcome = work?.perform() else { return before }
             var after = self.withState { state in state.completeTruncation(outcome, effects: &effects) }
             after.tail = work?.tail
+            after.unreportedLoss = before.unreportedLoss
             return after
         }
     }
@@ -163,15 +166,19 @@ extension Partition.State {
         if progress.error == .noError, self.replica.isLeader { progress.error = .notLeaderOrFollower }
         guard progress.error == .noError else { return (nil, progress) }
         func tail(_ offset: Offset) -> TailMark? {
-            election.flatMap { self.tailMark(truncatingTo: offset, election: $0) }
+            guard let election, let mark = self.tailMark(truncatingTo: offset, election: election) else { return nil }
+            if self.isUnexplained(mark, from: offset, election: election) { progress.unreportedLoss = offset }
+            return mark
         }
+        let work: LogTruncation?
         switch truncation {
-        case .none: return (nil, progress)
-        case .truncate(let offset): return (self.log.prepareTruncation(.end(offset), keeping: tail(offset)), progress)
+        case .none: work = nil
+        case .truncate(let offset): work = self.log.prepareTruncation(.end(offset), keeping: tail(offset))
         case .restart(let offset):
             let mark = tail(offset) ?? self.tailMarkAfterLeap(divergence: nil)
-            return (self.log.prepareTruncation(.restart(offset), keeping: mark), progress)
+            work = self.log.prepareTruncation(.restart(offset), keeping: mark)
         }
+        return (work, progress)
     }
 
     fileprivate mutating func completeTruncation(

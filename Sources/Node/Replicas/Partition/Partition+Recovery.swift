@@ -46,6 +46,11 @@ extension Partition.State {
         return mark
     }
 
+    /// Whether neither an unclean election, a recovery nor an earlier compaction explains why the leader lacks the tail.
+    func isUnexplained(_ tail: TailMark, from offset: Offset, election: LeaderEpoch) -> Bool {
+        election <= tail.lastEpoch && !self.hasLeapt && offset >= self.log.compactedEnd
+    }
+
     /// The mark for the records that a truncation to `offset` removes; nil if it deletes them.
     ///
     /// - Parameter election: see `LostTail.isKept`.
