@@ -247,6 +247,11 @@ def test_a_paused_mirror_copies_nothing_and_stays_read_only(source, target, mirr
     mirror.assert_equal(topic)
 
 
+def open_findings(target, mirror, aspect):
+    status, result = Client(target).request("GET", "findings", state="open")
+    return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: {aspect}"]
+
+
 def test_records_that_the_source_deletes_during_a_pause_are_counted(source, target, mirror):
     topic = mirror.topic()
     source.write(topic, numbered("copied", 5))
@@ -261,6 +266,8 @@ def test_records_that_the_source_deletes_during_a_pause_are_counted(source, targ
     wait_until(lambda: target.offsets(topic, EARLIEST) == [15], 10, "the start follows")
     mirror.assert_equal(topic)
     wait_until(lambda: mirror.status(topic)["skipped_records"] == "10", 10, "the loss is counted", pause=0.3)
+    [finding] = wait_until(lambda: open_findings(target, mirror, "skipped"), 15, "the loss is a finding", pause=0.3)
+    assert finding["value"] == f"records of '{topic}' are missing in the copy"
 
 
 def test_records_that_an_empty_copy_misses_while_it_is_down_are_counted(source, target, mirror):
@@ -421,8 +428,7 @@ def test_a_failed_topic_is_a_finding_until_it_fails_over(source, target, mirror)
     mirror.await_ends(topic)
 
     def findings(aspect="failed"):
-        status, result = Client(target).request("GET", "findings", state="open")
-        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: {aspect}"]
+        return open_findings(target, mirror, aspect)
 
     source.shell.run(f"topics delete -t {topic}")
     mirror.topic()
@@ -451,8 +457,7 @@ def test_deleted_records_that_may_not_be_copies_are_a_finding(source, target, mi
     target.node.start()
 
     def findings(aspect="uncompared"):
-        status, result = Client(target).request("GET", "findings", state="open")
-        return status == 200 and [finding for finding in result["data"] if finding["subject"] == f"mirror {mirror.name}: {aspect}"]
+        return open_findings(target, mirror, aspect)
 
     wait_until(lambda: target.offsets(proven, EARLIEST) == [1], 15, "the deletion is copied", pause=0.3)
     wait_until(lambda: target.offsets(plain, EARLIEST) == [1], 15, "the uncompared deletion is copied", pause=0.3)

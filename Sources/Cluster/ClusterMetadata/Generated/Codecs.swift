@@ -352,12 +352,14 @@ extension CopyGaps: ReportPart {
         self.unknownSchema = try String?(from: &reader)
         self.upstreamSkippedCount = try Int64(from: &reader)
         self.uncomparedAt = try reader.tagged("CopyGaps.0", or: nil as Timestamp?)
+        self.skippedAt = try reader.tagged("CopyGaps.1", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.skips as [Skip]).encode(into: &writer)
         (self.unknownSchema as String?).encode(into: &writer)
         (self.upstreamSkippedCount as Int64).encode(into: &writer)
         writer.put(self.uncomparedAt as Timestamp?, tagged: "CopyGaps.0")
+        writer.put(self.skippedAt as Timestamp?, tagged: "CopyGaps.1")
     }
 }
 

@@ -26,6 +26,8 @@ package struct CopyGaps: Hashable, Sendable {
     /// When a leader has last deleted records that it could not prove to be copies. If older metadata has undone a failover,
     /// clients may have written them here.
     package var uncomparedAt: Timestamp?
+    /// When a leader has last skipped offsets, also in a partition for which `skips` has no room.
+    package var skippedAt: Timestamp?
 
     /// They must fit into the value of a config, beside the reason of a failure.
     private static let skipsMax = 500
@@ -38,6 +40,7 @@ package struct CopyGaps: Hashable, Sendable {
         merged.unknownSchema = self.unknownSchema ?? other.unknownSchema
         merged.upstreamSkippedCount = max(self.upstreamSkippedCount, other.upstreamSkippedCount)
         if let time = other.uncomparedAt { merged.uncomparedAt = max(self.uncomparedAt ?? time, time) }
+        if let time = other.skippedAt { merged.skippedAt = max(self.skippedAt ?? time, time) }
         for skip in other.skips {
             if let index = merged.skips.firstIndex(where: { $0.partition == skip.partition }) {
                 if skip.count > merged.skips[index].count { merged.skips[index] = skip }

@@ -18,6 +18,8 @@ struct CopiedPartition {
     private var tailTimestamp = Timestamp.none
     /// See `CopyGaps.uncomparedAt`.
     private var uncomparedAt: Timestamp?
+    /// See `CopyGaps.skippedAt`.
+    private var skippedAt: Timestamp?
     /// The copy waits until the metadata has these gaps, because a new leader cannot find a gap that our log has passed.
     private var awaitedGaps: CopyGaps?
 
@@ -184,6 +186,7 @@ struct CopiedPartition {
         }
         let skipped: Int64 = self.copy.skippedCount - before.skippedCount
         if skipped > 0 {
+            self.skippedAt = time
             effects.append(.log(.skipped(self.id.name, first: Offset(start.rawValue - skipped), last: start - 1)))
         }
         if before.phase == .locating { self.awaitGaps(unknownSchema: nil) }
@@ -275,6 +278,7 @@ struct CopiedPartition {
         var gaps = CopyGaps()
         gaps.unknownSchema = unknownSchema
         gaps.uncomparedAt = self.uncomparedAt
+        gaps.skippedAt = self.skippedAt
         let skip = CopyGaps.Skip(
             partition: self.id.name.partition, count: self.copy.skippedCount, endOffset: self.copy.skippedEnd)
         if skip.count > 0 { gaps.skips = [skip] }

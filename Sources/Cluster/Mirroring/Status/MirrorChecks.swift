@@ -27,7 +27,7 @@ package struct MirrorChecks {
         return [
             self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image), self.turn(image),
             self.progress(copying), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
-            uncompared,
+            uncompared, self.skipped(image, at: time),
         ].compactMap(\.self)
     }
 
@@ -57,13 +57,28 @@ package struct MirrorChecks {
                 + "cause is gone, use 'apus mirror resume'.", topics: topics.map(\.name))
     }
 
-    /// It ends after a day, because the deletion cannot be undone.
-    private func uncompared(_ image: MetadataImage, at time: Timestamp) -> Observation? {
+    /// The topics whose `gap` was noticed within the last day. A finding ends then, because a gap cannot be undone.
+    private func topics(in image: MetadataImage, at time: Timestamp, with gap: (CopyGaps) -> Timestamp?) -> [String] {
         let since: Int64 = time.rawValue - self.pace.minutes(24 * 60).milliseconds
         var topics: [String] = []
         for (topic, mirror) in image.mirrorTopics(of: self.link.name) {
-            if let deletedAt = mirror.gaps.uncomparedAt, deletedAt.rawValue > since { topics.append(topic.name) }
+            if let noticedAt = gap(mirror.gaps), noticedAt.rawValue > since { topics.append(topic.name) }
         }
+        return topics
+    }
+
+    private func skipped(_ image: MetadataImage, at time: Timestamp) -> Observation? {
+        let topics = self.topics(in: image, at: time) { $0.skippedAt }
+        guard !topics.isEmpty else { return nil }
+        return self.observation(
+            "skipped", .warning, value: "records of \(Self.listed(topics)) are missing in the copy",
+            cause: "The source deleted them before they were copied.",
+            remedy: "\(self.status) counts them. To prevent gaps, raise the throttle or the source's retention, "
+                + "and keep pauses short.", topics: topics)
+    }
+
+    private func uncompared(_ image: MetadataImage, at time: Timestamp) -> Observation? {
+        let topics = self.topics(in: image, at: time) { $0.uncomparedAt }
         guard !topics.isEmpty else { return nil }
         return self.observation(
             "uncompared", .warning, value: "records of \(Self.listed(topics)) deleted without a comparison",
