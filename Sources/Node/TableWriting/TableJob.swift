@@ -55,6 +55,7 @@ final class TableJob: Sendable {
         let partitionCount: Int
         /// `QuorumLineage.plans`. Empty for a cloud topic, because all recoveries continue its log in the store.
         let plans: [String]
+        let isCloud: Bool
 
         var ids: [TopicIDPartition] { self.partitions.map { TopicIDPartition(topicID: self.id, partition: $0) } }
     }

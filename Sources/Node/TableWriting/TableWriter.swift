@@ -95,7 +95,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
             led[topic.id] = TableJob.Table(
                 id: topic.id, name: name, config: image.tableConfig(ofTopic: name), partitions: partitions,
                 hasRegistry: hasRegistry, partitionCount: topic.partitions.count,
-                plans: image.isCloudTopic(name) ? [] : image.quorumLineage.plans)
+                plans: image.isCloudTopic(name) ? [] : image.quorumLineage.plans, isCloud: image.isCloudTopic(name))
         }
         guard led != self.led else { return }
         for topic in Set(led.keys).union(self.led.keys).sorted() where led[topic] != self.led[topic] {

@@ -105,6 +105,7 @@ final class TranslationRound: @unchecked Sendable {
             var log = PartitionCursor.Log(leaderEpoch: source.leaderEpoch, offsets: source.offsets, epochEnds: ends)
             log.isMirror = source.isMirror
             log.plans = job.table.plans
+            log.isCloud = job.table.isCloud
             log.compactedEnd = source.compactedEnd
             // The replica and the job learn of a new config at different times.
             log.hold = min(source.hold, job.table.config.hold ?? source.hold)
@@ -182,12 +183,19 @@ final class TranslationRound: @unchecked Sendable {
             self.hasMore = true
             return try self.finish()
         }
-        LogChunk.Read(replica, from: cursor.offset, in: cursor.leaderEpoch, self.job.services).start { outcome in
+        let offset: Offset = cursor.unverified?.offset ?? cursor.offset
+        LogChunk.Read(replica, from: offset, in: cursor.leaderEpoch, self.job.services).start { outcome in
             self.job.run {
                 switch outcome {
                 case .chunk(let chunk):
                     self.readBytes += chunk.bytes.count
-                    try self.take(chunk, from: cursor.offset)
+                    if cursor.unverified == nil {
+                        try self.take(chunk, from: offset)
+                    } else if self.rows.verify(chunk, at: self.index) {
+                        try self.read()
+                    } else {
+                        try self.leavePartition("partition \(cursor.partition) is not ready on its leader")
+                    }
                 case .refused(let code): try self.leavePartition("\(self.place) cannot be read: \(code)")
                 case .timedOut:
                     self.cause = "the disk or the object store does not deliver \(self.place)"
@@ -199,7 +207,7 @@ final class TranslationRound: @unchecked Sendable {
 
     private var place: String {
         let cursor = self.rows.cursors[self.index]
-        return "offset \(cursor.offset) of partition \(cursor.partition)"
+        return "offset \(cursor.unverified?.offset ?? cursor.offset) of partition \(cursor.partition)"
     }
 
     private func leavePartition(_ cause: String?) throws {

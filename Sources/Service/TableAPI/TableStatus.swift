@@ -125,6 +125,10 @@ package struct TableStatus: Sendable {
             values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
             causes.append("An unclean election, a restore or a failback has shortened the log.")
             remedies.append("Tell rows with the same offset apart by _kafka_epoch.")
+            if summary.skippedCount > 0 {
+                causes.append("After a second quorum recovery or restore, the same offsets may have other records.")
+                remedies.append("If two recoveries of one quorum have both served the topic, build the table again.")
+            }
             if self.config.isKeyed {
                 remedies.append("Rows that lost records replaced or deleted return only if you build the table again.")
             }

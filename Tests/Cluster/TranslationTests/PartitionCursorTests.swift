@@ -111,6 +111,39 @@ import Translation
         #expect(third.range == nil)
     }
 
+    @Test("after a further leap, a log without the last batch is reported once") func unnamedRival() throws {
+        func resume(_ start: TablePosition?, logStart: Offset = 0, stableEnd: Offset = 10, isCloud: Bool = false)
+            -> PartitionCursor
+        {
+            var log = PartitionCursor.Log(leaderEpoch: 200_003, offsets: logStart..<Offset(10), epochEnds: [:])
+            log.stableEnd = stableEnd
+            log.isCloud = isCloud
+            return PartitionCursor(0, from: start, to: stableEnd, in: log)
+        }
+        var start = self.at(10, 100_002, self.at(4, 1))
+        start.readerEpoch = 100_002
+        start.lastBatch = TableBatch(offset: 8, epoch: 100_002, crc: 7)
+        for crc: UInt32 in [7, 8] {
+            var cursor = resume(start)
+            #expect(!cursor.isAtEnd)
+            cursor.verify(found: TableBatch(offset: 8, epoch: 100_002, crc: crc))
+            let range = try #require(cursor.range)
+            let expected: Int64 = crc == 7 ? 0 : 6
+            #expect(range.skippedCount == expected)
+            #expect(range.divergedCount == expected)
+            let next = resume(range.end)
+            #expect(next.isAtEnd)
+            #expect(next.range == nil)
+        }
+        var early = resume(start, stableEnd: 8)
+        early.verify(found: nil)
+        #expect(early.range == nil)
+        let expired = resume(start, logStart: 10)
+        #expect(expired.range?.skippedCount == 6)
+        let cloud = resume(start, logStart: 10, isCloud: true)
+        #expect(cloud.range == nil)
+    }
+
     @Test("a lost marker beyond the position is reported once") func lostMarker() throws {
         var log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(10), epochEnds: [:])
         log.highWatermark = self.at(10, 1)

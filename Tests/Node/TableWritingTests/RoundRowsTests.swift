@@ -28,12 +28,16 @@ import Translation
     }
 
     /// A round over two partitions. The second is new to the table.
-    private func round(isKeyed: Bool = false, by column: KafkaColumn = .partition, bytesMax: Int = 1 << 20) throws -> (
+    private func round(
+        isKeyed: Bool = false, by column: KafkaColumn = .partition, bytesMax: Int = 1 << 20,
+        from start: TablePosition = TablePosition(offset: 0, epoch: .unknown), epoch: LeaderEpoch = 1
+    ) throws -> (
         RoundRows, OutputFiles
     ) {
-        let log = PartitionCursor.Log(leaderEpoch: 1, offsets: Offset(0)..<Offset(5000), epochEnds: [:])
+        var log = PartitionCursor.Log(leaderEpoch: epoch, offsets: Offset(0)..<Offset(5000), epochEnds: [:])
+        log.stableEnd = 5000
         let cursors = [
-            PartitionCursor(0, from: TablePosition(offset: 0, epoch: .unknown), to: 5000, in: log),
+            PartitionCursor(0, from: start, to: 5000, in: log),
             PartitionCursor(1, from: nil, to: 5000, in: log),
         ]
         let translator = try RowTranslator(
@@ -103,6 +107,23 @@ import Translation
         try rows.flush()
         let found: [Bool] = rows.ranges.map { $0.hasMovedKeys }
         #expect(found == [true, false])
+    }
+
+    @Test("other records with the same offsets and epoch are reported after a restore", arguments: ["ab", "ax"])
+    func rivalLog(keys: String) throws {
+        func recovered(_ letters: String) throws -> LogChunk {
+            var bytes = try self.batch(letters, at: 0)
+            // Makes the leader epoch 131,073.
+            bytes[13] = 2
+            return self.chunk(bytes)
+        }
+        let (before, _) = try self.round(epoch: 131_073)
+        _ = try before.take(recovered("ab"), at: 0)
+        let (after, _) = try self.round(from: before.ranges[0].end, epoch: 231_073)
+        let isDone = try after.verify(recovered(keys), at: 0)
+        let expected: Int64 = keys == "ab" ? 0 : 2
+        #expect(isDone)
+        #expect(after.cursors[0].range?.divergedCount == expected)
     }
 
     @Test("a full round ends within a batch, after its last row") func full() throws {

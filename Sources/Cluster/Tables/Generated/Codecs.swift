@@ -75,6 +75,7 @@ extension TablePosition: ReportPart {
         self.holdMilliseconds = try Int64(from: &reader)
         self.plans = try [String](from: &reader)
         self.readerEpoch = try LeaderEpoch(from: &reader)
+        self.lastBatch = try TableBatch?(from: &reader)
     }
     package func encode(into writer: inout PartWriter) {
         (self.offset as Offset).encode(into: &writer)
@@ -90,6 +91,20 @@ extension TablePosition: ReportPart {
         (self.holdMilliseconds as Int64).encode(into: &writer)
         (self.plans as [String]).encode(into: &writer)
         (self.readerEpoch as LeaderEpoch).encode(into: &writer)
+        (self.lastBatch as TableBatch?).encode(into: &writer)
+    }
+}
+
+extension TableBatch: ReportPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.offset = try Offset(from: &reader)
+        self.epoch = try LeaderEpoch(from: &reader)
+        self.checksum = try Int32(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.offset as Offset).encode(into: &writer)
+        (self.epoch as LeaderEpoch).encode(into: &writer)
+        (self.checksum as Int32).encode(into: &writer)
     }
 }
 

@@ -44,8 +44,10 @@ package struct TablePosition: Hashable, Sendable {
     package var markersEpoch: LeaderEpoch = .unknown
     /// `QuorumLineage.plans` of the leader that has read the records.
     package var plans: [String] = []
-    /// That leader's epoch; unknown without `plans`.
+    /// That leader's epoch; unknown before the first recovery or restore.
     package var readerEpoch: LeaderEpoch = .unknown
+    /// The last batch that was read, if it was written after a recovery or a restore. It may be beyond `offset`.
+    package var lastBatch: TableBatch?
 
     /// The epochs whose ends a leader compares with its log.
     package var epochs: [LeaderEpoch] {
@@ -64,6 +66,9 @@ package struct TablePosition: Hashable, Sendable {
         self.epoch = epoch
     }
 
+    /// How many recoveries and restores have raised the epoch.
+    package static func leapCount(of epoch: LeaderEpoch) -> Int32 { epoch.rawValue / MetadataLeap.epochs }
+
     /// The highest epoch that means the same records to this position and to a leader whose quorum descends from `plans`.
     /// Rival recoveries use the same epochs, so only those before their first leap count.
     package func comparableEpochMax(plans: [String], leaderEpoch: LeaderEpoch) -> LeaderEpoch {
@@ -76,6 +81,20 @@ package struct TablePosition: Hashable, Sendable {
         let sharedLeaps: Int = max(min(ownLeaps, otherLeaps), 0)
         let firstRival: Int = (sharedLeaps + 1) * leap
         return LeaderEpoch(Int32(clamping: firstRival - 1))
+    }
+}
+
+/// Tells a batch from that of a rival log, which has the same offsets and epochs.
+package struct TableBatch: Hashable, Sendable {
+    /// The base offset.
+    package var offset: Offset
+    package var epoch: LeaderEpoch
+    package var checksum: Int32
+
+    package init(offset: Offset, epoch: LeaderEpoch, crc: UInt32) {
+        self.offset = offset
+        self.epoch = epoch
+        self.checksum = Int32(bitPattern: crc)
     }
 }
 
