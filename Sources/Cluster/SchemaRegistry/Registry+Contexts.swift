@@ -22,10 +22,19 @@ extension Registry {
     }
 
     /// A different schema that the id may mean just as well as `key`, which is the result of `key(ofID:near:preferring:)`.
-    package func alternative(to key: SchemaKey, near hint: Subject, among isUsable: (Subject) -> Bool) -> SchemaKey? {
+    ///
+    /// - Parameter mixesStrategies: whether a subject of RecordNameStrategy also counts against a subject of the topic.
+    ///   An operator's does not, because operators may write all topics.
+    package func alternative(
+        to key: SchemaKey, near hint: Subject, mixesStrategies: Bool = false, among isUsable: (Subject) -> Bool
+    ) -> SchemaKey? {
         let fingerprint = self[key]?.fingerprint
         var others = self.topicSubjects(with: key.id, near: hint)
-        if !self.isOfTopic(key, near: hint) { others += self.recordNameSubjects(with: key.id, near: hint) }
+        if !self.isOfTopic(key, near: hint) {
+            others += self.recordNameSubjects(with: key.id, near: hint)
+        } else if mixesStrategies {
+            others += self.recordNameSubjects(with: key.id, near: hint).filter { self.creator(of: $0) != nil }
+        }
         let other = others.first { self[SchemaKey(key.id, in: $0.context)]?.fingerprint != fingerprint && isUsable($0) }
         return other.map { SchemaKey(key.id, in: $0.context) }
     }

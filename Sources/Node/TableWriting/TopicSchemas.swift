@@ -136,7 +136,9 @@ final class TopicSchemas {
 
     /// Reports a rival that is too unlikely for a refusal.
     private func accept(_ key: SchemaKey, for name: SchemaFrame.Name, rivals: (Subject) -> Bool) -> SchemaLookup {
-        if case .id = name, let other = self.registry.alternative(to: key, near: self.subject, among: rivals) {
+        if case .id = name,
+            let other = self.registry.alternative(to: key, near: self.subject, mixesStrategies: true, among: rivals)
+        {
             self.reportAmbiguity("\(name) may mean another schema of the context '\(other.context.text.excerpt)'")
         }
         return self.parse(key)

@@ -66,7 +66,7 @@ extension Call {
         guard case .id = name else { return nil }
         let list = self.node.image.accessControl
         let isOwn: Bool = registry.has(id: key.id, under: hint)
-        let other = registry.alternative(to: key, near: hint) { (subject: Subject) -> Bool in
+        let other = registry.alternative(to: key, near: hint, mixesStrategies: true) { (subject: Subject) -> Bool in
             guard self.allows(.describe, on: subject) else { return false }
             guard let creator = registry.creator(of: subject), let authorizer = self.node.authorizer else {
                 return true

@@ -79,6 +79,13 @@ import Testing
         #expect(ofMember == "refused bytes bytes")
     }
 
+    @Test("a writer's subject of a record's name casts doubt on the topic's own") func mixedStrategies() throws {
+        for (owner, expected) in [("writer", "reported"), ("stranger", "schema"), ("", "schema")] {
+            let found = try self.verdicts("orders-value", owner: owner, .confirmed, rival: ":.a:own.Item")
+            #expect(found == "\(expected) refused refused")
+        }
+    }
+
     @Test("a stranger's subject raises a finding only if it names the topic") func strangers() throws {
         let unrelated = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:own.Item")
         let named = try self.verdicts("shop.Order", owner: "stranger", .confirmed, rival: ":.a:orders-value")
