@@ -88,6 +88,26 @@ extension AccessControlList {
         return nil
     }
 
+    /// Whether a group has got a denial since `old`, directly or through a role.
+    package func addsGroupDenial(since old: AccessControlList) -> Bool {
+        var denied: Set<Principal> = []
+        for id in self.entries.changedKeys(from: old.entries) where old.entries[id] == nil {
+            guard let entry = self.entries[id], entry.permission == .deny else { continue }
+            if let principal = Principal(entry.principal) { denied.insert(principal) }
+        }
+        for principal in denied {
+            let isRole: Bool = principal.type == Principal.roleType
+            let affected: [Principal] = isRole ? self.members(ofRole: principal.name) : [principal]
+            if affected.contains(where: { $0.type == Principal.groupType }) { return true }
+        }
+        for added in self.members.changedKeys(from: old.members) where old.members[added] == nil {
+            guard added.member.type == Principal.groupType else { continue }
+            let grants: [Grant] = self.holdings[ExactText("\(Principal.roleType):\(added.role)")]?.keys ?? []
+            if grants.contains(where: { $0.permission == .deny }) { return true }
+        }
+        return false
+    }
+
     fileprivate func roles(of principal: Principal, or groups: [ExactText]) -> Set<String> {
         guard !self.members.isEmpty else { return [] }
         var roles: Set<String> = []

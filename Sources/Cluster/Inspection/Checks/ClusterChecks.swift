@@ -65,6 +65,9 @@ package struct ClusterChecks {
         results.observations += self.clocks + FailoverCheck.observations(in: image) + [self.zoneRisk].compactMap(\.self)
         if let release = self.earlierRelease { results.observations.append(release) }
         if let names = PrincipalCheck.observation(in: image) { results.observations.append(names) }
+        if let tokens = PrincipalCheck.earlierTokens(in: self.view, pace: self.pace) {
+            results.observations.append(tokens)
+        }
         results.add(self.controllers)
         self.blameDisks(in: &results.observations)
         Self.joinVolumes(in: &results.observations)

@@ -66,4 +66,22 @@ package enum PrincipalCheck {
         seen.consequences = distinct.prefix(self.shownMax).map { Wording.clipped($0, to: Observation.subjectBytesMax) }
         return seen
     }
+
+    /// Reports for an hour the delegation tokens that are older than a group's denial. Only the identity provider knows
+    /// whether their owners are in the group. They are only counted, because listing them needs further rights.
+    static func earlierTokens(in view: ClusterView, pace: Pace) -> Observation? {
+        guard let deniedAt = view.events.groupDeniedAt else { return nil }
+        let ageMs: Int64 = view.time - deniedAt
+        guard ageMs < pace.minutes(60).milliseconds else { return nil }
+        var count = 0
+        for (_, token) in view.image.delegationTokens where token.issueTimestamp <= deniedAt {
+            if !token.isExpired(at: view.time) { count += 1 }
+        }
+        guard count > 0 else { return nil }
+        return Observation(
+            check: self.name, subject: "delegation tokens", severity: .warning,
+            value: "\(Wording.count(count, "delegation token")) may escape a new denial for a group",
+            cause: "A delegation token has the rights of its owner, but no groups.",
+            remedy: "Run 'apus tokens list'. For each owner in that group, add the denial for its User: principal too.")
+    }
 }
