@@ -80,6 +80,16 @@ struct FailoverJudgeTests {
         #expect(cluster.judge.holds(try #require(cluster.metadata.brokers[3]), now: cluster.now) { true })
     }
 
+    @Test("Among slow disks, a hung one counts once it has waited ten times as long", arguments: [6000, 6200])
+    func hungAmongSlow(waitMs: Int64) throws {
+        var cluster = try TestCluster()
+        cluster.edit = { report in
+            report.flushWait = .milliseconds(report.broker == 3 ? waitMs : 0)
+            report.flushPeak = max(report.flushWait, .milliseconds(600))
+        }
+        #expect(try cluster.run(for: 1000) == (waitMs > 6000 ? ["200 3 hung_disk"] : []))
+    }
+
     @Test("A slow disk counts after ten thresholds, unless the others have been slow too", arguments: [false, true])
     func slowDisk(isShared: Bool) throws {
         var cluster = try TestCluster()

@@ -88,9 +88,10 @@ struct Evidence {
         let isHung = report.flushWait >= threshold.times(3, over: 2)
         let slowTime = testimony.slowSince.map { self.now - $0 } ?? .zero
         guard isHung || slowTime >= threshold.times(10) else { return nil }
-        // A slow disk that most brokers share does not count against one of them.
+        // A slow disk that most brokers share does not count against one of them, until it waits ten times as long.
         let others = self.fresh.values.map(\.report).filter { $0.broker != report.broker }
-        let calm = others.count { $0.flushPeak < report.threshold.half }
+        let calmPeak: Int64 = max(report.threshold.half.nanoseconds, report.flushWait.nanoseconds / 10)
+        let calm = others.count { $0.flushPeak.nanoseconds < calmPeak }
         guard calm * 2 > others.count || self.demoted.contains(report.broker) else { return nil }
         let waited = "a flush has waited for \(report.flushWait.milliseconds) ms"
         if testimony.isBlocked(threshold) {
