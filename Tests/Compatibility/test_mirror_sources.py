@@ -273,8 +273,7 @@ def test_records_that_the_source_deletes_during_a_pause_are_counted(source, targ
 def test_records_that_an_empty_copy_misses_while_it_is_down_are_counted(source, target, mirror):
     topic = mirror.topic()
     mirror.create()
-    wait_until(lambda: mirror.status(topic).get("lag_records") == "0", 10, "the source has answered", pause=0.3)
-    mirror.run("sync")
+    wait_until(lambda: target.offsets(topic), 10, "the copy exists")
     target.node.stop(signal.SIGKILL)
     source.write(topic, numbered("later", 20))
     source.delete_records(topic, 0, 15)

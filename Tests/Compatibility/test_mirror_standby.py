@@ -7,7 +7,7 @@ import signal
 import struct
 
 import pytest
-from cluster import wait_until
+from cluster import paused, wait_until
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 from managed import MANAGEMENT
@@ -171,6 +171,26 @@ def test_a_record_waits_if_a_source_with_an_older_disk_uses_its_id_again(mirror,
     wait_until(lambda: mirror.target.offsets(other) == [1] or "belongs to another schema" in (mirror.status(other)["problem"] or ""),
                15, "the record has reached the mirror", pause=0.3)
     assert mirror.target.offsets(other) == [0]
+
+
+def test_an_id_that_a_replaced_registry_uses_again_is_reported(mirror):
+    def create_registry(schema):
+        version = {"subject": "orders-value", "version": 1}
+        mirror.source.shell.run("topics create --topic _schemas")
+        mirror.source.write("_schemas", [{"key": json.dumps(version | {"keytype": "SCHEMA"}),
+                                          "value": json.dumps(version | schema | {"id": 7})}])
+
+    create_registry(PAID)
+    begin(mirror, "--schemas")
+    wait_until(lambda: mirror.target.registry.get("/subjects") == ["orders-value"], 15, "it is imported", pause=0.3)
+
+    # The new topic has the same end as the old one, and the mirror sees nothing in between.
+    with paused(mirror.target.node.process):
+        mirror.source.shell.run("topics delete --topic _schemas")
+        create_registry(REFUNDED)
+
+    wait_until(lambda: "Id 7 belongs to another schema" in omitted(mirror.json("status")).get(("schema", "all"), ""),
+               20, "it is reported", pause=0.3)
 
 
 def test_schemas_of_another_registry_come_first_also_beside_keys_that_look_like_ids(mirror):

@@ -13,8 +13,10 @@ package struct ForeignLog: Sendable {
     package private(set) var highestIDs: [ExactText: Int32] = [:]
     /// What cannot be taken over, as sentences without duplicates.
     package private(set) var omissions: Set<String> = []
-    /// Of two texts for one id, the first counts.
+    /// Of two texts for one id, the first counts as long as a version has that id.
     private var schemas: [SchemaKey: StoredSchema] = [:]
+    /// The versions that have had each id.
+    private var holders: [SchemaKey: Set<VersionKey>] = [:]
     private var numbers: [Subject: Set<Int32>] = [:]
 
     package static let topic = "_schemas"
@@ -80,11 +82,17 @@ package struct ForeignLog: Sendable {
             document.schema.metadata = nil
             self.omissions.insert("The metadata of schema \(id.id) is left out, because parts of it are encrypted.")
         }
+        if let first = self.schemas[id], first != document.schema, !self.hasVersion(with: id) { self.schemas[id] = nil }
         document.schema = self.schemas[id] ?? document.schema
         self.schemas[id] = document.schema
+        self.holders[id, default: []].insert(document.key)
         self.versions[document.key] = document
         self.numbers[document.key.subject, default: []].insert(document.key.number)
         self.reserve(through: id.id, in: id.context)
+    }
+
+    private func hasVersion(with id: SchemaKey) -> Bool {
+        self.holders[id, default: []].contains { self.versions[$0]?.version.id == id.id }
     }
 
     package mutating func reserve(through id: Int32, in context: ExactText) {

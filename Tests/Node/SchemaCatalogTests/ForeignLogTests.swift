@@ -47,6 +47,14 @@ struct ForeignLogTests {
         #expect(imported.map(\.schema.text) == ["no schema ", "no schema "] && log.omissions.count == 1)
     }
 
+    @Test("An id that is used again after its permanent deletion has the new text, as after compaction")
+    func reusedID() {
+        let old = self.version(1, id: 1)
+        let new = self.version(1, id: 1, #"\"long\""#)
+        let log = self.fold([old, (old.key, nil), new])
+        #expect(log.documents == self.fold([new]).documents)
+    }
+
     @Test("An export is read back as the same state")
     func export() {
         let config = (#"{"keytype":"CONFIG","subject":null,"magic":0}"#, Optional(#"{"compatibilityLevel":"FULL"}"#))

@@ -46,7 +46,7 @@ package struct FollowedTopic: Equatable, Sendable {
     package var safeSince: Timestamp?
     /// The `MirrorTopic.starts` of a new topic.
     package var starts: [Offset] = []
-    /// Additions to the `MirrorTopic.seenStarts` of an existing topic. A controller of 0.3.0 ignores them.
+    /// Additions to `MirrorTopic.seenStarts`. A controller of 0.3.0 ignores them.
     package var seenStarts: [Offset] = []
 
     package struct Config: Equatable, Sendable {

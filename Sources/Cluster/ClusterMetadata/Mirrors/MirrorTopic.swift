@@ -53,8 +53,10 @@ package struct MirrorTopic: Hashable, Sendable {
     }
 
     package static let key = "apus.mirror"
-    /// The most `starts`, `seenStarts` and `cuts`. They must fit into the value of a config.
+    /// The most `starts` and `cuts`. They must fit into the value of a config.
     package static let offsetsMax = 500
+    /// The room for `seenStarts` beyond one byte each, which a start of 0 needs. It holds 500 offsets below 2^48.
+    private static let seenExtraBytesMax = 3000
 
     package init(link: String, sourceID: TopicID, followsConfigs: Bool, at time: Timestamp) {
         self.link = link
@@ -92,13 +94,21 @@ package struct MirrorTopic: Hashable, Sendable {
         return known.indices.contains(index) && known[index] >= 0 ? known[index] : nil
     }
 
-    /// Keeps the first start that was seen for each partition.
+    /// Keeps the first start that was seen for each partition, as far as there is room.
     package mutating func addSeenStarts(_ starts: [Offset]) {
-        for (index, start) in starts.prefix(Self.offsetsMax).enumerated() {
+        var room: Int = Self.seenExtraBytesMax
+        for start in self.seenStarts where start >= 0 { room -= Self.extraBytes(of: start) }
+        for (index, start) in starts.prefix(MirrorChange.partitionsMax).enumerated() {
             guard start >= 0, self.expectedStart(at: index) == nil else { continue }
+            guard Self.extraBytes(of: start) <= room else { continue }
+            room -= Self.extraBytes(of: start)
             while self.seenStarts.count <= index { self.seenStarts.append(Offset.unknown) }
             self.seenStarts[index] = start
         }
+    }
+
+    private static func extraBytes(of start: Offset) -> Int {
+        ByteWriter.unsignedVarlongSize(UInt64(start.rawValue) << 1) - 1
     }
 
     /// The topic after `move`; nil if its state does not allow that.

@@ -85,6 +85,7 @@ extension Controller {
         var mirror = MirrorTopic(
             link: link.name, sourceID: source.sourceID, followsConfigs: source.configs != nil, at: context.time)
         mirror.starts = source.starts
+        mirror.addSeenStarts(source.seenStarts)
         draft.append(.config(mirror.record(topic: source.name)))
     }
 }

@@ -4,7 +4,7 @@ import KafkaAdmin
 import KafkaClient
 package import Mirroring
 
-/// Finds where the copies of a link begin, if not at the source's first records.
+/// Finds where the copies of a link begin.
 extension LinkRound {
     /// The new topics that can be created now, with their starts. The others are reported. It changes neither cluster.
     mutating func starting(_ topics: [FollowedTopic], _ source: ClientMetadata) async throws -> [FollowedTopic] {
@@ -40,6 +40,26 @@ extension LinkRound {
             ready.append(topic)
         }
         return ready
+    }
+
+    /// Adds the source's first offsets for the partitions that `topics` create. The controller commits both together, so
+    /// every leader can count later deletions. If the source does not tell one, a later round stores what our leader has seen.
+    func addingSeenStarts(to topics: [FollowedTopic], _ source: ClientMetadata, image: MetadataImage) async
+        -> [FollowedTopic]
+    {
+        func ownCount(_ topic: FollowedTopic) -> Int { image.topic(named: topic.name)?.partitions.count ?? 0 }
+        let growing = topics.filter { $0.starts.isEmpty && Int($0.partitionCount) > ownCount($0) }
+        guard !growing.isEmpty else { return topics }
+        let listed = await self.clients.source.offsets(.start, of: growing.compactMap { source.topics[$0.name] })
+        return topics.map { topic -> FollowedTopic in
+            guard let starts = listed[topic.name] else { return topic }
+            let count: Int = ownCount(topic)
+            var seen = topic
+            seen.seenStarts = Array(topic.seenStarts.prefix(count))
+            while seen.seenStarts.count < count { seen.seenStarts.append(Offset.unknown) }
+            for start in starts.dropFirst(count) { seen.seenStarts.append(start ?? Offset.unknown) }
+            return seen
+        }
     }
 
     /// Has the controller commit that later topics are copied in full. After a refusal, the next round tries again.

@@ -121,7 +121,8 @@ struct LinkRound {
                 FollowedTopic(changing: $0, to: topic, configs: needed[topic.name], image: image)
             }
         }
-        try await self.follow(started + changed)
+        let followed = await self.addingSeenStarts(to: started + changed, source, image: image)
+        try await self.follow(followed)
         try await self.noteStarted()
         try await self.fail(self.memory.absences.failures(in: plan, now: self.mirrors.now), in: image)
     }

@@ -15,12 +15,16 @@ import SchemaRegistry
 struct SchemaCopy: Sendable {
     /// What was read of `_schemas`.
     private var read = (log: ForeignLog(), next: StartPosition.earliest)
+    /// The topic that `read` comes from, and when it was last read from its start.
+    private var origin: (id: TopicID, at: Instant)?
     /// A hash of the last registry that was imported.
     private var imported: Int?
     private var last: (at: Instant, omissions: [Omission])?
 
     /// The registry of Apus is read as a whole, so not in each round.
     private static let exportInterval = Interval.seconds(30)
+    /// No new id shows that `_schemas` was emptied or truncated, or was replaced before Kafka 2.8.
+    private static let rereadInterval = Interval.seconds(300)
 
     /// Returns what is not copied.
     mutating func copy(_ source: ClientMetadata, _ clients: LinkClients, kind: LinkRound.Kind) async -> [Omission] {
@@ -41,7 +45,7 @@ struct SchemaCopy: Sendable {
             usesTopic = hasTopic && log.highestIDs.isEmpty
             if usesTopic {
                 step = "the source's topic \(ForeignLog.topic) cannot be read"
-                log = try await self.readTopic(clients.source)
+                log = try await self.readTopic(clients.source, source)
             }
             step = "our registry does not take them"
             let ours = await clients.registry()
@@ -99,7 +103,8 @@ struct SchemaCopy: Sendable {
             }
             documents = try await Self.addingEarlierVersions(to: documents, clients)
         } else if usesTopic {
-            documents = Self.history(of: name, near: Subject(subject), in: try await self.readTopic(clients.source))
+            let log = try await self.readTopic(clients.source, source)
+            documents = Self.history(of: name, near: Subject(subject), in: log)
         }
         guard !documents.isEmpty else { return false }
         let ours = await clients.registry()
@@ -181,7 +186,15 @@ struct SchemaCopy: Sendable {
         return (log, moves)
     }
 
-    private mutating func readTopic(_ source: Admin) async throws(ClientError) -> ForeignLog {
+    private mutating func readTopic(_ source: Admin, _ metadata: ClientMetadata) async throws(ClientError) -> ForeignLog
+    {
+        let id: TopicID = metadata.topics[ForeignLog.topic]?.id ?? TopicID.zero
+        let now: Instant = source.cluster.now
+        if let origin = self.origin, now - origin.at >= Self.rereadInterval { self.origin = nil }
+        if self.origin?.id != id {
+            self.read = (ForeignLog(), .earliest)
+            self.origin = (id, now)
+        }
         // The next attempt begins anew, because the topic may be another one.
         let before = exchange(&self.read, with: (ForeignLog(), .earliest))
         self.read = try await source.cluster.fold(

@@ -96,6 +96,28 @@ struct MirrorTurnTests {
         try sealed.activate(refusal: .policyViolation)
     }
 
+    @Test("A new mirror topic has the source's starts, and they leave room for its gaps")
+    func seenStarts() throws {
+        var site = try TurningSite()
+        try site.finishTurn()
+        _ = try site.register(3, level: 3)
+        try site.test.heartbeat(3)
+        let high = Offset(Int64(1) << 47)
+        var followed = FollowedTopic(name: "wide", sourceID: .zero, partitionCount: 4000, configs: nil)
+        followed.seenStarts = [Offset](repeating: high, count: 3999)
+        followed.seenStarts.append(Offset(0))
+        try site.change(.follow([followed], link: 7))
+        let image = site.test.image
+        var mirror = try #require(image.mirrorTopic(named: "wide"))
+        #expect(mirror.expectedStart(at: 499) == high)
+        #expect(mirror.expectedStart(at: 3999) == Offset(0))
+        let skip = CopyGaps.Skip(partition: 3999, count: high.rawValue, endOffset: high)
+        mirror.gaps.skips = [CopyGaps.Skip](repeating: skip, count: 500)
+        mirror.reason = String(repeating: "x", count: 1000)
+        let value: String = mirror.record(topic: "wide").value ?? ""
+        #expect(value.utf8.count <= Int(Int16.max))
+    }
+
     @Test("A cut raises its leader epoch once, and keeps the topic stopped until it ends")
     func cut() throws {
         var site = try TurningSite()
