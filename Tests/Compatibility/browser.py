@@ -133,6 +133,9 @@ class Console:
     def submit(self):
         self.dialog.locator("[type=submit]").click()
 
+    def clear_toasts(self):
+        self.page.evaluate("document.querySelector('.toasts').replaceChildren()")
+
     def complete(self, says, preview=None, warns=None, **values):
         """Fills the dialog of a change, and waits for its message of success."""
         self.fill(values)
@@ -143,7 +146,7 @@ class Console:
         if preview:
             expect(self.dialog.locator("[role=alert] .card")).to_contain_text(preview)
         expect(self.dialog.locator(".curl pre")).to_contain_text("curl -X")
-        self.page.evaluate("document.querySelector('.toasts').replaceChildren()")
+        self.clear_toasts()
         self.submit()
         expect(self.page.locator(".toasts div, dialog .notice.bad")).to_contain_text(says)
 

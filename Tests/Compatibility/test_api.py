@@ -331,6 +331,9 @@ def test_a_transaction_is_shown_and_aborted(cluster, api):
     ("GET", "log-dirs?broker=9", None, 404, "broker"),
     ("GET", "transactions?state=Odd", None, 400, "state"),
     ("GET", "/v3/clusters/other/topics", None, 404, "cluster_id"),
+    # Single sign-on is off.
+    ("GET", "login/oidc", None, 404, None),
+    ("GET", "login/token", None, 405, None),
     ("POST", "reassignments", {"partitions": [{"topic": "x", "partition": 0, "replicas": [9]}]}, 404, "partitions"),
     ("POST", "reassignments", {"partitions": [{"topic": "x", "partition": 0, "replicas": [1, 1]}]}, 400, "partitions[0].replicas"),
     ("POST", "elections", {"type": "unclean"}, 400, "body"),

@@ -124,8 +124,11 @@ def test_a_mirror_with_a_start_is_reversed_only_if_earlier_records_may_go(consol
     for discards, outcome in [(True, "Reverse: planned"), (False, "--discard-earlier")]:
         console.choose("Reverse")
         console.dialog.locator("[name=discard]").set_checked(discards)
+        # `complete` fails if the refusal appears beside the toast.
         console.fill({"source": "new.properties"})
+        console.clear_toasts()
         console.submit()
+        expect(console.page.locator(".toasts")).to_contain_text("Asked")
         expect(console.dialog).to_contain_text(outcome, timeout=6 * TIMEOUT_MS)
         console.page.keyboard.press("Escape")
 
