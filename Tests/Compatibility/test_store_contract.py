@@ -55,8 +55,8 @@ def await_problem(cluster, text):
     wait_until(lambda: all(text in problem(cluster, node) for node in cluster.processes), 10, f"/health says '{text}'", pause=0.1)
 
 
-def create_orders(cluster):
-    config = {"apus.storage": "cloud", "retention.ms": "-1"}
+def create_orders(cluster, timestamps="CreateTime"):
+    config = {"apus.storage": "cloud", "retention.ms": "-1", "message.timestamp.type": timestamps}
     create_topic(AdminClient(cluster.settings()), NewTopic("orders", 1, replica_assignment=[[2]], config=config))
 
 
@@ -160,7 +160,8 @@ def test_brokers_with_an_older_store_wait_for_the_last_owner(new_cluster, tmp_pa
 
 
 @pytest.mark.long
-def test_a_retry_with_another_timestamp_is_logged_and_raises_a_finding(new_cluster, tmp_path):
+@pytest.mark.parametrize("timestamps", ["CreateTime", "LogAppendTime"])
+def test_a_retry_with_another_timestamp_is_logged_and_raises_a_finding(new_cluster, tmp_path, timestamps):
     def is_taken(timestamp):
         return send(cluster, "orders", batch([b"order"], producer=(7, 0, 0), timestamp=timestamp)).error_code == 0
 
@@ -171,10 +172,33 @@ def test_a_retry_with_another_timestamp_is_logged_and_raises_a_finding(new_clust
     store.mkdir()
     cluster = new_cluster(store, store, store, is_inspected=True)
     cluster.start()
-    create_orders(cluster)
+    create_orders(cluster, timestamps)
     wait_until(lambda: is_taken(now), 20, "the batch is acknowledged")
     assert is_taken(now) and is_taken(now + 1)
     wait_until(count, 5, "the leader logs the retry")
     assert count() == 1
+    wait_until(lambda: "doubtful-retry" in str(Client(cluster).request("GET", "findings")), 30,
+               "a finding reports it", pause=0.5)
+
+
+@pytest.mark.long
+def test_a_new_leader_compares_a_retry_with_the_batch_in_the_store(new_cluster, tmp_path):
+    def is_taken(timestamp):
+        return send(cluster, "orders", batch([b"order"], producer=(7, 0, 0), timestamp=timestamp)).error_code == 0
+
+    store, now = tmp_path / "store", int(time.time() * 1000)
+    store.mkdir()
+    cluster = new_cluster(store, store, store, is_inspected=True)
+    cluster.start()
+    create_orders(cluster, "LogAppendTime")
+    wait_until(lambda: is_taken(now), 20, "the batch is acknowledged")
+    # The first takeover uploads the batch, and the second one starts its log after it.
+    for _ in range(2):
+        owner = leader(cluster, "orders").leader_id
+        assert cluster.leave(owner) == 0
+        cluster.start(owner)
+        wait_until(lambda: is_taken(now), 30, "the retry is acknowledged")
+    # By its times alone, this batch would pass for a retry too.
+    assert is_taken(now - 1)
     wait_until(lambda: "doubtful-retry" in str(Client(cluster).request("GET", "findings")), 30,
                "a finding reports it", pause=0.5)

@@ -101,13 +101,14 @@ def test_a_power_loss_of_the_only_replica_is_a_finding_after_another_restart(own
 
 @pytest.mark.long
 @pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
-def test_a_follower_reports_committed_records_that_its_leader_has_lost(own_cluster: Cluster) -> None:
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+def test_a_follower_reports_committed_records_that_its_leader_has_lost(own_cluster: Cluster, policy: str) -> None:
     shell, data = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}"), own_cluster.folder / "1" / "data"
-    shell.run("topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1")
+    shell.run(f"topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c cleanup.policy={policy}")
     own_cluster.await_topic("orders")
-    shell.run("produce -t orders", input="kept\n" * 2)
+    shell.run("produce -t orders --key-separator :", input="order:kept\n" * 2)
     older = shutil.copytree(data / "orders-0", data.with_name("older"))
-    shell.run("produce -t orders", input="lost\n" * 3)
+    shell.run("produce -t orders --key-separator :", input="order:lost\n" * 3)
     checkpoint = own_cluster.folder / "2" / "data" / "replication-offset-checkpoint"
     wait_until(lambda: checkpoint.exists() and "orders 0 5" in checkpoint.read_text(), 30, "the high watermark is saved")
     assert (own_cluster.leave(2), own_cluster.leave(1)) == (0, 0)

@@ -70,7 +70,7 @@ struct RecordParts: Sendable {
             ProduceHandler(
                 replication: self.replication, metadata: self.node.metadata, loops: self.loops, threads: self.threads,
                 steering: self.steering, schemas: schemas, transactions: transactions, meters: self.meters,
-                hasObjectStore: self.tier != nil),
+                coldReads: self.coldReads),
             BrokerAPIs.ofLogs(source: self.source, store: store, mover: mover, tier: self.tier, threads: self.threads),
             BrokerAPIs.ofMetadata(
                 self.node.metadata, clusterID: self.node.clusterID, replication: self.replication,

@@ -101,6 +101,16 @@ package final class ReplicaServices: Sendable {
         self.storageWork.perform(on: partition) { store.saveIncidents() }
     }
 
+    /// Like `report`, with a log line, for `AppendReply.mayBeRepeated`.
+    package func reportRepeat(in partition: Partition, at offset: Offset) {
+        let incident = LogIncident(.repeatedBatch, in: partition.topicPartition, from: offset, at: self.clock.wall)
+        guard let store = self.store.withLock({ $0 }), store.note(incident) else { return }
+        store.log.warn(
+            "stored a batch that an earlier leader may have stored and deleted",
+            ["partition": LogValue(partition.topicPartition), "offset": LogValue(offset)])
+        self.storageWork.perform(on: partition) { store.saveIncidents() }
+    }
+
     /// Like `report`, for a reader that cannot be warned. This broker needs no replica of the topic.
     package func reportAmbiguousSchema(of topic: String, reader: String, cause: String) {
         let name = TopicPartition(topic: topic, partition: 0)

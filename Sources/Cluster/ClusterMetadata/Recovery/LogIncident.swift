@@ -13,7 +13,7 @@ package struct LogIncident: Hashable, Sendable {
         /// The only replica may have lost the records that it had not flushed.
         case lostEnd = "lost-end"
         case missingRecords = "missing-records"
-        /// A follower has set committed records aside, which its leader lacks although no loss report names them.
+        /// A follower has set aside committed records that its leader lacks, and no loss report names them.
         case shorterLeader = "shorter-leader"
         case undeletedRecords = "undeleted-records"
         /// A tiered log has neither its first producer snapshot nor the spare.
@@ -23,6 +23,8 @@ package struct LogIncident: Hashable, Sendable {
         /// A batch had the sequence numbers of a stored one, but another timestamp.
         case doubtfulRetry = "doubtful-retry"
         case skippedJobs = "skipped-jobs"
+        /// A leader has stored what may be the retry of a batch that it never copied.
+        case repeatedBatch = "repeated-batch"
     }
 
     package init(_ kind: Kind, in partition: TopicPartition, from offset: Offset, at time: Timestamp) {

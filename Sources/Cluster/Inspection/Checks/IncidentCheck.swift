@@ -45,9 +45,17 @@ enum IncidentCheck {
             return (
                 "the leader has lost committed records",
                 "This follower had records that its leader lacks, and no loss report names them. The leader may run on "
-                    + "an older copy of its disk.",
-                "Print one follower's *.set-aside files with 'apus dump-log --records', and produce again what you "
-                    + "need, unless a failback has cut it. Reset the groups that had read beyond these offsets."
+                    + "an older copy of its disk, or the metadata had no room for the report of an unclean election.",
+                "Print one follower's *.log.tail_*.set-aside files with 'apus dump-log --records'. Produce the "
+                    + "records that you need again, except those that a failback has removed. "
+                    + "Reset the groups that had read beyond these offsets."
+            )
+        case .repeatedBatch:
+            return (
+                "consumers may get records twice",
+                "An earlier leader deleted records before this replica copied them. An unknown producer then sent "
+                    + "a batch from that time, which may be a retry.",
+                "Check for repeats from these offsets on. Keep records for longer than delivery.timeout.ms."
             )
         case .undeletedRecords:
             return (

@@ -29,42 +29,15 @@ extension ProduceCall {
         self.results.account(batch.header, reply, to: batch.partition, at: batch.place)
     }
 
-    /// Beside a newer store, older disks can give a producer id or epoch out again. A refusal would make an honest producer
-    /// write its batch twice, so a retry that lacks the timestamp of its first try is logged and becomes a finding.
-    func logDoubtfulRetry(of batch: ProducedBatch, _ reply: AppendReply) {
+    /// Passes a retry on to `RetryCheck`, unless the producer state shows that it has the timestamp of its first try.
+    func checkRetry(of batch: ProducedBatch, _ reply: AppendReply) {
         guard reply.isDuplicate, reply.logAppendTime != Timestamp.none, batch.partition.storage != .local else {
             return
         }
-        let header = batch.header
-        let isDoubtful =
-            header.timestampType == .createTime
-            || Self.isUnlikeRetry(created: header.baseTimestamp, stored: reply.logAppendTime, now: header.maxTimestamp)
         // A redrive has a transactional id but no transaction, and repeats a batch with new timestamps.
-        if isDoubtful, self.message.transactionalId == nil || header.isTransactional {
-            self.handler.replication.report(.doubtfulRetry, in: batch.partition, from: reply.baseOffset)
-        }
-        guard let omitted = self.handler.doubtfulRetryLines.admit(now: self.loop.loop.now) else { return }
-        var fields: LogFields = [
-            "partition": LogValue(batch.partition.topicPartition), "offset": LogValue(reply.baseOffset),
-            "producer": LogValue(batch.header.producerID),
-        ]
-        fields.add(omitted: omitted, as: "lines_left_out")
-        self.handler.replication.log.log(
-            isDoubtful ? .warn : .info,
-            "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
-                + "check that this offset has the producer's records", fields)
-    }
-
-    /// With log append times, the producer state lacks the create time of the stored batch. But a true retry was created before
-    /// its first try was stored, and follows it soon. A create time in the future shows only that a clock is wrong.
-    static func isUnlikeRetry(created: Timestamp, stored: Timestamp, now: Timestamp) -> Bool {
-        let skewMaxMs: Int64 = 5000
-        // Three times the default delivery timeout of librdkafka, which is longer than Java's.
-        let ageMaxMs: Int64 = 900_000
-        let ageMs: Int64 = now - stored
-        let laterMs: Int64 = created - stored
-        let aheadMs: Int64 = created - now
-        return ageMs > ageMaxMs || (laterMs > skewMaxMs && aheadMs <= skewMaxMs)
+        guard self.message.transactionalId == nil || batch.header.isTransactional else { return }
+        let retry = DoubtfulRetry(header: batch.header, offset: reply.baseOffset, storedAt: reply.logAppendTime)
+        self.handler.retries.check(retry, in: batch.partition)
     }
 
     /// If the disk cannot keep up with the partition, delays the next requests of this connection only. If the batch

@@ -88,9 +88,10 @@ struct ProduceCall {
             batch.content, requiredAcks: self.message.acks, waiter: waiter, transaction: transaction,
             urgency: self.urgency, now: self.loop.loop.now, time: self.handler.replication.clock.wall)
         self.countTraffic(of: batch, reply)
-        self.logDoubtfulRetry(of: batch, reply)
+        self.checkRetry(of: batch, reply)
         self.handler.replication.storageWork.follow(reply, of: batch.partition)
         self.paceConnection(after: batch, reply.writes)
+        if reply.mayBeRepeated { self.handler.replication.reportRepeat(in: batch.partition, at: reply.baseOffset) }
         let flushWaiter = self.awaitFlush(of: batch, reply)
         self.results.appended(batch, reply, waiter: waiter?.id ?? flushWaiter)
     }

@@ -1,4 +1,5 @@
 import ApusCore
+package import ColdReads
 package import Coordinators
 import KafkaProtocol
 import Networking
@@ -24,7 +25,7 @@ package final class ProduceHandler: NodeComponent {
     let hasObjectStore: Bool
     /// By the index of the serving loop.
     let admissions: [ProduceAdmissions]
-    let doubtfulRetryLines = LineLimit()
+    let retries: RetryCheck
     private let loops: ServingLoops
 
     private static let versions: ClosedRange<Int16> = 0...13
@@ -32,17 +33,18 @@ package final class ProduceHandler: NodeComponent {
     package init(
         replication: ReplicaServices, metadata: PublishedMetadata, loops: ServingLoops, threads: RequestThreads,
         steering: ClientSteering, schemas: SchemaGate, transactions: TransactionGate, meters: TrafficMeters,
-        hasObjectStore: Bool
+        coldReads: ColdReads?
     ) {
         self.replication = replication
         self.metadata = metadata
         self.replicas = LocalReplicas(replicas: replication.replicas, metadata: metadata)
+        self.retries = RetryCheck(replication: replication, coldReads: coldReads)
         self.threads = threads
         self.steering = steering
         self.schemas = schemas
         self.transactions = transactions
         self.meters = meters
-        self.hasObjectStore = hasObjectStore
+        self.hasObjectStore = coldReads != nil
         self.admissions = loops.all.map { ProduceAdmissions(loop: $0.loop) }
         self.loops = loops
     }

@@ -115,7 +115,8 @@ extension ReplicaFetcher {
         guard self.isChecking(partition, leaderEpoch: leaderEpoch) else { return }
         let end = partition.progress.log.endOffset
         self.performOffLoop(on: partition) {
-            partition.truncate(.restart(at: start), endOffset: end, leaderEpoch: leaderEpoch)
+            partition.truncate(
+                .restart(at: start), endOffset: end, leaderEpoch: leaderEpoch, time: self.services.clock.wall)
         } then: { progress in
             guard progress.error == .noError else { return self.checkAgain(partition, leaderEpoch: leaderEpoch) }
             self.log.warn(

@@ -24,7 +24,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     /// Nil without an object store.
     let tier: (any ReplicaTier)?
     let log: Logger
-    private var channel: RequestChannel?
+    private(set) var channel: RequestChannel?
     var state: FollowerFetchState
     var partitions: [TopicIDPartition: Partition] = [:]
     /// Throttled partitions that lagged behind the leader in the last response.
@@ -48,7 +48,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     private var isWatching = false
 
     /// The request timeout: the maximum wait on the leader plus a margin.
-    private var answerTimeout: Interval {
+    var answerTimeout: Interval {
         self.services.configuration.replication.socketTimeout + self.services.configuration.replication.fetchWaitMax
     }
 
@@ -258,17 +258,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         case .append(let offset, let leaderEpoch):
             self.append(data, to: partition, at: offset, leaderEpoch: leaderEpoch, time: time)
         case .truncate(let leaderEnd, let leaderEpoch):
-            self.log.info(
-                "log diverges from the leader's, truncating",
-                [
-                    "partition": LogValue(partition.topicPartition), "epoch": LogValue(leaderEnd.leaderEpoch),
-                    "end": LogValue(leaderEnd.endOffset),
-                ])
-            let end = partition.progress.log.endOffset
-            let election = self.services.lossReports.withLock { $0.lastElection(of: partition.id) }
-            self.performTruncation(partition, leaderEpoch: leaderEpoch) {
-                partition.truncate(divergingAt: leaderEnd, endOffset: end, leaderEpoch: leaderEpoch, election: election)
-            }
+            self.truncate(partition, divergingAt: leaderEnd, leaderEpoch: leaderEpoch)
         case .queryLeaderOffsets(let leaderEpoch):
             self.queryOffsets(partition, leaderEpoch: leaderEpoch)
         }
@@ -299,7 +289,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         // The restart waits for the disk. The partition is left out of the fetches meanwhile, as during a flush.
         self.state.flushing(partition.id, leaderEpoch: leaderEpoch)
         self.performOffLoop(on: partition) {
-            var result = partition.truncate(.restart(at: base), endOffset: offset, leaderEpoch: leaderEpoch)
+            var result = partition.truncate(.restart(at: base), endOffset: offset, leaderEpoch: leaderEpoch, time: time)
             if result.error == .noError {
                 self.warn(of: result.tail, in: partition)
                 var whole = fetched
@@ -439,12 +429,14 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         let end = partition.progress.log.endOffset
         let election = self.services.lossReports.withLock { $0.lastElection(of: partition.id) }
         self.performTruncation(partition, leaderEpoch: leaderEpoch) {
-            partition.truncate(truncation, endOffset: end, leaderEpoch: leaderEpoch, election: election)
+            partition.truncate(
+                truncation, endOffset: end, leaderEpoch: leaderEpoch, election: election, time: self.services.clock.wall
+            )
         }
     }
 
     /// Truncates the log on a thread that may block on the disk, and reports the result.
-    private func performTruncation(
+    func performTruncation(
         _ partition: Partition, leaderEpoch: LeaderEpoch,
         _ truncate: @escaping @Sendable () -> FollowerProgress
     ) {

@@ -16,6 +16,8 @@ package struct AppendReply: Sendable {
     package var logStartOffset: Offset = .unknown
     /// The log already had the batch, from an earlier attempt of its producer.
     package var isDuplicate = false
+    /// The batch was appended, but an earlier leader may have stored and deleted it.
+    package var mayBeRepeated = false
     /// After a successful append, this broker and the epoch of the append.
     package var leader: LeaderHint?
     package var writes = PendingWrites()
@@ -113,6 +115,7 @@ extension Partition {
                 batch.header, requiredAcks: requiredAcks, coordinator: coordinator, writer: writer, time: time)
             guard reply.error == .noError else { return reply }
             let producerCount = state.log.trackedProducerCount
+            let mayBeRepeated = state.mayHaveForgotten(batch.header, time: time)
             do throws(LogError) {
                 let result = try state.log.appendAsLeader(
                     [batch], leaderEpoch: state.replica.leaderEpoch,
@@ -127,6 +130,7 @@ extension Partition {
                     return reply
                 case .appended(let baseOffset, let lastOffset):
                     reply.baseOffset = baseOffset
+                    reply.mayBeRepeated = mayBeRepeated
                     if batch.header.timestampType == .logAppendTime { reply.logAppendTime = batch.header.maxTimestamp }
                     requiredOffset = lastOffset + 1
                 case .duplicate(let baseOffset, let lastOffset, let timestamp):

@@ -25,7 +25,7 @@ package struct FollowerProgress: Sendable {
     package var removedByteCount: Int64 = 0
     /// The mark of the files in which a truncation has kept them.
     var tail: TailMark?
-    /// The offset from which the leader lacks committed records, unless a loss report or a recovery explains that.
+    /// The offset from which the leader lacks committed records; nil unless `isUnexplained` holds.
     var unreportedLoss: Offset?
     /// Why a truncation has failed.
     var failure: LogError?
@@ -100,21 +100,45 @@ extension Partition {
     ///
     /// Blocks on the disk, without the partition's lock. The removal survives a power loss when this returns without an error.
     ///
-    /// - Parameter election: see `LostTail.isKept`; nil if the leader has the removed records.
+    /// - Parameters:
+    ///   - election: see `LostTail.isKept`; nil if the leader has the removed records.
+    ///   - time: the current time, which a restart keeps for `AppendReply.mayBeRepeated`.
     package func truncate(
-        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch? = nil
+        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch? = nil,
+        time: Timestamp? = nil
     ) -> FollowerProgress {
-        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch, election: election) { _ in truncation }
+        // Without a diverging epoch, only the leader's log end offset makes a follower truncate committed records.
+        let leaderLogEnd: Offset? =
+            switch truncation {
+            case .none: nil
+            case .truncate(let offset), .restart(let offset): offset
+            }
+        return self.truncate(
+            endOffset: endOffset, leaderEpoch: leaderEpoch, election: election, leaderLogEnd: leaderLogEnd, time: time
+        ) { _ in truncation }
+    }
+
+    /// Whether a divergence removes committed records that the leader may have either compacted or lost.
+    func needsLeaderLogEnd(divergingAt leaderEnd: EpochEndOffset, leaderEpoch: LeaderEpoch) -> Bool {
+        self.withState { state -> Bool in
+            guard let latest = state.log.epochs.latest, latest < leaderEpoch else { return false }
+            return leaderEnd.endOffset < state.replica.highWatermark && state.mayHaveGap(from: 0)
+        }
     }
 
     /// Truncates the log to the point where it diverges from the leader's, based on the leader's response.
     ///
     /// Does nothing if the log end offset is not `endOffset` any more, because another fetcher has changed the log since
     /// the decision. The next fetch detects the divergence again.
+    ///
+    /// - Parameter leaderLogEnd: where the leader's log ended when `leaderEpoch` began; nil if that is unknown.
     func truncate(
-        divergingAt leaderEnd: EpochEndOffset, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch
+        divergingAt leaderEnd: EpochEndOffset, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch,
+        leaderLogEnd: Offset?, time: Timestamp
     ) -> FollowerProgress {
-        self.truncate(endOffset: endOffset, leaderEpoch: leaderEpoch, election: election) { state in
+        self.truncate(
+            endOffset: endOffset, leaderEpoch: leaderEpoch, election: election, leaderLogEnd: leaderLogEnd, time: time
+        ) { state in
             let local = state.epochEnd(of: leaderEnd.leaderEpoch)
             return FollowerFetchState.truncation(
                 leaderEnd: leaderEnd, localEnd: local.flatMap { $0.endOffset >= 0 ? $0 : nil }, log: state.bounds)
@@ -122,13 +146,19 @@ extension Partition {
     }
 
     private func truncate(
-        endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?,
+        endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?, leaderLogEnd: Offset?, time: Timestamp?,
         _ decide: @Sendable (State) -> FollowerTruncation
     ) -> FollowerProgress {
         self.withTruncationLock { effects -> FollowerProgress in
-            let (work, before) = self.withState { state in
-                state.prepareTruncation(
-                    decide(state), endOffset: endOffset, leaderEpoch: leaderEpoch, election: election)
+            let (work, before) = self.withState { state -> (LogTruncation?, FollowerProgress) in
+                let truncation: FollowerTruncation = decide(state)
+                let (prepared, progress) = state.prepareTruncation(
+                    truncation, endOffset: endOffset, leaderEpoch: leaderEpoch, election: election,
+                    leaderLogEnd: leaderLogEnd)
+                if prepared != nil, case .restart(let start) = truncation, start > 0 {
+                    state.producersForgottenAt = time
+                }
+                return (prepared, progress)
             }
             guard let outcome = work?.perform() else { return before }
             var after = self.withState { state in state.completeTruncation(outcome, effects: &effects) }
@@ -158,16 +188,22 @@ extension Partition.State {
 
     /// Returns no work if the truncation is refused or not needed.
     fileprivate func prepareTruncation(
-        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?
+        _ truncation: FollowerTruncation, endOffset: Offset, leaderEpoch: LeaderEpoch, election: LeaderEpoch?,
+        leaderLogEnd: Offset?
     ) -> (LogTruncation?, FollowerProgress) {
         var progress = self.progress
         guard self.log.logEndOffset == endOffset else { return (nil, progress) }
         progress.error = self.replica.refusal(currentLeaderEpoch: leaderEpoch, leaderOnly: false)
         if progress.error == .noError, self.replica.isLeader { progress.error = .notLeaderOrFollower }
         guard progress.error == .noError else { return (nil, progress) }
+        let isShort: Bool = leaderLogEnd.map { $0 < self.replica.highWatermark } ?? false
         func tail(_ offset: Offset) -> TailMark? {
-            guard let election, let mark = self.tailMark(truncatingTo: offset, election: election) else { return nil }
-            if self.isUnexplained(mark, from: offset, election: election) { progress.unreportedLoss = offset }
+            guard let election,
+                let mark = self.tailMark(truncatingTo: offset, election: election, isLeaderShort: isShort)
+            else { return nil }
+            if self.isUnexplained(mark, from: offset, election: election, isLeaderShort: isShort) {
+                progress.unreportedLoss = offset
+            }
             return mark
         }
         let work: LogTruncation?

@@ -97,12 +97,25 @@ extension Partition {
             try state.log.planRead(
                 from: offset, maxBytes: bytesMax, minOneBatch: true, endOffset: state.log.logEndOffset)
         }
-        let read =
-            switch plan {
-            case .ready(let read): read
-            case .deferred(let deferred): try deferred.perform()
+        return try plan.perform().region?.contents()
+    }
+
+    /// The header of the first batch that ends at or after `offset`; nil if this broker cannot read one. Blocks on the disk.
+    package func storedHeader(at offset: Offset) -> RecordBatchHeader? {
+        do throws(LogError) {
+            let plan = try self.withState { (state) throws(LogError) in
+                try state.log.planRead(
+                    from: offset, maxBytes: RecordBatchHeader.size, minOneBatch: false,
+                    endOffset: state.log.logEndOffset)
             }
-        return try read.region?.contents()
+            guard let bytes = try plan.perform().region?.contents(), bytes.count == RecordBatchHeader.size else {
+                return nil
+            }
+            return withExtendedLifetime(bytes) { RecordBatchHeader(reading: bytes.pointer) }
+        } catch {
+            // The batch is deleted or only in the store. The next write finds a failed disk.
+            return nil
+        }
     }
 
     /// Whether this replica leads, and another one that is in sync could do so in its place.

@@ -3,6 +3,9 @@ package import KafkaRecords
 import LogStorage
 
 extension Partition {
+    /// How late a retry can be: three times the default delivery timeout of librdkafka, which is longer than Java's.
+    package static let retryAgeMaxMs: Int64 = 900_000
+
     /// The number of producers that have written to the log or are expected to.
     package var producerCount: Int { self.withState { $0.log.trackedProducerCount } }
 
@@ -20,6 +23,17 @@ extension Partition.State {
     func hasRoom(forProducerOf header: RecordBatchHeader) -> Bool {
         !header.hasProducerID || !self.policy.producerLimits.isReached(by: self.log.trackedProducerCount)
             || self.log.tracks(header.producerID)
+    }
+
+    /// Whether a batch may be the retry of one that an earlier leader deleted before this replica could copy it.
+    ///
+    /// Such a batch is older than the restart of the log, and its producer is unknown. A delayed first attempt looks the same,
+    /// so a refusal could lose records.
+    func mayHaveForgotten(_ header: RecordBatchHeader, time: Timestamp) -> Bool {
+        guard let forgottenAt = self.producersForgottenAt, header.baseTimestamp <= forgottenAt else { return false }
+        let oldest: Int64 = time.rawValue - Partition.retryAgeMaxMs
+        guard header.hasProducerID, header.baseTimestamp.rawValue >= oldest else { return false }
+        return self.log.producerStates[header.producerID] == nil
     }
 
     func expect(_ header: RecordBatchHeader, time: Timestamp) {

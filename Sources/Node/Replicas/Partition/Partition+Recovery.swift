@@ -46,22 +46,31 @@ extension Partition.State {
         return mark
     }
 
-    /// Whether neither an unclean election, a recovery nor an earlier compaction explains why the leader lacks the tail.
-    func isUnexplained(_ tail: TailMark, from offset: Offset, election: LeaderEpoch) -> Bool {
-        election <= tail.lastEpoch && !self.hasLeapt && offset >= self.log.compactedEnd
+    /// Whether compaction may have removed records from `offset` on. A replica that has copied such a gap ends the epoch
+    /// before it too early (`LeaderEpochCache.noteBatch`), so a follower can truncate committed records without a loss.
+    func mayHaveGap(from offset: Offset) -> Bool {
+        let gapsEnd: Offset = max(self.log.compactedEnd, self.log.compactedGapsEnd, self.log.copiedGapsEnd)
+        return offset < gapsEnd || self.log.configuration.cleanupPolicy.contains(.compact)
+    }
+
+    /// Whether neither an unclean election, a recovery nor a compaction explains why the leader lacks the tail.
+    func isUnexplained(_ tail: TailMark, from offset: Offset, election: LeaderEpoch, isLeaderShort: Bool) -> Bool {
+        election <= tail.lastEpoch && !self.hasLeapt && (isLeaderShort || !self.mayHaveGap(from: offset))
     }
 
     /// The mark for the records that a truncation to `offset` removes; nil if it deletes them.
     ///
-    /// - Parameter election: see `LostTail.isKept`.
-    func tailMark(truncatingTo offset: Offset, election: LeaderEpoch) -> TailMark? {
+    /// - Parameters:
+    ///   - election: see `LostTail.isKept`.
+    ///   - isLeaderShort: the leader's log has ended below this high watermark. Compaction never lowers a log's end.
+    func tailMark(truncatingTo offset: Offset, election: LeaderEpoch, isLeaderShort: Bool = false) -> TailMark? {
         guard max(offset, self.log.localStartOffset) < self.log.logEndOffset else { return nil }
         let lastEpoch = self.log.epochs.latest ?? .unknown
         let highWatermark = self.replica.highWatermark
         let isCompacted = self.log.configuration.cleanupPolicy.contains(.compact)
         let isKept = LostTail.isKept(
             from: offset, highWatermark: highWatermark, lastEpoch: lastEpoch, election: election,
-            isCompacted: isCompacted)
+            isCompacted: isCompacted && !isLeaderShort)
         // The recovery of a quorum may have more partitions than the metadata keeps reports.
         guard isKept || self.hasLeapt else { return nil }
         var mark = TailMark(lastEpoch: lastEpoch, leaderEpoch: self.replica.leaderEpoch, highWatermark: highWatermark)

@@ -82,6 +82,8 @@ package final class Partition: Sendable {
         var writeAhead: WriteAheadTerm?
         /// The log start offset of a mirror's source, until the leader of that epoch has advanced its own to it.
         var sourceStart: (offset: Offset, epoch: LeaderEpoch)?
+        /// When the log last started again without the producers of earlier records. Survives no restart of the process.
+        var producersForgottenAt: Timestamp?
         /// Whether the files of the log are being deleted.
         var isRetired = false
         /// The first I/O error of the log.

@@ -2,12 +2,13 @@ import ApusCore
 import FileSystem
 import KafkaPrimitives
 import KafkaRecords
-import LogStorage
-import Replicas
 import Replication
 import SimulatedStorage
 import Synchronization
 import Testing
+
+@testable import LogStorage
+@testable import Replicas
 
 @Suite("A follower's truncation")
 struct FollowerTruncationTests {
@@ -67,5 +68,77 @@ struct FollowerTruncationTests {
         #expect(partition.truncate(.restart(at: 9), endOffset: 3, leaderEpoch: epoch).error == .noError)
         let isKept = disk.files(under: "/").contains { $0.hasSuffix("_-1.set-aside") }
         #expect(isKept == (epoch > 2))
+    }
+
+    /// A follower in epoch 3 that knows that its three records are committed.
+    private static func committedFollower() throws -> Partition {
+        let partition = try Self.follower(on: SimulatedFileSystem(), in: 3)
+        let fetched = FetchedRecords(
+            leaderEpoch: 3, fetchOffset: 3, records: ByteSlice.empty, highWatermark: 3, logStartOffset: 0)
+        let progress = partition.append(fetched, time: 0)
+        #expect(progress.highWatermark == 3)
+        return partition
+    }
+
+    @Test(
+        "reports a loss in a log that is or was compacted only if the leader's log ended below the high watermark",
+        arguments: [2, 3] as [Offset], [true, false])
+    func compacted(leaderLogEnd: Offset, isStillCompacted: Bool) throws {
+        let partition = try Self.committedFollower()
+        partition.withState { state -> Void in
+            if isStillCompacted {
+                state.log.configuration.cleanupPolicy = .compact
+            } else {
+                // A crash keeps this, but not `compactedEnd`.
+                state.log.compactedGapsEnd = 2
+            }
+        }
+        let leaderEnd = EpochEndOffset(leaderEpoch: 1, endOffset: 1)
+        #expect(partition.needsLeaderLogEnd(divergingAt: leaderEnd, leaderEpoch: 3))
+        let progress = partition.truncate(
+            divergingAt: leaderEnd, endOffset: 3, leaderEpoch: 3, election: .unknown, leaderLogEnd: leaderLogEnd,
+            time: 0)
+        let loss: Offset? = leaderLogEnd < 3 ? 1 : nil
+        #expect(progress.log.endOffset == 1)
+        #expect(progress.unreportedLoss == loss)
+    }
+
+    @Test("sets aside and reports committed records of a compacted log beyond the leader's log end")
+    func beyondLeader() throws {
+        let partition = try Self.committedFollower()
+        partition.withState { $0.log.configuration.cleanupPolicy = .compact }
+        let progress = partition.truncate(.truncate(to: 1), endOffset: 3, leaderEpoch: 3, election: LeaderEpoch.unknown)
+        #expect(progress.tail != nil)
+        #expect(progress.unreportedLoss == 1)
+    }
+
+    @Test("makes it report possible retries of the skipped records as leader", arguments: [0, 9] as [Offset])
+    func skippedProducers(start: Offset) throws {
+        let partition = try Self.follower(on: SimulatedFileSystem(), in: 2)
+        let progress = partition.truncate(.restart(at: start), endOffset: 3, leaderEpoch: 2, time: Timestamp(1_000_000))
+        #expect(progress.error == .noError)
+        let now = Instant(nanoseconds: 0)
+        let assignment = PartitionAssignment(leader: 1, leaderEpoch: 3, partitionEpoch: 3, replicas: [1, 2], isr: [1])
+        _ = partition.apply(assignment, brokers: [], now: now)
+        func isReported(_ producer: ProducerID, sequence: SequenceNumber, created: Timestamp) throws -> Bool {
+            var options = RecordBatchBuilder.Options()
+            options.producerID = producer
+            options.producerEpoch = 0
+            options.baseSequence = sequence
+            var builder = RecordBatchBuilder(options)
+            builder.append(timestamp: created, key: nil, value: ByteSlice([1]))
+            let view = try RecordBatchView(at: try #require(try builder.finish(scratch: CompressionScratch())))
+            let batch = LeaderBatch(header: view.header, records: view.records)
+            let reply = partition.append(batch, requiredAcks: 1, waiter: nil, now: now, time: 1_001_000)
+            #expect(reply.error == .noError)
+            return reply.mayBeRepeated
+        }
+        let retry = try isReported(1, sequence: 5, created: 999_000)
+        let known = try isReported(1, sequence: 6, created: 999_000)
+        let later = try isReported(2, sequence: 5, created: 1_000_001)
+        let backfill = try isReported(3, sequence: 0, created: 100_999)
+        let plain = try isReported(ProducerID.none, sequence: SequenceNumber.none, created: 999_000)
+        #expect(retry == (start > 0))
+        #expect([known, later, backfill, plain] == [false, false, false, false])
     }
 }
