@@ -76,16 +76,20 @@ def is_in_sync(lake):
     return all(len(one.isrs) == len(one.replicas) for topic in topics for one in topic.partitions.values())
 
 
-def test_the_coordinator_does_not_give_way_on_a_busy_broker(small_lake):
+@pytest.mark.parametrize("name", ["commits-", "store-5"], ids=["machine", "requests to the store"])
+def test_the_coordinator_does_not_give_way_on_a_busy_broker(small_lake, name):
     lake, pid = small_lake, small_lake.cluster.process.pid
-    [thread] = [one for one in Path(f"/proc/{pid}/task").iterdir() if (one / "comm").read_text() == "commits-0\n"]
-    assert os.getpriority(os.PRIO_PROCESS, int(thread.name)) == os.getpriority(os.PRIO_PROCESS, pid)
+
+    def threads():
+        return [one for one in Path(f"/proc/{pid}/task").iterdir() if (one / "comm").read_text().startswith(name)]
 
     def sleeps():
-        return int((thread / "status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+        return sum(int((one / "status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0]) for one in threads())
 
-    before = sleeps()
-    lake.wait(lake.topic(), lambda: sleeps() > before + 3, "the thread runs the coordinator")
+    before, topic = sleeps(), lake.topic()
+    lake.write(topic, numbered("row", 1))
+    lake.wait(topic, lambda: sleeps() > before + 2, "the threads work for the coordinator")
+    assert {os.getpriority(os.PRIO_PROCESS, int(one.name)) for one in threads()} == {os.getpriority(os.PRIO_PROCESS, pid)}
 
 
 def test_retention_and_compaction_wait_while_the_store_is_down(own_lake):

@@ -156,15 +156,16 @@ final class CommitDriver: Sendable {
         case .announce: self.tier.announce(for: self.scope) { self.complete(task) }
         case .look: self.tier.look(for: self.scope) { _ in self.complete(task) }
         case .list:
-            objects.list(prefix: TableKey.folder(of: task.topic.uuid), lane: .tables, for: self.scope) { entries in
+            let folder = TableKey.folder(of: task.topic.uuid)
+            objects.list(prefix: folder, lane: .tableCommits, for: self.scope) { entries in
                 self.complete(task, TableStep.Outcome(names: entries.map { $0.key }))
             }
         case .get(let key):
-            objects.get(key.description, lane: .tables, for: self.scope) {
+            objects.get(key.description, lane: .tableCommits, for: self.scope) {
                 self.complete(task, TableStep.Outcome(bytes: $0))
             }
         case .put(let key, let bytes):
-            objects.put(key.description, [bytes], lane: .tables, for: self.scope) { self.complete(task) }
+            objects.put(key.description, [bytes], lane: .tableCommits, for: self.scope) { self.complete(task) }
         case .delete(let keys): objects.delete(keys, for: self.scope) { self.complete(task) }
         case .append(let record):
             self.shards.run(0) { log, call, context in

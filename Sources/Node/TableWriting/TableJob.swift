@@ -162,7 +162,7 @@ final class TableJob: Sendable {
         self.put(rest: upload.files[...], then: upload.next)
     }
 
-    /// Few at a time, so that the coordinator's requests in the same lane do not wait long.
+    /// Few at a time, so that the requests of other jobs do not wait long.
     private func put(rest: ArraySlice<OutputFiles.Finished>, then next: @escaping Step) {
         guard !rest.isEmpty else { return self.run(next) }
         self.noteRequest()

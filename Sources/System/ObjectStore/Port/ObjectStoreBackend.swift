@@ -32,6 +32,8 @@ package enum ObjectLane: Int, CaseIterable, Sendable {
     case tables
     /// What readers of tables wait for.
     case tableReads
+    /// The metadata of tables, which the commits of all brokers wait for.
+    case tableCommits
 
     /// The most requests in flight. A takeover sends one for each partition and each write-ahead object at once.
     package var width: Int {
@@ -39,12 +41,12 @@ package enum ObjectLane: Int, CaseIterable, Sendable {
         case .writeAhead: 64
         case .bulk, .tableReads: 16
         case .read: 32
-        case .tables: 8
+        case .tables, .tableCommits: 8
         }
     }
 
     /// Whether its threads give way to those that serve clients. Reading ahead copies as fast as the store delivers.
-    package var isBackground: Bool { self != .writeAhead && self != .bulk }
+    package var isBackground: Bool { self != .writeAhead && self != .bulk && self != .tableCommits }
 }
 
 package enum ObjectRequest: Sendable {
