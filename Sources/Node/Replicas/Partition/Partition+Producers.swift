@@ -33,6 +33,8 @@ extension Partition.State {
         guard let forgottenAt = self.producersForgottenAt, header.baseTimestamp <= forgottenAt else { return false }
         let oldest: Int64 = time.rawValue - Partition.retryAgeMaxMs
         guard header.hasProducerID, header.baseTimestamp.rawValue >= oldest else { return false }
+        // The skipped batches were stored before the first copied one. This spares most moves of replicas a finding.
+        if let first = self.log.knownFirstTimestamp, first.rawValue < oldest { return false }
         return self.log.producerStates[header.producerID] == nil
     }
 

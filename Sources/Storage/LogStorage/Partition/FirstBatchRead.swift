@@ -14,6 +14,12 @@ package struct FirstBatchRead: Sendable {
 }
 
 extension PartitionLog {
+    /// The largest timestamp of the first stored batch; nil if it has none or was not read. Uses no file.
+    package var knownFirstTimestamp: Timestamp? {
+        guard let first = self.segments[0].firstTimestamp, first.rawValue >= 0 else { return nil }
+        return first
+    }
+
     /// The next read that `compactionNeed` depends on; nil if the log knows the age of its oldest dirty record.
     package func prepareFirstBatchRead(now: Timestamp) -> FirstBatchRead? {
         guard self.isCompactable, self.configuration.compactionLagMaxMilliseconds != .max else { return nil }

@@ -112,8 +112,10 @@ struct FollowerTruncationTests {
         #expect(progress.unreportedLoss == 1)
     }
 
-    @Test("makes it report possible retries of the skipped records as leader", arguments: [0, 9] as [Offset])
-    func skippedProducers(start: Offset) throws {
+    @Test(
+        "makes it report possible retries of the skipped records as leader, unless later records are old",
+        arguments: [0, 9] as [Offset], [true, false])
+    func skippedProducers(start: Offset, isLogOld: Bool) throws {
         let partition = try Self.follower(on: SimulatedFileSystem(), in: 2)
         let progress = partition.truncate(.restart(at: start), endOffset: 3, leaderEpoch: 2, time: Timestamp(1_000_000))
         #expect(progress.error == .noError)
@@ -133,12 +135,15 @@ struct FollowerTruncationTests {
             #expect(reply.error == .noError)
             return reply.mayBeRepeated
         }
+        let firstTime: Timestamp = isLogOld ? 100_999 : 101_000
+        _ = try isReported(ProducerID.none, sequence: SequenceNumber.none, created: firstTime)
         let retry = try isReported(1, sequence: 5, created: 999_000)
         let known = try isReported(1, sequence: 6, created: 999_000)
         let later = try isReported(2, sequence: 5, created: 1_000_001)
         let backfill = try isReported(3, sequence: 0, created: 100_999)
         let plain = try isReported(ProducerID.none, sequence: SequenceNumber.none, created: 999_000)
-        #expect(retry == (start > 0))
+        let isPossible: Bool = start > 0 && !isLogOld
+        #expect(retry == isPossible)
         #expect([known, later, backfill, plain] == [false, false, false, false])
     }
 }
