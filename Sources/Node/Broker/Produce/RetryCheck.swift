@@ -24,9 +24,10 @@ struct DoubtfulRetry: Sendable {
     ///
     /// - Parameter stored: the header at `offset`; nil if it was not read.
     func verdict(stored: RecordBatchHeader?) -> Verdict {
-        // Compaction can replace the timestamp.
+        // Compaction can replace the timestamp, and a truncation the whole batch.
         guard let stored, stored.baseOffset == self.offset, stored.recordCount == self.header.recordCount,
-            !stored.hasDeleteHorizon, stored.baseTimestamp != .none
+            stored.producerID == self.header.producerID, !stored.hasDeleteHorizon,
+            stored.baseTimestamp != Timestamp.none
         else { return self.header.timestampType == .createTime || self.isUntimely ? .otherBatch : .unknown }
         let hasAppendTime = stored.timestampType == .logAppendTime || self.header.timestampType == .logAppendTime
         let isSameEnd = hasAppendTime || stored.maxTimestamp == self.header.maxTimestamp

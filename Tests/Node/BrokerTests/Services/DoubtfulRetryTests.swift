@@ -26,13 +26,15 @@ struct DoubtfulRetryTests {
         #expect(self.verdict(self.header(0, 1, .createTime), stored: self.header(0, 0, .createTime)) == .otherBatch)
     }
 
-    @Test("A header that compaction has changed, or that has no create time, proves nothing")
+    @Test("A header that compaction or truncation has changed, or that has no create time, proves nothing")
     func unusableHeader() {
         var later = self.header(0, 0)
         later.baseOffset = 1
         var emptied = self.header(0, 0)
         emptied.recordCount = 0
-        for stored in [later, emptied, self.header(.none, 0)] {
+        var replaced = self.header(0, 0)
+        replaced.producerID = 7
+        for stored in [later, emptied, replaced, self.header(.none, 0)] {
             #expect(self.verdict(self.header(1, 1), stored: stored) == .unknown)
         }
     }
