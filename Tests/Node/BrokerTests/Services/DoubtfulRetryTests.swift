@@ -39,7 +39,7 @@ struct DoubtfulRetryTests {
         }
     }
 
-    @Test("Without the stored header, a batch is no retry if it is newer than the stored batch or very late")
+    @Test("Without the stored header, a batch is not a retry if it is newer than the stored batch or very late")
     func times() {
         #expect(self.verdict(self.header(5000, 900_000)) == .unknown)
         #expect(self.verdict(self.header(5001, 6000)) == .otherBatch)
