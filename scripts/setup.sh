@@ -22,7 +22,7 @@ fi
 libraries=$(sed -n 's/^ *library(.*package: "\([^"]*\)".*/\1/p' Package.swift)
 # A KDC for the tests, and what kcat and the Python clients need to log in with Kerberos.
 kerberos="krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi"
-tools="git python3-venv shellcheck kcat groff-base chromium-headless-shell nginx $kerberos prometheus prometheus-alertmanager"
+tools="gcc git python3-venv shellcheck kcat groff-base chromium-headless-shell nginx $kerberos prometheus prometheus-alertmanager"
 # An identity provider. Without the first package, it would be set up for MySQL.
 tools+=" dbconfig-sqlite3 glewlwyd"
 bundle="binutils patchelf python3"

@@ -5,11 +5,13 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 from types import SimpleNamespace
 
 import pytest
 from cluster import PATIENCE, ROOT
 from selection import COLLECTED, ENTRIES, FEATURES, arranged, read_features, uses_shared_cluster
+from stores import sealed
 
 README = (ROOT / "README.md").read_text()
 
@@ -66,3 +68,11 @@ def test_a_missing_tool_is_reported_and_fails_in_ci(tmp_path, ci, selected, stat
                          env=environment, capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
     line = "skipped: 1 client tests need Apache Kafka; set KAFKA_HOME to the directory of Kafka 4.3\n"
     assert (run.returncode, run.stdout.count(line), log.read_text()) == (status, count, line * count), run.stdout
+
+
+def test_a_node_with_a_sealed_environment_does_not_see_a_full_disk():
+    # Python's own functions call statvfs64, which nodes do not use. The fields 2 and 4 are f_blocks and f_bavail.
+    script = ("import ctypes, os, sys; status = (ctypes.c_ulong * 32)(); "
+              "ctypes.CDLL(None).statvfs(os.fsencode(sys.argv[1]), status); print(1 - status[4] / status[2])")
+    used = subprocess.check_output([sys.executable, "-c", script, tempfile.gettempdir()], env=sealed())
+    assert float(used) < 0.75
