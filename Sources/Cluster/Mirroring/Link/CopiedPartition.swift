@@ -303,7 +303,7 @@ struct CopiedPartition {
         progress.problem = self.isWanted ? self.problem : self.failure.map { MirrorProblem($0) }
         if self.isWanted, progress.problem == nil, self.awaitedGaps != nil {
             progress.problem = MirrorProblem(
-                "it waits until the controller has stored what the copy lacks; if that lasts, check the quorum, and "
+                "it waits until the controller has stored the report of a gap; if that lasts, check the quorum, and "
                     + "upgrade controllers that run Apus 0.3.0")
         }
         return progress

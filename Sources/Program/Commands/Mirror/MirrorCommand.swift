@@ -213,7 +213,7 @@ enum MirrorCommand {
     /// The risk that the options about schemas bring.
     private static func registryNote(_ parsed: ParsedCommand) -> String {
         switch self.choice("schemas", parsed) {
-        case .boolean(true): "Pause the mirror before you replace the source's registry, or reused ids go unnoticed.\n"
+        case .boolean(true): "Pause the mirror before you replace the source's registry: a new one may reuse ids.\n"
         case .boolean(false): "Schema ids are not compared now, so consumers here may decode with the wrong schema.\n"
         default: ""
         }
