@@ -29,7 +29,9 @@ extension ReplicaFetcher {
             }
         }
         guard partition.needsLeaderLogEnd(divergingAt: leaderEnd, leaderEpoch: leaderEpoch) else { return perform(nil) }
+        let stay = self.stays[partition.id]
         self.channel?.send(self.startRequest(of: leaderEpoch, in: partition), timeout: self.answerTimeout) { result in
+            guard self.stays[partition.id] == stay else { return }
             if case .success(let response) = result, let answer = response.topics.first?.partitions.first,
                 answer.errorCode == .noError
             {

@@ -40,7 +40,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     /// The partitions whose last response was dropped for lack of room. Their next response has room reserved.
     private var parked: Set<TopicIDPartition> = []
     /// Numbers each stay of a partition in this fetcher, so that disk work of an earlier stay resumes nothing.
-    private var stays: [TopicIDPartition: Int] = [:]
+    private(set) var stays: [TopicIDPartition: Int] = [:]
     private var stayCount = 0
     private var request = FollowerFetchRequest()
     private var wakeUp: TimerID?
