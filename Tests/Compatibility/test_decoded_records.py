@@ -448,6 +448,16 @@ def test_an_ambiguous_id_that_a_registry_client_reads_is_a_finding(apus, request
         assert "warning" not in decoded(own, name)[0]
         allow(own, ResourceType.TOPIC, name, AclOperation.DESCRIBE)
         wait_until(lambda: "warning" in decoded(own, name)[0], 20, "the read warns of the other context")
+        # So may the creator of a subject that contradicts the one in the default context.
+        name = topic(own, name="both")
+        framed = struct.pack(">bib", 0, register(own, "both-value", '"long"'), 100)
+        produce(own.client, name, [framed])
+        allow(own, ResourceType.TOPIC, ":.c:both", AclOperation.WRITE)
+        path = "/subjects/:.c:both-value/versions"
+        wait_until(lambda: call(own, "POST", path, {"schema": '"bytes"'}, "alice")[0] == 200, 20, "the ACL applies")
+        assert "warning" not in decoded(own, name)[0]
+        allow(own, ResourceType.TOPIC, name, AclOperation.DESCRIBE)
+        wait_until(lambda: "warning" in decoded(own, name)[0], 20, "the read warns of the former writer")
 
 
 def test_message_indexes_that_a_map_may_have_shifted_are_reported(cluster):

@@ -53,8 +53,7 @@ final class TopicSchemas {
     func find(_ name: SchemaFrame.Name?) -> SchemaLookup {
         self.awaitsLatest = false
         if case .id(let id)? = name, self.registry.has(id: id, under: self.subject) {
-            // Only a writer's subject casts doubt on an id of the topic's own subject.
-            return self.accept(SchemaKey(id), for: .id(id), rivals: self.isTrusted)
+            return self.accept(SchemaKey(id), for: .id(id), rivals: self.mayContradictOwnSubject)
         }
         guard self.freshness != .unknown else { return .pending }
         let subject = self.registry.resolve(self.subject, isReadable: self.isTrusted)
@@ -126,6 +125,13 @@ final class TopicSchemas {
     private func isTrusted(_ subject: Subject) -> Bool {
         guard subject != self.subject, let creator = self.registry.creator(of: subject) else { return true }
         return self.isWriter(creator)
+    }
+
+    /// A former writer's subject counts only if both its name and its creator tie it to the topic.
+    private func mayContradictOwnSubject(_ subject: Subject) -> Bool {
+        if self.isTrusted(subject) { return true }
+        guard subject.namesTopic, let creator = self.registry.creator(of: subject) else { return false }
+        return self.seesTopic(creator)
     }
 
     /// Records outlast the Write of their producer. So a subject counts if its name or its creator ties it to the topic.

@@ -71,11 +71,13 @@ extension Call {
             guard let creator = registry.creator(of: subject), let authorizer = self.node.authorizer else {
                 return true
             }
-            if isOwn { return authorizer.isWriter(creator, of: hint.resource, in: list) }
+            let seesTopic: Bool = authorizer.grants(.describe, to: creator, on: hint.resource, in: list)
+            if isOwn {
+                return authorizer.isWriter(creator, of: hint.resource, in: list) || (subject.namesTopic && seesTopic)
+            }
             if self.mayMean(subject, topic: hint.resource, in: registry) { return true }
             // Records outlast the Write of their producer. So a subject counts if its name or its creator ties it to the topic.
-            return subject.namesTopic || authorizer.grants(.describe, to: creator, on: hint.resource, in: list)
-                || list.hasGroupWriter(hint.resource, and: subject.resource)
+            return subject.namesTopic || seesTopic || list.hasGroupWriter(hint.resource, and: subject.resource)
         }
         guard let other else { return nil }
         return

@@ -101,6 +101,8 @@ import Testing
         #expect(ofOwn == "reported refused refused")
         let ofStranger = try self.verdicts("orders-value", owner: "stranger", .confirmed, rival: ":.b:orders-value")
         #expect(ofStranger == "schema refused refused")
+        let ofFormer = try self.verdicts("orders-value", owner: "former", .confirmed, rival: ":.b:orders-value")
+        #expect(ofFormer == "reported refused refused")
     }
 
     @Test("only the topic's subjects count, and in other contexts only those of its writers") func subjects() throws {
