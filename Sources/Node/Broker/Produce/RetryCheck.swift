@@ -117,8 +117,7 @@ final class RetryCheck: Sendable {
             "producer": LogValue(retry.header.producerID),
         ]
         fields.add(omitted: omitted, as: "lines_left_out")
-        self.replication.log.log(
-            verdict == .otherBatch ? .warn : .info,
+        self.replication.log.warn(
             "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
                 + "check that this offset has the producer's records", fields)
     }
