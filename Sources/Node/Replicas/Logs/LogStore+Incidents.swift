@@ -9,7 +9,7 @@ import Telemetry
 extension LogStore {
     struct IncidentState: Sendable {
         var incidents = LogIncidents()
-        /// Whether the page cache of the previous process is gone.
+        /// Whether the page cache of the previous process may be gone.
         var hasRebooted = false
         var isUnsaved = false
         var mayHaveLostMetadata = false
@@ -26,9 +26,11 @@ extension LogStore {
         let texts = self.readTexts(named: Self.incidentsName)
         // A directory that was offline at the first start after a power loss still names the earlier boot.
         let others = texts.filter { !$0.hasPrefix("boot \(bootID)\n") }
+        // Kafka and earlier releases name no boot, so their crash may have been a power loss.
+        let hasRebooted = others.count == texts.count || others.contains { $0.hasPrefix("boot ") }
         let state = IncidentState(
             incidents: LogIncidents(text: texts.joined(separator: "\n")),
-            hasRebooted: others.contains(where: { $0.hasPrefix("boot ") }), isUnsaved: !others.isEmpty,
+            hasRebooted: hasRebooted, isUnsaved: !others.isEmpty,
             mayHaveLostMetadata: self.hasFile(named: LogDirectory.metadataLossName))
         self.incidentState.withLock { $0 = state }
         // The marks of the clean shutdown are gone, so a kill before the logs are open would look like a power loss.

@@ -24,7 +24,7 @@ struct LogIncidentTests {
     }
 
     /// Starts as after a crash.
-    private func start(boot: String, isOnlyReplica: Bool = true, at time: Timestamp = 7) throws -> (
+    private func start(boot: String, isOnlyReplica: Bool = false, at time: Timestamp = 7) throws -> (
         store: LogStore, partition: Partition
     ) {
         let store = try LogStore(directories: [self.directory], clusterID: "c", nodeID: 1, bootID: boot, log: .disabled)
@@ -42,17 +42,24 @@ struct LogIncidentTests {
     func powerLoss() throws {
         let loss = LogIncident(.lostEnd, in: self.name, from: 0, at: 7)
         #expect(try self.start(boot: "a").store.incidents.isEmpty)
-        #expect(try self.start(boot: "a").store.incidents.isEmpty)
-        #expect(try self.start(boot: "b", isOnlyReplica: false).store.incidents.isEmpty)
-        #expect(try self.start(boot: "c").store.incidents == [loss])
-        #expect(try self.start(boot: "c", at: 900_000).store.incidents == [loss])
+        #expect(try self.start(boot: "a", isOnlyReplica: true).store.incidents.isEmpty)
+        #expect(try self.start(boot: "b").store.incidents.isEmpty)
+        #expect(try self.start(boot: "c", isOnlyReplica: true).store.incidents == [loss])
+        #expect(try self.start(boot: "c", isOnlyReplica: true, at: 900_000).store.incidents == [loss])
+    }
+
+    @Test("The crash of a broker that names no boot counts as a power loss")
+    func unknownBoot() throws {
+        let loss = LogIncident(.lostEnd, in: self.name, from: 0, at: 7)
+        #expect(try self.start(boot: "a", isOnlyReplica: true).store.incidents == [loss])
     }
 
     @Test("A log that ends before its checkpoints is reported without a reboot")
     func shortLog() throws {
+        _ = try self.start(boot: "a")
         try self.directory.write([(self.name, 9)], .highWatermark)
         try self.directory.write([(self.name, 9)], .recoveryPoint)
-        let kinds: [LogIncident.Kind] = try self.start(boot: "a").store.incidents.map(\.kind)
+        let kinds: [LogIncident.Kind] = try self.start(boot: "a", isOnlyReplica: true).store.incidents.map(\.kind)
         #expect(kinds == [.missingRecords, .lostEnd])
     }
 
