@@ -20,7 +20,7 @@ struct CopyServices: Sendable {
     let ownClient: ClusterClient
     let files: SourceFiles
     let mirrors: Mirrors
-    let storageWork: StorageWork
+    let replication: ReplicaServices
     let log: Logger
 }
 
@@ -71,6 +71,7 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
             tombstoneMilliseconds: log.cleanupPolicy.contains(.compact) ? log.deleteRetentionMilliseconds : nil)
         // The log of a copy has no retention of its own, but the topic has the source's config.
         if log.cleanupPolicy.contains(.delete) { rules.retentionMilliseconds = partition.retentionMilliseconds }
+        rules.mayHaveLostMetadata = self.services.replication.mayHaveLostMetadata
         self.input { $0.lead(name, id: partition.id, mirror: mirror, rules: rules, self) }
     }
 
@@ -243,8 +244,8 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
         guard let partition = self.partitions[id.name] else { preconditionFailure("the partition is not copied") }
         let reply = partition.append(
             mirrored: batches.bytes, after: endOffset, in: id.leaderEpoch, now: self.now, time: self.time)
-        self.services.storageWork.follow(reply, of: partition)
-        let isDiskBehind = self.services.storageWork.isDiskBehind(reply.writes.cachedByteCount)
+        self.services.replication.storageWork.follow(reply, of: partition)
+        let isDiskBehind = self.services.replication.storageWork.isDiskBehind(reply.writes.cachedByteCount)
         let mustWait = isDiskBehind || reply.writes.isWriterBehind
         self.input { $0.appended(batches, to: id, error: reply.error, isDiskBehind: mustWait, self) }
         guard reply.error == .noError else { return }
