@@ -99,10 +99,8 @@ def test_a_power_loss_of_the_only_replica_is_a_finding_after_another_restart(own
     wait_until(lambda: "'orders'[0]: from offset 1" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
-@pytest.mark.parametrize("policy", ["delete", "compact"])
-def test_a_follower_reports_committed_records_that_its_leader_has_lost(own_cluster: Cluster, policy: str) -> None:
+def restore_older_leader(own_cluster: Cluster, policy: str) -> Shell:
+    """Stops the leader 1 with the offsets 0 and 1, and its follower 2 with five committed records."""
     shell, data = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}"), own_cluster.folder / "1" / "data"
     shell.run(f"topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c cleanup.policy={policy}")
     own_cluster.await_topic("orders")
@@ -114,6 +112,24 @@ def test_a_follower_reports_committed_records_that_its_leader_has_lost(own_clust
     assert (own_cluster.leave(2), own_cluster.leave(1)) == (0, 0)
     shutil.rmtree(data / "orders-0")
     older.rename(data / "orders-0")
+    return shell
+
+
+@pytest.mark.long
+def test_a_follower_warns_if_its_leader_has_either_lost_or_compacted_committed_records(own_cluster: Cluster) -> None:
+    shell = restore_older_leader(own_cluster, "compact")
+    own_cluster.start(1)
+    shell.run("produce -t orders --key-separator :", input="order:later\n" * 3)
+    assert own_cluster.leave(1) == 0
+    own_cluster.start(1, 2)
+    wait_until(lambda: "removed committed records that the leader lacks" in log(own_cluster, 2), 30, "the warning")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+def test_a_follower_reports_committed_records_that_its_leader_has_lost(own_cluster: Cluster, policy: str) -> None:
+    shell = restore_older_leader(own_cluster, policy)
     own_cluster.start(1, 2)
 
     def reported() -> list[Any]:

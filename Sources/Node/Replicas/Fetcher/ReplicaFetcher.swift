@@ -440,7 +440,7 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
         _ partition: Partition, leaderEpoch: LeaderEpoch,
         _ truncate: @escaping @Sendable () -> FollowerProgress
     ) {
-        let end = partition.progress.log.endOffset
+        let before = partition.progress
         self.performOffLoop(on: partition) {
             guard let store = self.services.store.withLock({ $0 }) else { return truncate() }
             return store.truncate(partition, failures: self.services.storageWork.failures, truncate)
@@ -449,10 +449,16 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
                 self.log.info(
                     "truncated log",
                     [
-                        "partition": LogValue(partition.topicPartition), "old_end": LogValue(end),
+                        "partition": LogValue(partition.topicPartition), "old_end": LogValue(before.log.endOffset),
                         "new_end": LogValue(progress.log.endOffset), "bytes": LogValue(progress.removedByteCount),
                     ])
                 self.warn(of: progress.tail, in: partition)
+                if progress.tail == nil, progress.removedByteCount > 0, progress.log.endOffset < before.highWatermark {
+                    self.log.warn(
+                        "removed committed records that the leader lacks; compaction explains that, unless the leader "
+                            + "was started from an older disk",
+                        ["partition": LogValue(partition.topicPartition), "from": LogValue(progress.log.endOffset)])
+                }
                 if let offset = progress.unreportedLoss {
                     self.services.report(.shorterLeader, in: partition, from: offset)
                 }
