@@ -165,13 +165,15 @@ def test_a_parent_may_read_the_pipe_after_the_command_has_ended(cluster, limit):
     assert offsets(cluster, group) == [(count, 3 - count)]
 
 
-def test_accepted_jobs_that_stay_in_the_pipe_are_reported(cluster):
+@pytest.mark.parametrize(("options", "word"), [("--share-group {}", b"accepted"),
+                                               ("--from-beginning --group {}-classic", b"committed")])
+def test_finished_records_that_stay_in_the_pipe_are_reported(cluster, options, word):
     topic, group = queue(cluster, 1, 3)
-    with piped(cluster, topic, f"--share-group {group}", stderr=subprocess.PIPE) as process:
+    with piped(cluster, topic, options.format(group), stderr=subprocess.PIPE) as process:
         wait_until(lambda: unread(process) == 6, 20, "all jobs are in the pipe")
         process.stdout.close()
         assert process.wait(10 * PATIENCE) == 141
-        assert b"accepted records are unread" in process.stderr.read()
+        assert word + b" records are unread" in process.stderr.read()
 
 
 JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]

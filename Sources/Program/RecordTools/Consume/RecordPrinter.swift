@@ -58,6 +58,15 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         case group(GroupConsumer)
         case queue(ShareConsumer)
 
+        /// What the group calls the records that it does not deliver again; nil without a group.
+        var wordForFinished: String? {
+            switch self {
+            case .partitions: nil
+            case .group: "committed"
+            case .queue: "accepted"
+            }
+        }
+
         var readErrors: [ClientError] {
             switch self {
             case .partitions(let consumer): consumer.readErrors
@@ -443,9 +452,9 @@ extension RecordPrinter: ShareConsumerHandler {
 
     package func ended(_ error: ClientError?) {
         for held in self.held { self.answered(held.acceptances, of: held.delivery.partition, error: nil) }
-        if case .queue = self.reader, self.printedCount > 0, self.output.hasLostBytes {
+        if let word = self.reader?.wordForFinished, self.printedCount > 0, self.output.hasLostBytes {
             self.terminal.complain(
-                "the reader of the pipe has ended, and accepted records are unread; take fewer with --max-messages")
+                "the reader of the pipe has ended, and \(word) records are unread; take fewer with --max-messages")
         }
         var failure = error
         if failure == nil, case .failure(let own)? = self.outcome { failure = own }
