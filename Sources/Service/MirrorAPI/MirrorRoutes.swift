@@ -360,8 +360,9 @@ package final class MirrorRoutes: Sendable {
     }
 
     private var failOver: Route {
-        self.route(.post, "/failover", id: "failOverMirror", "Make topics writable now, without the source.") {
-            r, find in
+        let summary =
+            "Make topics writable now, without the source. A recent transaction may be visible in only some partitions."
+        return self.route(.post, "/failover", id: "failOverMirror", summary) { r, find in
             let patterns = r.field("topics", optional: Self.pattern.list(1...100), Self.chosen)
             let isDryRun = r.field("dry_run", .bool, default: false, "Only tell what may be missing.")
             return r.returns(MirrorShapes.failover) { call in

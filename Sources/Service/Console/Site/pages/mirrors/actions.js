@@ -258,7 +258,8 @@ export function failOver(name) {
   change({
     title: `Fail over ${name}`,
     text:
-      "The topics become writable now, without the records that are not copied yet. Open transactions are aborted. It cannot be undone.",
+      "The topics become writable now, without the records that are not copied yet. Open transactions are aborted. " +
+      "A recent one may be visible in only some partitions. It cannot be undone.",
     fields: [CHOSEN],
     submit: "Fail over",
     destructive: true,
