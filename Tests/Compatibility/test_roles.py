@@ -85,6 +85,28 @@ def logged_in(cluster, node, groups):
         yield connection
 
 
+def test_a_source_warns_if_a_standby_ignores_its_denials(cluster):
+    def describe(version, principal):
+        with logged_in_as_apus(version) as connection:
+            found = connection.ask("DescribeAcls", 3, ResourceTypeFilter=1, ResourceNameFilter=None, PatternTypeFilter=1,
+                                   PrincipalFilter=principal, HostFilter=None, Operation=1, PermissionType=1)
+        assert len(found["Resources"]) == 1
+
+    @contextlib.contextmanager
+    def logged_in_as_apus(version):
+        with Connection(cluster.port) as connection:
+            connection.ask("ApiVersions", 3, ClientSoftwareName="apus", ClientSoftwareVersion=version)
+            log_in(connection, ["auditors"])
+            yield connection
+
+    change(cluster, "acls add --allow-principal Group:auditors --operation Describe --cluster",
+           "acls add --deny-principal Role:standby --operation Read --topic hidden")
+    describe("0.4.0", "Role:standby")
+    describe("0.3.0", "Group:auditors")
+    describe("0.3.0", "Role:standby")
+    assert wait_until(lambda: log(cluster).count("has read denials for roles or groups"), 10, "the warning") == 1
+
+
 def test_a_role_gives_its_acls_to_its_members(cluster):
     def write():
         return deliver(Producer(cluster.settings("writer", password=PASSWORD)), "orders", [b"record"])

@@ -71,6 +71,7 @@ package enum BrokerAPIs {
         loggers: NodeLoggers, configs: ConfigChangeCheck, threads: RequestThreads
     ) -> ServedAPIs {
         let describe = DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers)
+        let acls = DescribeAclsHandler(metadata: metadata, log: loggers.authorizer)
         let whole = threads.always
         let rows: [ServedAPI] = [
             ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions, largeRequests: threads.demanding) {
@@ -79,9 +80,7 @@ package enum BrokerAPIs {
             ServedAPI(.listConfigResources, ListConfigResourcesRequest.validVersions, largeRequests: whole) {
                 try ListConfigResourcesHandler(metadata: metadata).handle($0)
             },
-            ServedAPI(.describeAcls, DescribeAclsRequest.validVersions, largeRequests: whole) {
-                try DescribeAclsHandler(metadata: metadata).handle($0)
-            },
+            ServedAPI(.describeAcls, DescribeAclsRequest.validVersions, largeRequests: whole) { try acls.handle($0) },
             DescribeClientQuotasHandler(metadata: metadata).api.handling(whole),
             loggers.api(forwarded, configs),
             ServedAPI(.alterConfigs, AlterConfigsRequest.validVersions) { request in
@@ -100,7 +99,7 @@ package enum BrokerAPIs {
         ServedAPIs { place in
             guard place == .controller else { return [] }
             let controllers = DescribeControllersHandler(metadata: metadata, clusterID: clusterID)
-            let acls = DescribeAclsHandler(metadata: metadata)
+            let acls = DescribeAclsHandler(metadata: metadata, log: loggers.authorizer)
             let configs = DescribeConfigsHandler(configuration: configuration, metadata: metadata, loggers: loggers)
             return [
                 ServedAPI(.describeConfigs, DescribeConfigsRequest.validVersions) { try configs.handle($0) },

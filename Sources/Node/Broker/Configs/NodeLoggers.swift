@@ -24,6 +24,8 @@ package struct NodeLoggers: Sendable {
         self.logs = logs
     }
 
+    var authorizer: Logger { self.logs.logger("authorizer") }
+
     private var names: Set<String> { KafkaLoggers.names.union(self.logs.subsystems).union([Self.root]) }
 
     /// Kafka's message if `name` is not the id of this node.
