@@ -259,7 +259,7 @@ export function failOver(name) {
     title: `Fail over ${name}`,
     text:
       "The topics become writable now, without the records that are not copied yet. Open transactions are aborted. " +
-      "A recent one may be visible in only some partitions. It cannot be undone.",
+      "A just committed one may be visible in only some partitions. It cannot be undone.",
     fields: [CHOSEN],
     submit: "Fail over",
     destructive: true,
