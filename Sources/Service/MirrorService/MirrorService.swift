@@ -54,7 +54,7 @@ package final class MirrorService: NodeComponent, @unchecked Sendable {
         self.replication = replication
         self.services = CopyServices(
             localID: mirrors.localID, runtime: clients.runtime, ownClient: clients.makeClient(id: ownClientID),
-            files: files, mirrors: mirrors, replication: replication, log: replication.log)
+            files: files, mirrors: mirrors, replication: replication)
         mirrors.calls.serve(.mirrorReport) { [weak self] payload, reply in
             guard let self, self.loop.execute({ reply(self.answer(payload)) }) else {
                 return reply(.failure(.stopping))

@@ -21,7 +21,8 @@ struct CopyServices: Sendable {
     let files: SourceFiles
     let mirrors: Mirrors
     let replication: ReplicaServices
-    let log: Logger
+
+    var log: Logger { self.replication.log }
 }
 
 /// Drives the `LinkCopy` of one link: it performs the effects, and hands their results back.
