@@ -38,7 +38,10 @@ struct ObservedLog {
         self.verifiedEnd = min(self.verifiedEnd, self.batches.endOffset)
         self.isUnreadable = false
         do throws(LogError) {
-            while self.batches.endOffset < end, try self.take(read(self.batches.endOffset, end, Self.bytesMax)) {}
+            while self.batches.endOffset < end {
+                let bytes = try read(self.batches.endOffset, end, Self.bytesMax)
+                guard try self.take(bytes, logStart: start) else { break }
+            }
         } catch {
             self.isUnreadable = true
         }
@@ -62,14 +65,16 @@ struct ObservedLog {
     }
 
     /// Appends complete batches. Returns false if there are none.
-    private mutating func take(_ bytes: ByteSlice) throws(LogError) -> Bool {
+    private mutating func take(_ bytes: ByteSlice, logStart: Offset) throws(LogError) -> Bool {
         var scanner = LogEntryScanner(bytes)
         let before = self.batches.endOffset
         do throws(RecordError) {
             while let entry = try scanner.next() {
                 guard case .batch(let batch) = entry else { break }
                 // DeleteRecords can put the log start within a batch. It counts whole: a restart can set that back.
-                if self.batches.batches.isEmpty, batch.header.baseOffset < before, batch.header.nextOffset > before {
+                // A follower that has started again there has dropped the batches that were read before.
+                let isFirst: Bool = self.batches.batches.isEmpty || before <= logStart
+                if isFirst, batch.header.baseOffset < before, batch.header.nextOffset > before {
                     self.batches.reset(to: batch.header.baseOffset)
                 }
                 guard batch.header.baseOffset >= self.batches.endOffset else { continue }

@@ -22,6 +22,21 @@ struct ObservedLogTests {
         #expect(observed(from: 8) == observed(from: 7))
     }
 
+    @Test("A follower that starts again within a batch has that batch in place of its earlier ones")
+    func restartWithinBatch() throws {
+        func batch(count: Int) throws -> ByteSlice {
+            var builder = RecordBatchBuilder(RecordBatchBuilder.Options())
+            for _ in 0..<count { builder.append(timestamp: 1, key: nil, value: nil) }
+            return try #require(try builder.finish(scratch: CompressionScratch()))
+        }
+        let (dropped, copied) = try (batch(count: 1), batch(count: 2))
+        var log = ObservedLog(startingAt: 0)
+        log.follow(start: 0, end: 1, epochs: []) { _, _, _ in dropped }
+        log.follow(start: 1, end: 2, epochs: []) { _, _, _ in copied }
+        let ends: [Offset] = log.batches.batches.map(\.endOffset)
+        #expect(ends == [2])
+    }
+
     @Test("Of two logs, only a batch without records may be missing in one")
     func missingBatch() throws {
         func observed(_ offsets: [Offset], empty: Offset? = nil) throws -> ObservedLog {
