@@ -165,8 +165,11 @@ def test_a_parent_may_read_the_pipe_after_the_command_has_ended(cluster, limit):
     assert offsets(cluster, group) == [(count, 3 - count)]
 
 
-@pytest.mark.parametrize(("options", "word"), [("--share-group {}", b"accepted"),
-                                               ("--from-beginning --group {}-classic", b"committed")])
+MEMBERS = {b"accepted": "--share-group {}", b"committed": "--from-beginning --group {}-classic"}
+TOTAL = b"Processed a total of 3 messages\n"
+
+
+@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
 def test_finished_records_that_stay_in_the_pipe_are_reported(cluster, options, word):
     topic, group = queue(cluster, 1, 3)
     with piped(cluster, topic, options.format(group), stderr=subprocess.PIPE) as process:
@@ -174,6 +177,31 @@ def test_finished_records_that_stay_in_the_pipe_are_reported(cluster, options, w
         process.stdout.close()
         assert process.wait(10 * PATIENCE) == 141
         assert word + b" records are unread" in process.stderr.read()
+
+
+@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
+def test_records_that_are_in_the_pipe_when_the_command_ends_are_reported(cluster, options, word):
+    topic, group = queue(cluster, 1, 3)
+    with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.PIPE) as process:
+        assert process.wait(20 * PATIENCE) == 0
+        assert process.stderr.read() == (
+            b"%s records are still in the pipe (6 bytes); they are lost unless its reader takes them\n" % word + TOTAL)
+        assert process.stdout.read() == b"0\n1\n2\n"
+
+
+@pytest.mark.parametrize("options", MEMBERS.values())
+def test_a_reader_that_takes_everything_causes_no_warning(cluster, options):
+    topic, group = queue(cluster, 1, 3)
+    with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.PIPE) as process:
+        assert (process.communicate(timeout=20 * PATIENCE), process.returncode) == ((b"0\n1\n2\n", TOTAL), 0)
+
+
+@pytest.mark.parametrize("options", MEMBERS.values())
+def test_no_warning_is_written_behind_the_unread_records(cluster, options):
+    topic, group = queue(cluster, 1, 3)
+    with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.STDOUT) as process:
+        assert process.wait(20 * PATIENCE) == 0
+        assert process.stdout.read() == b"0\n1\n2\n" + TOTAL
 
 
 JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]
