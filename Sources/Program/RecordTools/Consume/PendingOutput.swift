@@ -25,6 +25,8 @@ struct PendingOutput {
     private static let cutMax = Interval.seconds(2)
     /// A parent may read only after the command has ended. Less than `cutMax`, so that `cut` leaves no line undecided.
     private static let patienceMax = Interval.seconds(1)
+    /// How long `drain` waits. It is enough for a reader like `jq`, and delays a parent that reads only after the end.
+    private static let drainMax = Interval.seconds(2)
 
     init(_ terminal: Terminal) {
         self.terminal = terminal
@@ -34,12 +36,6 @@ struct PendingOutput {
 
     /// Whether a pipe gets one line at a time, which counts as written when the reader has taken it.
     var awaitsReader: Bool { self.patience > Interval.zero }
-
-    /// Whether the reader of a pipe has gone without bytes that count as written.
-    var hasLostBytes: Bool {
-        self.error != nil && self.unreadCount == 0 && self.terminal.isPipe
-            && !self.terminal.isDrained(withinMilliseconds: 0)
-    }
 
     /// The first record that is not written whole.
     var firstUnwritten: Offset? { self.lines.dropFirst(self.lineCount(before: self.position)).first?.offset }
@@ -89,6 +85,20 @@ struct PendingOutput {
         let first = self.firstUnwritten ?? discarded
         self.forgetLines()
         return first
+    }
+
+    /// Waits briefly until the reader of a pipe has taken the written records, or has gone.
+    ///
+    /// - Returns: how many bytes stay in the pipe and need a warning.
+    func drain() -> Int {
+        guard self.printedCount > 0, self.unreadCount == 0, self.terminal.isPipe else { return 0 }
+        // A warning in the same pipe would be read only after the records, and would block if the pipe is full.
+        guard !OutputPipe.carriesErrors else { return 0 }
+        let deadline: Instant = MonotonicClock.now() + Self.drainMax
+        while self.terminal.outputError == nil, MonotonicClock.now() < deadline {
+            if self.terminal.isDrained(withinMilliseconds: 50) { return 0 }
+        }
+        return OutputPipe.unreadCount
     }
 
     /// Returns whether all bytes in the pipe count as written.

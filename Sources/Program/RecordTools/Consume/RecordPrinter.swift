@@ -10,7 +10,7 @@ package import Shares
 /// A member must send heartbeats and renew locks, so it waits for a slow output only in short turns. It commits or accepts
 /// exactly the records that are written.
 package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
-    // Unchecked: the state is accessed on the loop; `printedCount` and `outputError` are read after the end.
+    // Unchecked: the state is accessed on the loop; `output` is also read after the end, when it no longer changes.
     private let format: RecordFormat
     private var content: RecordContent
     private let limit: Int?
@@ -148,7 +148,22 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             self.watchErrors()
             self.watchOutput()
         }
-        return self.waitForEnd()
+        let failure = self.waitForEnd()
+        if let word = reader.wordForFinished { self.reportUnread(word) }
+        return failure
+    }
+
+    /// Warns of records in a pipe that the group does not deliver again. It waits, so it must not run on the loop.
+    private func reportUnread(_ word: String) {
+        let count = self.output.drain()
+        guard count > 0 else { return }
+        if self.terminal.outputError == nil {
+            self.terminal.complain(
+                "\(word) records are still in the pipe (\(count) bytes); they are lost unless its reader takes them")
+        } else {
+            self.terminal.complain(
+                "the reader of the pipe has ended, and \(word) records are unread; take fewer with --max-messages")
+        }
     }
 
     private func waitForEnd() -> ClientError? {
@@ -452,10 +467,6 @@ extension RecordPrinter: ShareConsumerHandler {
 
     package func ended(_ error: ClientError?) {
         for held in self.held { self.answered(held.acceptances, of: held.delivery.partition, error: nil) }
-        if let word = self.reader?.wordForFinished, self.printedCount > 0, self.output.hasLostBytes {
-            self.terminal.complain(
-                "the reader of the pipe has ended, and \(word) records are unread; take fewer with --max-messages")
-        }
         var failure = error
         if failure == nil, case .failure(let own)? = self.outcome { failure = own }
         if failure == nil, self.hasTimedOut, case .queue(let member) = self.reader, let obstacle = member.obstacle {
