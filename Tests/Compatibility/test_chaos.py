@@ -1,6 +1,7 @@
 """Runs a short chaos scenario with real processes, and checks that an interrupted run leaves no processes."""
 
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -105,3 +106,19 @@ def test_a_run_that_is_ended_leaves_no_process(program, scenario, tmp_path, how)
     code = run.wait(30)
     assert code == (-how if how == signal.SIGKILL else 130)
     wait_until(lambda: not any(is_running(node) for node in nodes), 10, "the nodes are gone")
+
+
+def test_the_nodes_keep_the_libraries_that_the_command_has_inherited(program, scenario, tmp_path, monkeypatch):
+    monkeypatch.setenv("LD_PRELOAD", "libm.so.6", prepend=" ")
+    with subprocess.Popen([program, "chaos", "run", scenario, "--dir", tmp_path / "nodes"],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as run:
+        try:
+            # A node writes its log only after it has got its own environment.
+            logs = [tmp_path / "nodes" / str(node) / "server.log" for node in range(3)]
+            wait_until(lambda: all(log.exists() and log.stat().st_size for log in logs), 30, "the nodes are started")
+            variables = pathlib.Path(f"/proc/{children(run.pid)[0]}/environ").read_text().split("\0")
+        finally:
+            run.terminate()
+    [preloaded] = [one for one in variables if one.startswith("LD_PRELOAD=")]
+    assert preloaded.split(":")[0].endswith("/libapus-source-address.so")
+    assert preloaded.endswith(":" + os.environ["LD_PRELOAD"])
