@@ -102,6 +102,10 @@ final class ClusterProcesses {
                 libraries.append(library)
                 environment["APUS_FAULT_CLOCK"] = self.clockControlFile(of: node)
             }
+            // Ours come first: they pass calls on, and another library may not.
+            if let inherited = ProcessInfo.processInfo.environment["LD_PRELOAD"], !inherited.isEmpty {
+                libraries.append(inherited)
+            }
             environment["LD_PRELOAD"] = libraries.joined(separator: ":")
         }
         do throws(LocalClusterError) {
