@@ -798,7 +798,7 @@ let targets: [Target] =
                 "Mirroring",
                 [
                     "ApusCore", "Authorization", "ClusterMetadata", "KafkaPrimitives", "KafkaRecords", "SchemaLanguage",
-                    "SchemaRegistry", "KafkaProtocol", "Replication",
+                    "SchemaRegistry", "KafkaProtocol", "Replication", "Inspection", "KafkaStoredMessages",
                 ]),
             tests("Replication", ["ApusCore"]),
             tests(

@@ -1,8 +1,10 @@
 import ApusCore
 import ClusterMetadata
+import Inspection
 import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
+import KafkaStoredMessages
 import Mirroring
 import Replication
 import SchemaRegistry
@@ -21,10 +23,12 @@ private final class Driver: CopyView {
     private var endOffset: Offset
     private let rules: CopyRules
     private var sentGaps = CopyGaps()
+    private let seenStarts: [Offset]
 
     /// Ends with the first lookup in flight.
-    init(endOffset: Offset = 0, retentionMilliseconds: Int64 = -1) {
+    init(endOffset: Offset = 0, retentionMilliseconds: Int64 = -1, seenStarts: [Offset] = []) {
         self.endOffset = endOffset
+        self.seenStarts = seenStarts
         let link = MirrorLink(name: "old", id: 7, file: "old")
         self.machine = LinkCopy(link)
         var rules = CopyRules(link: link, leaderEpoch: 3, fillsGaps: false, tombstoneMilliseconds: nil)
@@ -69,10 +73,29 @@ private final class Driver: CopyView {
         return self.advance()
     }
 
-    /// The metadata shows the topic with all gaps that were sent.
-    func commitGaps() {
+    private var mirror: MirrorTopic {
         var mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
         mirror.gaps = self.sentGaps
+        mirror.seenStarts = self.seenStarts
+        return mirror
+    }
+
+    /// The subjects of the findings about the gaps that were sent.
+    func findings() throws -> [String] {
+        var topic = TopicRecord()
+        topic.name = "t"
+        topic.topicId = TopicID(KafkaUUID(high: 1, low: 2))
+        var image = MetadataImage()
+        try image.apply(.topic(topic), at: 0, epoch: 0)
+        try image.apply(.config(self.mirror.record(topic: "t")), at: 1, epoch: 0)
+        let checks = MirrorChecks(self.machine.link, pace: Pace(interval: .seconds(60)))
+        let found = checks.observe(MirrorReport(), image: image, mayHaveLostMetadata: false, at: self.time)
+        return found.map { $0.subject }
+    }
+
+    /// The metadata shows the topic with all gaps that were sent.
+    func commitGaps() {
+        let mirror: MirrorTopic = self.mirror
         let id = TopicIDPartition(topicID: .zero, partition: 0)
         self.machine.lead(TopicPartition(topic: "t", partition: 0), id: id, mirror: mirror, rules: self.rules, self)
         self.machine.gapsSent()
@@ -198,6 +221,30 @@ struct LinkCopyTests {
             // After five seconds in all, the logs would be compared again.
             try #require(driver.advance(milliseconds: 500).contains(fetch))
         }
+    }
+
+    @Test("an empty copy that learns the source's start late reports that it may lack records, and then goes on")
+    func lateStart() throws {
+        let driver = Driver()
+        driver.advance(milliseconds: 61_000)
+        driver.findLeader()
+        let effects: [String] = driver.sourceBegins(at: 8)
+        #expect(effects.contains("log"))
+        #expect(!effects.contains("fetch 8"))
+        #expect(try driver.findings() == ["mirror old: late start"])
+        driver.commitGaps()
+        #expect(driver.advance(milliseconds: 500).contains("fetch 8"))
+    }
+
+    @Test(
+        "the source's earlier deletions are no finding if the copy is new, or has the start", arguments: [true, false])
+    func ordinaryStart(isNew: Bool) throws {
+        let seenStarts: [Offset] = isNew ? [] : [Offset(8)]
+        let driver = Driver(seenStarts: seenStarts)
+        driver.advance(milliseconds: isNew ? 59_000 : 61_000)
+        driver.findLeader()
+        #expect(driver.sourceBegins(at: 8).contains("fetch 8"))
+        #expect(try driver.findings() == [])
     }
 
     @Test("records with an unknown schema wait until the metadata names it")

@@ -260,6 +260,16 @@ struct PartitionCopyTests {
         #expect(mirror.expectedStart(at: 0) == nil)
     }
 
+    @Test("the regular requests for the start of a Kafka 0.10 hide no deletion from an empty copy")
+    func overtakenBetweenStarts() {
+        var copier = Copier()
+        copier.copy.located(start: 0, hasOpenTransaction: false)
+        copier.copy.located(start: 8, hasOpenTransaction: false)
+        copier.answer([], end: .unknown, error: .offsetOutOfRange)
+        copier.copy.located(start: 8, hasOpenTransaction: false)
+        #expect(copier.copy.skippedCount == 8)
+    }
+
     @Test("a partition that is empty at offset one million ends there too")
     func emptySource() {
         var copier = Copier()
