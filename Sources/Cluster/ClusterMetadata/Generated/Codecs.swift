@@ -353,6 +353,7 @@ extension CopyGaps: ReportPart {
         self.upstreamSkippedCount = try Int64(from: &reader)
         self.uncomparedAt = try reader.tagged("CopyGaps.0", or: nil as Timestamp?)
         self.skippedAt = try reader.tagged("CopyGaps.1", or: nil as Timestamp?)
+        self.lateStartAt = try reader.tagged("CopyGaps.2", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.skips as [Skip]).encode(into: &writer)
@@ -360,6 +361,7 @@ extension CopyGaps: ReportPart {
         (self.upstreamSkippedCount as Int64).encode(into: &writer)
         writer.put(self.uncomparedAt as Timestamp?, tagged: "CopyGaps.0")
         writer.put(self.skippedAt as Timestamp?, tagged: "CopyGaps.1")
+        writer.put(self.lateStartAt as Timestamp?, tagged: "CopyGaps.2")
     }
 }
 

@@ -28,6 +28,8 @@ package struct CopyGaps: Hashable, Sendable {
     package var uncomparedAt: Timestamp?
     /// When a leader has last skipped offsets, also in a partition for which `skips` has no room.
     package var skippedAt: Timestamp?
+    /// When the leader of an empty copy has last found deletions at the source that may or may not be older than the mirror.
+    package var lateStartAt: Timestamp?
 
     /// They must fit into the value of a config, beside the reason of a failure.
     private static let skipsMax = 500
@@ -41,6 +43,7 @@ package struct CopyGaps: Hashable, Sendable {
         merged.upstreamSkippedCount = max(self.upstreamSkippedCount, other.upstreamSkippedCount)
         if let time = other.uncomparedAt { merged.uncomparedAt = max(self.uncomparedAt ?? time, time) }
         if let time = other.skippedAt { merged.skippedAt = max(self.skippedAt ?? time, time) }
+        if let time = other.lateStartAt { merged.lateStartAt = max(self.lateStartAt ?? time, time) }
         for skip in other.skips {
             if let index = merged.skips.firstIndex(where: { $0.partition == skip.partition }) {
                 if skip.count > merged.skips[index].count { merged.skips[index] = skip }

@@ -53,6 +53,8 @@ package struct PartitionCopy: Sendable {
 
     /// Where the operator wants the copy to begin.
     let firstOffset: Offset
+    /// The value of `sourceStart` before the first `located`, or else the start that this has told.
+    private var seenStart: Offset?
     /// The last records of our log; nil unless they were read since the last append.
     private var tail: [RecordPrint]?
     /// The offset of our last record, until the source has shown that it is a copy.
@@ -229,7 +231,8 @@ package struct PartitionCopy: Sendable {
     ///   - expected: see `MirrorTopic.expectedStart`.
     ///   - hasOpenTransaction: whether our log has one.
     package mutating func located(start: Offset, expected: Offset? = nil, hasOpenTransaction: Bool) {
-        let earlierStart: Offset? = expected ?? self.sourceStart
+        let seenStart: Offset = self.seenStart ?? self.sourceStart ?? start
+        self.seenStart = seenStart
         self.sourceStart = max(start, self.firstOffset)
         guard self.phase == .locating else { return }
         let end = max(self.endOffset, self.firstOffset)
@@ -244,8 +247,8 @@ package struct PartitionCopy: Sendable {
                 "the source has deleted offsets \(self.endOffset) to \(start - 1) before they were copied, which may have "
                     + "ended an open transaction")
         }
-        // What the source had deleted before its first answer is not a loss.
-        let firstMissing: Offset = end > 0 ? end : (earlierStart ?? start)
+        // What the source had deleted before its first answer is not counted. `CopiedPartition` reports a late answer.
+        let firstMissing: Offset = end > 0 ? end : (expected ?? seenStart)
         self.skippedCount += max(0, start - max(firstMissing, self.skippedEnd))
         self.skippedEnd = max(self.skippedEnd, start)
         self.position = start

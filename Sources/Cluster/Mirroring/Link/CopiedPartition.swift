@@ -20,6 +20,8 @@ struct CopiedPartition {
     private var uncomparedAt: Timestamp?
     /// See `CopyGaps.skippedAt`.
     private var skippedAt: Timestamp?
+    /// See `CopyGaps.lateStartAt`.
+    private var lateStartAt: Timestamp?
     /// The copy waits until the metadata has these gaps, because a new leader cannot find a gap that our log has passed.
     private var awaitedGaps: CopyGaps?
 
@@ -53,6 +55,9 @@ struct CopiedPartition {
 
     /// A source without topic ids may replace a log unseen while its partition is not fetched for this long.
     private static let unwatchedMillisecondsMax: Int64 = 5000
+    /// Without a stored start, a first answer within this time is where the copy begins. Otherwise each failback that copies
+    /// a topic with retention anew would be a finding. It allows for the creation of many logs, and for different clocks.
+    private static let firstAnswerMillisecondsMax: Int64 = 60_000
 
     init(_ id: CopyID, mirror: MirrorTopic, rules: CopyRules, time: Timestamp) {
         self.id = id
@@ -189,6 +194,12 @@ struct CopiedPartition {
             self.skippedAt = time
             effects.append(.log(.skipped(self.id.name, first: Offset(start.rawValue - skipped), last: start - 1)))
         }
+        if end == 0, start > 0, expected == nil, before.sourceStart == nil,
+            time - self.mirror.changedAt > Self.firstAnswerMillisecondsMax
+        {
+            self.lateStartAt = time
+            effects.append(.log(.lateStart(self.id.name, start: start)))
+        }
         if before.phase == .locating { self.awaitGaps(unknownSchema: nil) }
     }
 
@@ -266,7 +277,7 @@ struct CopiedPartition {
             id: self.id, reason: reason, cause: self.copy.cause, isLate: self.copy.hasFailedLate, route: route)
     }
 
-    var hasGaps: Bool { self.copy.skippedCount > 0 || self.uncomparedAt != nil }
+    var hasGaps: Bool { self.copy.skippedCount > 0 || self.uncomparedAt != nil || self.lateStartAt != nil }
 
     /// Stops the fetches until the metadata shows all gaps.
     mutating func awaitGaps(unknownSchema: String?) {
@@ -279,6 +290,7 @@ struct CopiedPartition {
         gaps.unknownSchema = unknownSchema
         gaps.uncomparedAt = self.uncomparedAt
         gaps.skippedAt = self.skippedAt
+        gaps.lateStartAt = self.lateStartAt
         let skip = CopyGaps.Skip(
             partition: self.id.name.partition, count: self.copy.skippedCount, endOffset: self.copy.skippedEnd)
         if skip.count > 0 { gaps.skips = [skip] }

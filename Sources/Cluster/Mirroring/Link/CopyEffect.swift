@@ -36,6 +36,8 @@ package enum CopyNotice: Equatable {
     case uncompared(TopicPartition, first: Offset, last: Offset)
     /// The source has deleted records before they were copied.
     case skipped(TopicPartition, first: Offset, last: Offset)
+    /// The source has deleted the records below `start`, and an empty copy cannot tell whether the mirror existed then.
+    case lateStart(TopicPartition, start: Offset)
     case unknownSchema(TopicPartition, name: String, isCredible: Bool)
 }
 

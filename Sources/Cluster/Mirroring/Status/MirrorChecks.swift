@@ -27,7 +27,7 @@ package struct MirrorChecks {
         return [
             self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image), self.turn(image),
             self.progress(copying), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
-            uncompared, self.skipped(image, at: time),
+            uncompared, self.skipped(image, at: time), self.lateStart(image, at: time),
         ].compactMap(\.self)
     }
 
@@ -75,6 +75,17 @@ package struct MirrorChecks {
             cause: "The source deleted them before they were copied.",
             remedy: "\(self.status) counts them. To prevent gaps, raise the throttle or the source's retention, "
                 + "and keep pauses short.", topics: topics)
+    }
+
+    private func lateStart(_ image: MetadataImage, at time: Timestamp) -> Observation? {
+        let topics = self.topics(in: image, at: time) { $0.lateStartAt }
+        guard !topics.isEmpty else { return nil }
+        return self.observation(
+            "late start", .warning, value: "records of \(Self.listed(topics)) may be missing in the copy",
+            cause: "The copy began late, and cannot tell whether the source deleted its oldest records before or after "
+                + "the mirror began.",
+            remedy: "Find the offsets in the log line 'a mirror cannot tell'. If you do not need the records below "
+                + "them, do nothing.", topics: topics)
     }
 
     private func uncompared(_ image: MetadataImage, at time: Timestamp) -> Observation? {

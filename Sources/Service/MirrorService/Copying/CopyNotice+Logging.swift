@@ -16,6 +16,10 @@ extension CopyNotice {
             log.warn(
                 "the source of a mirror has deleted records before they were copied",
                 ["partition": LogValue(partition), "from": LogValue(first), "to": LogValue(last)])
+        case .lateStart(let partition, let start):
+            log.warn(
+                "a mirror cannot tell whether its source has deleted records before or after the mirror began",
+                ["partition": LogValue(partition), "below": LogValue(start)])
         case .unknownSchema(let partition, let name, true):
             log.warn(
                 "a mirror copies records that name a schema which its source does not show",
