@@ -118,6 +118,38 @@ struct MirrorTurnTests {
         #expect(value.utf8.count <= Int(Int16.max))
     }
 
+    @Test("Gaps that do not fit beside the source's starts are stored, and the last of those starts are dropped")
+    func largeGaps() throws {
+        var site = try TurningSite()
+        try site.finishTurn()
+        _ = try site.register(3, level: 3)
+        try site.test.heartbeat(3)
+        let high = Offset(Int64(1) << 47)
+        var followed = FollowedTopic(name: "wide", sourceID: .zero, partitionCount: 4000, configs: nil)
+        followed.starts = [Offset](repeating: high, count: 500)
+        followed.seenStarts = [Offset](repeating: high, count: 3999)
+        followed.seenStarts.append(Offset(0))
+        try site.change(.follow([followed], link: 7))
+        let id: TopicID = site.test.image.topicIDs["wide"] ?? TopicID.zero
+        var gaps = CopyGaps()
+        gaps.skippedAt = Timestamp(5)
+        for index in 0..<Int32(500) {
+            let end = Offset(Int64(1) << 48)
+            gaps.skips.append(CopyGaps.Skip(partition: PartitionIndex(index), count: high.rawValue, endOffset: end))
+        }
+        try site.change(.note(gaps, topic: id))
+        let image = site.test.image
+        let mirror = try #require(image.mirrorTopic(named: "wide"))
+        #expect(mirror.gaps == gaps)
+        #expect(mirror.starts == followed.starts)
+        #expect(mirror.expectedStart(at: 500) == high)
+        #expect(mirror.expectedStart(at: 3999) == nil)
+        // Each round offers the dropped starts again.
+        let again = MirrorChange.follow([followed], link: 7)
+        let result = try site.test.run { $0.change(again, context: $1) }
+        #expect(result.records.isEmpty)
+    }
+
     @Test("A cut raises its leader epoch once, and keeps the topic stopped until it ends")
     func cut() throws {
         var site = try TurningSite()
