@@ -93,7 +93,8 @@ extension RecordDraft {
         try self.update(mirror, ofTopic: name)
     }
 
-    /// Stores the state of a mirror topic if it has changed. The last `sharedEnds` are dropped if they do not fit.
+    /// Stores the state of a mirror topic if it has changed. The last `sharedEnds` and `seenStarts` are dropped if they do not
+    /// fit. That leaves room for the gaps, for which a copy waits. A copy that needs a dropped start reports that.
     mutating func update(_ mirror: MirrorTopic, ofTopic name: String) throws(ControllerError) {
         let before = self.image.mirrorTopic(named: name)
         precondition(before?.link == mirror.link, "a mirror topic never changes its link")
@@ -101,12 +102,18 @@ extension RecordDraft {
         precondition(mirror.cuts.isEmpty || mirror.state == .stopped, "only a stopped topic is cut")
         guard mirror != before else { return }
         var fitting = mirror
-        while !fitting.sharedEnds.isEmpty {
+        while !fitting.sharedEnds.isEmpty || !fitting.seenStarts.isEmpty {
             let excess = (fitting.record(topic: name).value?.utf8.count ?? 0) - Int(Int16.max)
             guard excess > 0 else { break }
             // An offset has at most 20 hexadecimal digits.
-            fitting.sharedEnds.removeLast(min(fitting.sharedEnds.count, excess / 20 + 1))
+            let count: Int = excess / 20 + 1
+            if fitting.sharedEnds.isEmpty {
+                fitting.seenStarts.removeLast(min(fitting.seenStarts.count, count))
+            } else {
+                fitting.sharedEnds.removeLast(min(fitting.sharedEnds.count, count))
+            }
         }
+        guard fitting != before else { return }
         try self.appendUnlessTooLong(fitting.record(topic: name))
     }
 
