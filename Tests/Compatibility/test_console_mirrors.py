@@ -85,6 +85,7 @@ def test_a_mirror_is_created_promoted_in_part_and_failed_over(source, console):
     expect(console.row("old")).not_to_contain_text("100%")
     console.row("old").click()
     console.choose("Fail over")
+    expect(console.dialog).to_contain_text("may be visible in only some partitions")
     console.complete("Failed over 1 topic", preview="at the source's last answer", confirm="old")
     expect(console.row("payments")).to_contain_text("Promoted")
     console.choose("Delete mirror")

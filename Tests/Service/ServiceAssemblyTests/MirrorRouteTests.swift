@@ -131,6 +131,9 @@ struct MirrorRouteTests {
                 """)
             api.pass(.seconds(1))
             try api.play("\(Self.write) -> 200 offset=5")
+            let paths = JSONValue(try api.send("GET openapi.json").body)?["paths"]
+            let summary: String = paths?["/apus/v1/mirrors/{mirror}/failover"]?["post"]?["summary"]?.string ?? ""
+            #expect(summary.hasSuffix("A recent transaction may be visible in only some partitions."))
         }
     }
 
