@@ -94,7 +94,7 @@ extension RecordDraft {
     }
 
     /// Stores the state of a mirror topic if it has changed. The last `sharedEnds` and `seenStarts` are dropped if they do not
-    /// fit. That leaves room for the gaps, for which a copy waits. A copy that needs a dropped start reports that.
+    /// fit. That leaves room for the gaps, for which a copy waits. See `CopyGaps.lateStartAt` for a copy without a start.
     mutating func update(_ mirror: MirrorTopic, ofTopic name: String) throws(ControllerError) {
         let before = self.image.mirrorTopic(named: name)
         precondition(before?.link == mirror.link, "a mirror topic never changes its link")

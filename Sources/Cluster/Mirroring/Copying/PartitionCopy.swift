@@ -53,7 +53,7 @@ package struct PartitionCopy: Sendable {
 
     /// Where the operator wants the copy to begin.
     let firstOffset: Offset
-    /// The value of `sourceStart` before the first `located`, or else the start that this has told.
+    /// An empty copy counts skipped offsets from here if the metadata has no start. The first `located` sets it.
     private var seenStart: Offset?
     /// The last records of our log; nil unless they were read since the last append.
     private var tail: [RecordPrint]?
