@@ -56,6 +56,14 @@ struct TableStatusTests {
         #expect(values(at: 3_601_000) == [])
     }
 
+    @Test("the finding of moved keys says that a custom partitioner looks the same")
+    func customPartitioner() throws {
+        let table = self.status(mode: "upsert", seconds: 0, keysMovedAt: 1000)
+        let finding = try #require(TableStatus.observations(of: [table], at: 3_600_000, pace: Self.pace).first)
+        #expect(finding.cause.hasSuffix("Apus cannot tell a custom partitioner from keys that have moved."))
+        #expect(finding.remedy.hasPrefix("If the topic has never grown and its partitioner has never changed, do "))
+    }
+
     @Test("a loss is a finding for an hour, and many waiting tables share one")
     func findings() {
         let current = [self.status(seconds: 0)]
