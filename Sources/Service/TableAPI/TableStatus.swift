@@ -137,9 +137,11 @@ package struct TableStatus: Sendable {
             values.append("may have two rows for a key")
             causes.append(
                 "The topic has grown, or keys are not in the partitions that clients choose by default. "
-                    + "That is harmless if each key has always gone to the same partition.")
+                    + "Apus cannot tell a custom partitioner from keys that have moved.")
             remedies.append(
-                "A tombstone in the old partition of a key deletes its old row; for a mirror, write it at the source.")
+                "If the topic has never grown and its partitioner has never changed, do nothing about the keys. Otherwise "
+                    + "a tombstone in the old partition of a key deletes its old row; for a mirror, write it at the source."
+            )
         }
         guard !values.isEmpty else { return nil }
         return self.observation(
