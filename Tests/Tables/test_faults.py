@@ -16,6 +16,8 @@ from mirrors import numbered
 from records import deliver
 from topics import set_config
 
+TIERED = {"remote.storage.enable": "true", "segment.ms": "100"}
+
 
 @contextlib.contextmanager
 def load(lake, topics):
@@ -182,16 +184,21 @@ def test_compaction_of_records_that_a_table_lacks_is_reported_after_a_restart(sm
     lake.await_finding(topic, "table-loss")
 
 
+def await_backup(lake, topic):
+    """The second new backup has begun after all earlier changes."""
+    for _ in range(2):
+        known = set(lake.cluster.store.glob("backups/metadata/*"))
+        lake.topic(mode="off")
+        lake.wait(topic, lambda known=known: set(lake.cluster.store.glob("backups/metadata/*")) - known, "a backup has the topics")
+
+
 def test_a_restored_cluster_continues_its_tables(small_lake):
     lake, node = small_lake, small_lake.cluster
     cloud, local = lake.topic(1, {"apus.storage": "cloud"}), lake.topic()
     for topic in cloud, local:
         lake.write(topic, [b"a", b"b"])
         lake.check_bytes(topic)
-    for _ in range(2):
-        known = set(node.store.glob("backups/metadata/*"))
-        lake.topic(mode="off")
-        lake.wait(local, lambda known=known: set(node.store.glob("backups/metadata/*")) - known, "a backup has the topics")
+    await_backup(lake, local)
     backups = {path: path.read_bytes() for path in node.store.glob("backups/metadata/*")}
 
     def grow(values):
@@ -217,3 +224,53 @@ def test_a_restored_cluster_continues_its_tables(small_lake):
     set_config(lake.admin, local, apus_table="append")
     for topic, values in (cloud, b"abcde"), (local, b"abcdexyz"):
         assert b"".join(sorted(column(lake.rows(topic), "_kafka_raw"))) == values
+
+
+def restore(lake, topic, meanwhile=lambda: None):
+    await_backup(lake, topic)
+    lake.cluster.lose_disk()
+    meanwhile()
+    lake.cluster.cloud("restore", "--brokers", "0")
+    lake.cluster.start()
+
+
+def stored_range(lake, topic):
+    stored = {one["topic"]: one["partitions"][0] for one in lake.cluster.cloud("status")["topics"]}.get(topic)
+    return stored and (stored["startOffset"], stored["endOffset"])
+
+
+def write_to_store(lake, topic, value):
+    """Writes the first record of a topic, and waits until its table and the store have it."""
+    lake.write(topic, [value])
+    lake.catch_up(topic)
+    lake.wait(topic, lambda: stored_range(lake, topic) == (0, 1), "the record is uploaded")
+
+
+def check_doubt(lake, topic, first, is_doubted):
+    """The table goes on, and counts no loss."""
+    lake.write(topic, [b"next"])
+    lake.await_offsets(topic, {0: 2})
+    assert column(lake.readers.rows(topic), "_kafka_raw") == [first, b"next"]
+    lake.wait(topic, lambda: lake.status(topic).get("rows") == "2", "the status has the commit")
+    status = lake.status(topic)
+    assert (status["skipped_records"], status["diverged_records"]) == ("0", "0")
+    if not is_doubted:
+        assert status["remark"] is None
+        return
+    lake.wait(topic, lambda: "cannot tell" in (lake.status(topic).get("remark") or ""), "the doubt is a remark")
+    expected = ("table-loss", f"table '{topic}'", "the table may differ from its topic")
+    lake.wait(topic, lambda: expected in [(one["check"], one["subject"], one["value"])
+                                          for one in lake.api.request("GET", "findings")[1].get("data", [])], "the doubt is a finding")
+
+
+def test_a_second_restore_counts_no_loss_and_says_what_it_cannot_tell(small_lake):
+    lake = small_lake
+    kept, deleted = lake.topic(1, TIERED), lake.topic(1, TIERED)
+    restore(lake, kept)
+    for topic in kept, deleted:
+        write_to_store(lake, topic, b"first")
+    lake.broker.delete_records(deleted, 0, 1)
+    lake.wait(deleted, lambda: stored_range(lake, deleted) == (1, 1), "the store knows the deletion")
+    restore(lake, kept)
+    check_doubt(lake, kept, b"first", is_doubted=False)
+    check_doubt(lake, deleted, b"first", is_doubted=True)

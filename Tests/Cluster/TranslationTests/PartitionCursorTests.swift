@@ -111,7 +111,9 @@ import Translation
         #expect(third.range == nil)
     }
 
-    @Test("after a further leap, a log without the last batch is reported once") func unnamedRival() throws {
+    @Test("after a further leap, a log without the last batch is doubted once, and counts no loss") func unnamedRival()
+        throws
+    {
         func resume(_ start: TablePosition?, logStart: Offset = 0, stableEnd: Offset = 10, isCloud: Bool = false)
             -> PartitionCursor
         {
@@ -128,9 +130,8 @@ import Translation
             #expect(!cursor.isAtEnd)
             cursor.verify(found: TableBatch(offset: 8, epoch: 100_002, crc: crc))
             let range = try #require(cursor.range)
-            let expected: Int64 = crc == 7 ? 0 : 6
-            #expect(range.skippedCount == expected)
-            #expect(range.divergedCount == expected)
+            #expect(range.skippedCount == 0)
+            #expect(range.divergedCount == 0)
             let next = resume(range.end)
             #expect(next.isAtEnd)
             #expect(next.range == nil)
@@ -139,7 +140,7 @@ import Translation
         early.verify(found: nil)
         #expect(early.range == nil)
         let expired = resume(start, logStart: 10)
-        #expect(expired.range?.skippedCount == 6)
+        #expect(expired.range?.skippedCount == 0)
         let cloud = resume(start, logStart: 10, isCloud: true)
         #expect(cloud.range == nil)
     }

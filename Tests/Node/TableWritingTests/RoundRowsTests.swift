@@ -121,9 +121,8 @@ import Translation
         _ = try before.take(recovered("ab"), at: 0)
         let (after, _) = try self.round(from: before.ranges[0].end, epoch: 231_073)
         let isDone = try after.verify(recovered(keys), at: 0)
-        let expected: Int64 = keys == "ab" ? 0 : 2
         #expect(isDone)
-        #expect(after.cursors[0].range?.divergedCount == expected)
+        #expect(after.cursors[0].range?.divergedCount == 0)
     }
 
     @Test("a full round ends within a batch, after its last row") func full() throws {
