@@ -144,11 +144,11 @@ package struct PartitionCursor: Sendable {
         let passedCount: Int64 = end.offset - self.reached[0].offset
         var skippedCount: Int64 = min(self.compactedCount, passedCount)
         for range in self.skipped { skippedCount += range.upperBound - range.lowerBound }
-        let doubtedCount: Int64 = self.doubtedCount ?? 0
-        return TableRange(
+        var proposed = TableRange(
             partition: self.partition, leaderEpoch: self.leaderEpoch, start: self.start, end: end,
-            skippedCount: skippedCount.addingClamped(doubtedCount),
-            divergedCount: self.divergedCount.addingClamped(doubtedCount))
+            skippedCount: skippedCount, divergedCount: self.divergedCount)
+        proposed.doubtedCount = self.doubtedCount ?? 0
+        return proposed
     }
 
     /// Compares `unverified` with what the log has at its offset. Has no effect while that offset is not stable.
@@ -246,7 +246,7 @@ package struct PartitionCursor: Sendable {
     }
 
     /// A recovery or a restore can bring the log of a rival that `plans` does not name. Only the epochs before the first leap
-    /// are unique, so the later records count as lost unless the log still has the last batch. They are not read again,
+    /// are unique, so the later records are in doubt unless the log still has the last batch. They are not read again,
     /// because compaction also changes a batch, and all rows would then be repeated.
     private mutating func checkForRival(since start: TablePosition) {
         let leapCount: Int32 = TablePosition.leapCount(of: self.leaderEpoch)

@@ -107,7 +107,7 @@ package final class TableService: NodeComponent {
         }
     }
 
-    /// Why the table is not partitioned as `apus.table.partition.by` says, or why keys may have two rows.
+    /// Why the table is not partitioned as `apus.table.partition.by` says, or why its rows may be wrong.
     package func remark(of topic: TopicID) -> String? {
         self.shared.withLock { $0.notes }.first(where: { $0.topic == topic })?.remark
     }

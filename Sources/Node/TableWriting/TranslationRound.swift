@@ -324,6 +324,15 @@ final class TranslationRound: @unchecked Sendable {
                         "skipped": LogValue(range.skippedCount), "lost": LogValue(range.divergedCount),
                     ])
             }
+            for range in proposal.ranges where range.doubtedCount > 0 {
+                self.job.services.tier.services.log.warn(
+                    "a table may differ from its topic: the log lacks the batch that would rule out a rival recovery",
+                    [
+                        "partition": LogValue(TopicPartition(topic: self.job.table.name, partition: range.partition)),
+                        "position": LogValue(range.start?.offset ?? Offset.unknown),
+                        "records": LogValue(range.doubtedCount),
+                    ])
+            }
             self.end()
         }
     }

@@ -26,7 +26,7 @@ package struct TableRoutes: Sendable {
         o.field("state", Output<TableStatus.State>.cases(), "It is behind if its lag exceeds twice apus.table.lag.ms.")
         { $0.state }
         o.field("cause", text.orNull, "Why the table waits.") { $0.cause }
-        o.field("remark", text.orNull, "A part of its config that has no effect, or why keys may have two rows.") {
+        o.field("remark", text.orNull, "A part of its config that has no effect, or why its rows may be wrong.") {
             $0.remark
         }
         o.field("lag_records", number.orNull, "Null if the table is off, or a leader has not reported.") {

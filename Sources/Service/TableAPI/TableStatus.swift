@@ -13,7 +13,7 @@ package struct TableStatus: Sendable {
     let config: TableConfig
     /// Nil before the first commit, and until the coordinator has answered.
     let summary: TableSummary?
-    /// A part of the config that has no effect, or why keys may have two rows.
+    /// A part of the config that has no effect, or why its rows may be wrong.
     var remark: String?
     /// Why the table waits.
     package private(set) var cause: String?
@@ -125,13 +125,17 @@ package struct TableStatus: Sendable {
             values.append("has rows of up to \(Wording.count(summary.divergedCount, "record")) that the topic has lost")
             causes.append("An unclean election, a restore or a failback has shortened the log.")
             remedies.append("Tell rows with the same offset apart by _kafka_epoch.")
-            if summary.skippedCount > 0 {
-                causes.append("After a second quorum recovery or restore, the same offsets may have other records.")
-                remedies.append("If two recoveries of one quorum have both served the topic, build the table again.")
-            }
             if self.config.isKeyed {
                 remedies.append("Rows that lost records replaced or deleted return only if you build the table again.")
             }
+        }
+        if isRecent(summary.doubtedAt) {
+            values.append("may differ from its topic")
+            causes.append(
+                "After a second quorum recovery or restore, the last batch that the table had read is gone, changed or unreadable. "
+                    + "Retention and compaction also do that, so Apus cannot tell whether the same offsets now have other records."
+            )
+            remedies.append("If two recoveries of one quorum have both served the topic, build the table again.")
         }
         if isRecent(summary.keysMovedAt) {
             values.append("may have two rows for a key")

@@ -276,6 +276,20 @@ struct TableCoordinatorTests {
         #expect(bench.remark?.hasPrefix("some keys are not in the partitions") == true)
     }
 
+    @Test("a doubt does not count as a loss, and stays reported, also by the next coordinator")
+    func doubt() throws {
+        let bench = try TableBench()
+        var proposal = try bench.proposal()
+        proposal.ranges[0].doubtedCount = 6
+        try bench.commit(proposal)
+        let summary = try #require(bench.summary)
+        #expect(summary.doubtedAt == bench.context.time)
+        #expect(summary.lostAt == nil)
+        try bench.commit()
+        try bench.elect()
+        #expect(bench.remark?.hasPrefix("after a second recovery or restore, Apus cannot tell") == true)
+    }
+
     @Test("an idle or frozen table deletes an orphan, and then commits nothing", arguments: ["append", "off"])
     func idleOrphan(mode: String) throws {
         let bench = try TableBench()

@@ -132,6 +132,8 @@ import Translation
             let range = try #require(cursor.range)
             #expect(range.skippedCount == 0)
             #expect(range.divergedCount == 0)
+            let expected: Int64 = crc == 7 ? 0 : 6
+            #expect(range.doubtedCount == expected)
             let next = resume(range.end)
             #expect(next.isAtEnd)
             #expect(next.range == nil)
@@ -141,6 +143,7 @@ import Translation
         #expect(early.range == nil)
         let expired = resume(start, logStart: 10)
         #expect(expired.range?.skippedCount == 0)
+        #expect(expired.range?.doubtedCount == 6)
         let cloud = resume(start, logStart: 10, isCloud: true)
         #expect(cloud.range == nil)
     }

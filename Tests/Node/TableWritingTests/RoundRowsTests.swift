@@ -123,6 +123,8 @@ import Translation
         let isDone = try after.verify(recovered(keys), at: 0)
         #expect(isDone)
         #expect(after.cursors[0].range?.divergedCount == 0)
+        let expected: Int64 = keys == "ab" ? 0 : 2
+        #expect(after.cursors[0].range?.doubtedCount == expected)
     }
 
     @Test("a full round ends within a batch, after its last row") func full() throws {

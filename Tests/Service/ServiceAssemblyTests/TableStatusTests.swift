@@ -10,13 +10,16 @@ struct TableStatusTests {
     private static let pace = Pace(interval: .seconds(60))
 
     /// Broker 1 is a second behind, and the table has skipped records at time 0.
-    private func status(mode: String = "append", seconds: Int64?, cause: String? = nil, keysMovedAt: Timestamp? = nil)
+    private func status(
+        mode: String = "append", seconds: Int64?, cause: String? = nil, keysMovedAt: Timestamp? = nil,
+        doubtedAt: Timestamp? = nil
+    )
         -> TableStatus
     {
         let summary = TableSummary(
             topic: .zero, metadata: TableKey(table: .zero, kind: .metadata, generation: 1, id: .zero), positions: [:],
             rowCount: 0, byteCount: 0, fileCount: 0, snapshotCount: 1, committedAt: 0, skippedCount: 7,
-            divergedCount: 0, lostAt: 0, keysMovedAt: keysMovedAt)
+            divergedCount: 0, lostAt: 0, keysMovedAt: keysMovedAt, doubtedAt: doubtedAt)
         var reports: [NodeID: TableProgress?] = [1: TableProgress(lagRecords: 1, lag: .seconds(1), cause: nil)]
         if let seconds { reports[2] = TableProgress(lagRecords: 2, lag: .seconds(seconds), cause: cause) }
         return TableStatus(
@@ -62,6 +65,16 @@ struct TableStatusTests {
         let finding = try #require(TableStatus.observations(of: [table], at: 3_600_000, pace: Self.pace).first)
         #expect(finding.cause.hasSuffix("Apus cannot tell a custom partitioner from keys that have moved."))
         #expect(finding.remedy.hasPrefix("If the topic has never grown and its partitioner has never changed, do "))
+    }
+
+    @Test("a doubt is a finding for an hour of its own")
+    func doubt() {
+        let table = self.status(seconds: 0, doubtedAt: 1000)
+        func values(at time: Timestamp) -> [String] {
+            TableStatus.observations(of: [table], at: time, pace: Self.pace).map(\.value)
+        }
+        #expect(values(at: 3_600_999) == ["the table may differ from its topic"])
+        #expect(values(at: 3_601_000) == [])
     }
 
     @Test("a loss is a finding for an hour, and many waiting tables share one")

@@ -83,7 +83,7 @@ struct TableContent: Sendable {
             fileCount: files.count, snapshotCount: self.metadata.snapshots.count,
             committedAt: Timestamp(self.metadata.currentSnapshot?.timestampMs ?? self.metadata.updatedMs),
             skippedCount: self.ledger.skippedCount, divergedCount: self.ledger.divergedCount,
-            lostAt: self.ledger.lostAt, keysMovedAt: self.ledger.keysMovedAt)
+            lostAt: self.ledger.lostAt, keysMovedAt: self.ledger.keysMovedAt, doubtedAt: self.ledger.doubtedAt)
     }
 
     /// The rows of the data files, less those of the delete files.
@@ -108,6 +108,8 @@ package struct TableLedger: Equatable, Sendable {
     var firstPartitionCount: Int64 = 0
     /// See `TableSummary.keysMovedAt`.
     var keysMovedAt: Timestamp?
+    /// See `TableSummary.doubtedAt`.
+    var doubtedAt: Timestamp?
 
     /// Its value is the payload in Base64.
     static let property = "apus.state"

@@ -45,6 +45,7 @@ struct TableDraft {
             ledger.skippedCount = ledger.skippedCount.addingClamped(range.skippedCount)
             ledger.divergedCount = ledger.divergedCount.addingClamped(range.divergedCount)
             if range.skippedCount > 0 || range.divergedCount > 0 { ledger.lostAt = time }
+            if range.doubtedCount > 0 { ledger.doubtedAt = time }
             // With a custom partitioner, all ranges seem to have moved keys, so only the first one counts.
             if range.hasMovedKeys, ledger.keysMovedAt == nil { ledger.keysMovedAt = time }
             if self.spreadsKeys(range) { ledger.keysMovedAt = time }

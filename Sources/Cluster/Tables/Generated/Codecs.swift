@@ -43,6 +43,7 @@ extension TableSummary: ReportPart {
         self.divergedCount = try Int64(from: &reader)
         self.lostAt = try Timestamp?(from: &reader)
         self.keysMovedAt = try Timestamp?(from: &reader)
+        self.doubtedAt = try reader.tagged("TableSummary.0", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.topic as TopicID).encode(into: &writer)
@@ -57,6 +58,7 @@ extension TableSummary: ReportPart {
         (self.divergedCount as Int64).encode(into: &writer)
         (self.lostAt as Timestamp?).encode(into: &writer)
         (self.keysMovedAt as Timestamp?).encode(into: &writer)
+        writer.put(self.doubtedAt as Timestamp?, tagged: "TableSummary.0")
     }
 }
 
@@ -119,6 +121,7 @@ extension TableLedger: ReportPart {
         self.lostAt = try Timestamp?(from: &reader)
         self.firstPartitionCount = try Int64(from: &reader)
         self.keysMovedAt = try Timestamp?(from: &reader)
+        self.doubtedAt = try reader.tagged("TableLedger.0", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.mode as String).encode(into: &writer)
@@ -130,6 +133,7 @@ extension TableLedger: ReportPart {
         (self.lostAt as Timestamp?).encode(into: &writer)
         (self.firstPartitionCount as Int64).encode(into: &writer)
         (self.keysMovedAt as Timestamp?).encode(into: &writer)
+        writer.put(self.doubtedAt as Timestamp?, tagged: "TableLedger.0")
     }
 }
 
@@ -239,6 +243,7 @@ extension TableRange: ReportPart {
         self.skippedCount = try Int64(from: &reader)
         self.divergedCount = try Int64(from: &reader)
         self.hasMovedKeys = try Bool(from: &reader)
+        self.doubtedCount = try reader.tagged("TableRange.0", or: 0 as Int64)
     }
     package func encode(into writer: inout PartWriter) {
         (self.partition as PartitionIndex).encode(into: &writer)
@@ -248,6 +253,7 @@ extension TableRange: ReportPart {
         (self.skippedCount as Int64).encode(into: &writer)
         (self.divergedCount as Int64).encode(into: &writer)
         (self.hasMovedKeys as Bool).encode(into: &writer)
+        writer.put(self.doubtedCount as Int64, tagged: "TableRange.0")
     }
 }
 

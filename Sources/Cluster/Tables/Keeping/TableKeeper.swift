@@ -95,7 +95,9 @@ struct TableKeeper: Sendable {
     func note(_ context: TableContext) -> TableNote? {
         guard let topic = context.image.topic(id: self.topic) else { return nil }
         let cause = self.cause(context.image.tableConfig(ofTopic: topic.name), now: context.now) ?? self.damage
-        let remark: String? = self.growth(of: topic) ?? self.remark
+        let remarks: [String?] = [self.growth(of: topic) ?? self.remark, self.doubt]
+        let text: String = remarks.compactMap { $0 }.joined(separator: "; ")
+        let remark: String? = text.isEmpty ? nil : text
         return cause == nil && remark == nil ? nil : TableNote(topic: self.topic, cause: cause, remark: remark)
     }
 
@@ -117,6 +119,13 @@ struct TableKeeper: Sendable {
         return
             "the topic has grown from \(ledger.firstPartitionCount) to \(topic.partitions.count) partitions, so a key "
             + "that moved keeps its old row too; a tombstone in its old partition deletes that row"
+    }
+
+    /// It outlasts the finding.
+    private var doubt: String? {
+        guard self.content?.ledger.doubtedAt != nil else { return nil }
+        return "after a second recovery or restore, Apus cannot tell whether the topic has the records that the table "
+            + "has read; if two recoveries of one quorum have both served the topic, build the table again"
     }
 
     /// Commits continue, because queries that skip these files still work, and retention may drop them.

@@ -113,6 +113,8 @@ package struct TableRange: Equatable, Sendable {
     package var divergedCount: Int64
     /// Whether a keyed table has found keys that clients would now send to another partition.
     package var hasMovedKeys = false
+    /// The offsets before `start` at which the log may have the records of a rival recovery. The leader cannot tell.
+    package var doubtedCount: Int64 = 0
 
     package init(
         partition: PartitionIndex, leaderEpoch: LeaderEpoch, start: TablePosition?, end: TablePosition,

@@ -21,11 +21,13 @@ package struct TableSummary: Equatable, Sendable {
     package var lostAt: Timestamp?
     /// When a keyed table last got a new sign that keys have moved to other partitions, and so have two rows.
     package var keysMovedAt: Timestamp?
+    /// When a leader last could not tell whether its log has the records that the table has read.
+    package var doubtedAt: Timestamp?
 
     package init(
         topic: TopicID, metadata: TableKey, positions: [PartitionIndex: TablePosition], rowCount: Int64,
         byteCount: Int64, fileCount: Int, snapshotCount: Int, committedAt: Timestamp, skippedCount: Int64,
-        divergedCount: Int64, lostAt: Timestamp?, keysMovedAt: Timestamp?
+        divergedCount: Int64, lostAt: Timestamp?, keysMovedAt: Timestamp?, doubtedAt: Timestamp? = nil
     ) {
         self.topic = topic
         self.metadata = metadata
@@ -39,6 +41,7 @@ package struct TableSummary: Equatable, Sendable {
         self.divergedCount = divergedCount
         self.lostAt = lostAt
         self.keysMovedAt = keysMovedAt
+        self.doubtedAt = doubtedAt
     }
 }
 
@@ -61,7 +64,7 @@ package struct TableNote: Equatable, Sendable {
     package var topic: TopicID
     /// Why the table waits.
     package var cause: String?
-    /// Why a term of `apus.table.partition.by` is left out, or why keys may have two rows.
+    /// Why a term of `apus.table.partition.by` is left out, or why its rows may be wrong.
     package var remark: String?
 }
 

@@ -1715,7 +1715,7 @@ declare namespace API {
     state: "starting" | "current" | "behind" | "waiting" | "off";
     /** Why the table waits. */
     cause: string | null;
-    /** A part of its config that has no effect, or why keys may have two rows. */
+    /** A part of its config that has no effect, or why its rows may be wrong. */
     remark: string | null;
     /** Null if the table is off, or a leader has not reported. */
     lag_records: Int64 | null;
