@@ -274,3 +274,24 @@ def test_a_second_restore_counts_no_loss_and_says_what_it_cannot_tell(small_lake
     restore(lake, kept)
     check_doubt(lake, kept, b"first", is_doubted=False)
     check_doubt(lake, deleted, b"first", is_doubted=True)
+
+
+def test_a_table_goes_on_after_a_second_restore_if_its_last_batch_is_unreadable(small_lake):
+    lake = small_lake
+    damaged, missing = lake.topic(1, TIERED), lake.topic(1, TIERED)
+    restore(lake, damaged)
+    write_to_store(lake, damaged, b"to be damaged")
+    write_to_store(lake, missing, b"to be removed")
+
+    def segment_with(value):
+        [path] = [path for path in lake.cluster.store.glob("topics/*/*/segments/*") if value in path.read_bytes()]
+        return path
+
+    def spoil():
+        segment_with(b"to be removed").unlink()
+        path = segment_with(b"to be damaged")
+        path.write_bytes(path.read_bytes().replace(b"to be damaged", b"is now broken"))
+
+    restore(lake, damaged, spoil)
+    check_doubt(lake, damaged, b"to be damaged", is_doubted=True)
+    check_doubt(lake, missing, b"to be removed", is_doubted=True)
