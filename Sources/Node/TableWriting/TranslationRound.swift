@@ -191,18 +191,31 @@ final class TranslationRound: @unchecked Sendable {
                     self.readBytes += chunk.bytes.count
                     if cursor.unverified == nil {
                         try self.take(chunk, from: offset)
-                    } else if self.rows.verify(chunk, at: self.index) {
-                        try self.read()
                     } else {
-                        try self.leavePartition("partition \(cursor.partition) is not ready on its leader")
+                        try self.verify(chunk)
                     }
-                case .refused(let code): try self.leavePartition("\(self.place) cannot be read: \(code)")
+                case .refused(let code):
+                    let isDamage: Bool = code == ErrorCode.corruptMessage || code == ErrorCode.kafkaStorageError
+                    guard isDamage, cursor.unverified != nil else {
+                        return try self.leavePartition("\(self.place) cannot be read: \(code)")
+                    }
+                    // The table needs no rows from this batch, and the damage may last. So it counts as missing.
+                    try self.verify(LogChunk(bytes: ByteSlice.empty, aborted: AbortedRecords([])))
                 case .timedOut:
-                    self.cause = "the disk or the object store does not deliver \(self.place)"
+                    var cause = "the disk or the object store does not deliver \(self.place)"
+                    if cursor.unverified != nil {
+                        cause += "; if that batch is lost for good, delete the records before \(offset + 1)"
+                    }
+                    self.cause = cause
                     try self.finish()
                 }
             }
         }
+    }
+
+    private func verify(_ chunk: LogChunk) throws {
+        if self.rows.verify(chunk, at: self.index) { return try self.read() }
+        try self.leavePartition("partition \(self.rows.cursors[self.index].partition) is not ready on its leader")
     }
 
     private var place: String {
