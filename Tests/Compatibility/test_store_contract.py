@@ -7,6 +7,7 @@ import time
 
 import pytest
 from cluster import Cluster, create_topic, free_port, log, wait_until
+from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from managed import MANAGEMENT, Client
 from receivers import QUICK
@@ -179,6 +180,31 @@ def test_a_retry_with_another_timestamp_is_logged_and_raises_a_finding(new_clust
     assert count() == 1
     wait_until(lambda: "doubtful-retry" in str(Client(cluster).request("GET", "findings")), 30,
                "a finding reports it", pause=0.5)
+
+
+@pytest.mark.long
+def test_a_retry_of_a_deleted_batch_cannot_be_compared_and_is_a_warning(new_cluster, tmp_path):
+    def is_taken():
+        answer = send(cluster, "orders", batch([b"order"], producer=(7, 0, 0), timestamp=now))
+        return (answer.error_code, answer.base_offset) == (0, 0)
+
+    def lines():
+        return [line for line in log(cluster, 2).splitlines() if "took a batch for a retry" in line]
+
+    store, now = tmp_path / "store", int(time.time() * 1000)
+    store.mkdir()
+    cluster = new_cluster(store, store, store)
+    cluster.start()
+    create_orders(cluster, "LogAppendTime")
+    wait_until(is_taken, 20, "the batch is acknowledged")
+    admin = AdminClient(cluster.settings())
+    [deleted] = admin.delete_records([TopicPartition("orders", 0, 1)]).values()
+    assert deleted.result(20).low_watermark == 1
+    assert is_taken()
+    [line] = wait_until(lines, 20, "the leader logs the retry")
+    assert "WARN" in line and "offset=0" in line, line
+    assert cluster.leave(2) == 0
+    assert "doubtful-retry" not in (cluster.folder / "2" / "data" / "log-incidents").read_text()
 
 
 @pytest.mark.long
