@@ -133,6 +133,15 @@ struct DeletedHistoryTests {
         #expect(self.notices.warnings.map(\.lastOffset) == [4])
     }
 
+    @Test("A log that starts again at its own end warns even without producers, because the leader's may have had some")
+    func unconfirmedRecords() throws {
+        let log = try LogFixture(self.disk).open(reportingTo: self.notices)
+        for _ in 0..<5 { try log.append() }
+        #expect(log.producerStates.isEmpty)
+        try log.completeTruncation(log.prepareTruncation(.restart(5)).perform())
+        #expect(self.notices.warnings.map(\.lastOffset) == [4])
+    }
+
     @Test("Deleted records that return without the checkpoint are reported")
     func undeleted() throws {
         let fixture = try LogFixture(self.disk)
