@@ -111,6 +111,19 @@ package final class ReplicaServices: Sendable {
         self.storageWork.perform(on: partition) { store.saveIncidents() }
     }
 
+    /// Warns if a follower whose log starts at `offset` cannot recognize a retry that this leader would.
+    ///
+    /// Only the leader knows the producers of its deleted batches. A retry is unlikely, so a log line is enough.
+    package func warnOfSkippedProducers(in partition: Partition, before offset: Offset, follower: NodeID) {
+        guard partition.losesProducers(skippingTo: offset) else { return }
+        self.log.warn(
+            "a follower skips deleted batches of producers; if it becomes leader, their retries may be stored twice",
+            [
+                "partition": LogValue(partition.topicPartition), "follower": LogValue(follower),
+                "start": LogValue(offset),
+            ])
+    }
+
     /// Like `report`, for a reader that cannot be warned. This broker needs no replica of the topic.
     package func reportAmbiguousSchema(of topic: String, reader: String, cause: String) {
         let name = TopicPartition(topic: topic, partition: 0)

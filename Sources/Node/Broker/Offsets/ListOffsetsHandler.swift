@@ -63,12 +63,28 @@ struct ListOffsetsHandler: Sendable {
                 guard wanted.timestamp.rawValue >= Self.timestampMin(version: request.apiVersion) else {
                     return Self.refusal(.unsupportedVersion, wanted)
                 }
-                return self.answer(wanted, name, message, version: request.apiVersion, searches: &searches)
+                let found = self.answer(wanted, name, message, version: request.apiVersion, searches: &searches)
+                if message.replicaId >= 0, found.errorCode == .noError {
+                    self.checkSkip(to: found.offset, wanted, name, follower: message.replicaId, request: request)
+                }
+                return found
             }
             return answer
         }
         guard !searches.isEmpty else { return request.respond(response) }
         self.complete(response, to: request, by: searches, timeout: self.remoteTimeout(of: message))
+    }
+
+    /// A follower asks for the log start offset before it skips to it. Some clients send a replica id too, but no epoch.
+    private func checkSkip(
+        to offset: Offset, _ wanted: ListOffsetsRequest.ListOffsetsPartition, _ name: TopicPartition, follower: NodeID,
+        request: Request
+    ) {
+        guard wanted.timestamp == ListOffsetsTimestamp.earliest, wanted.currentLeaderEpoch != -1,
+            request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe),
+            case .here(let partition) = self.replicas.replica(name)
+        else { return }
+        self.replication.warnOfSkippedProducers(in: partition, before: offset, follower: follower)
     }
 
     private func remoteTimeout(of message: ListOffsetsRequest) -> Interval {

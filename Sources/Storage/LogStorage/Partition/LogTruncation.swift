@@ -53,7 +53,8 @@ package struct LogTruncation: Sendable {
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
             case .restart(let offset):
-                if offset > 0, !log.producers.table.isEmpty {
+                // A log that starts again at its end may have diverged, so its table may lack the leader's producers.
+                if offset > 0, !log.producers.table.isEmpty || offset == log.logEndOffset {
                     self.report(
                         RecoveryNotice(
                             .forgetsProducers, [], cause: "the replica starts again, without the earlier records",

@@ -48,6 +48,14 @@ extension ProducerStateTable {
         return entries
     }
 
+    /// Whether it would recognize the retry of a batch below `offset`. May visit all producers.
+    package func hasBatch(before offset: Offset) -> Bool {
+        self.producers.values.contains { (entry: ProducerEntry) -> Bool in
+            guard let oldest = entry.batches.first else { return false }
+            return oldest.lastOffset < offset
+        }
+    }
+
     /// What can be known of the state at an earlier offset without reading the log: the transactions that were open there
     /// and are not committed, and the producers of which it still has an earlier batch. The later batches supply the rest.
     ///
