@@ -155,7 +155,8 @@ extension Partition {
                 let (prepared, progress) = state.prepareTruncation(
                     truncation, endOffset: endOffset, leaderEpoch: leaderEpoch, election: election,
                     leaderLogEnd: leaderLogEnd)
-                if prepared != nil, case .restart(let start) = truncation, start > 0 {
+                // Skipping is normal for a new replica. Its leader warns if it skips producers.
+                if prepared != nil, !state.isJoining, case .restart(let start) = truncation, start > 0 {
                     state.producersForgottenAt = time
                 }
                 return (prepared, progress)

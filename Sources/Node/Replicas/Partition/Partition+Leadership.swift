@@ -86,6 +86,7 @@ extension Partition.State {
     ) -> AssignmentOutcome {
         let outcome = self.replica.partitionChanged(
             assignment, brokers: brokers, log: self.bounds, now: now, effects: &effects)
+        if assignment.isr.contains(self.replica.localID) { self.isJoining = false }
         // Only a leader receives all transaction markers in time.
         if !self.replica.isLeader { self.guards.removeAll() }
         if let start = effects.epochStart {

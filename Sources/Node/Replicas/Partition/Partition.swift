@@ -82,6 +82,8 @@ package final class Partition: Sendable {
         var writeAhead: WriteAheadTerm?
         /// The log start offset of a mirror's source, until the leader of that epoch has advanced its own to it.
         var sourceStart: (offset: Offset, epoch: LeaderEpoch)?
+        /// Whether this process has created the log, and the replica has not been in the ISR since.
+        var isJoining: Bool
         /// When the log last started again without the producers of earlier records. Survives no restart of the process.
         var producersForgottenAt: Timestamp?
         /// Whether the files of the log are being deleted.
@@ -114,7 +116,8 @@ package final class Partition: Sendable {
             highWatermark: highWatermark)
         let cache = CachedLog(blocks: log.blocks)
         let agreement = StoreAgreement(storage: policy.storage)
-        self.state = Mutex(State(replica: replica, log: log, policy: policy, cache: cache, agreement: agreement))
+        self.state = Mutex(
+            State(replica: replica, log: log, policy: policy, cache: cache, agreement: agreement, isJoining: isNew))
     }
 
     var writer: LogWriter? { self.effectHandler.writer(of: self) }
