@@ -133,13 +133,16 @@ struct DeletedHistoryTests {
         #expect(self.notices.warnings.map(\.lastOffset) == [4])
     }
 
-    @Test("A log that starts again at its own end warns even without producers, because the leader's may have had some")
-    func unconfirmedRecords() throws {
+    @Test(
+        "A log without producers that starts again at its own end warns only of uncommitted records",
+        arguments: [4, 5] as [Offset])
+    func unconfirmedRecords(highWatermark: Offset) throws {
         let log = try LogFixture(self.disk).open(reportingTo: self.notices)
         for _ in 0..<5 { try log.append() }
-        #expect(log.producerStates.isEmpty)
+        log.highWatermarkAdvanced(to: highWatermark)
         try log.completeTruncation(log.prepareTruncation(.restart(5)).perform())
-        #expect(self.notices.warnings.map(\.lastOffset) == [4])
+        let expected: [Offset?] = highWatermark == 5 ? [] : [4]
+        #expect(self.notices.warnings.map(\.lastOffset) == expected)
     }
 
     @Test("Deleted records that return without the checkpoint are reported")
