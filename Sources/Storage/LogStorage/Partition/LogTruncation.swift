@@ -27,6 +27,7 @@ package struct LogTruncation: Sendable {
     /// Nil if the removed records are deleted.
     package let tail: TailMark?
     fileprivate let state: PartitionLog.Image
+    fileprivate let highWatermark: Offset
     fileprivate let report: @Sendable (RecoveryNotice) -> Void
 
     /// Truncates the files and blocks on the disk. The removal survives a power loss if `completeTruncation` does not throw.
@@ -53,8 +54,9 @@ package struct LogTruncation: Sendable {
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
             case .restart(let offset):
-                // A log that starts again at its end may have diverged, so its table may lack the leader's producers.
-                if offset > 0, !log.producers.table.isEmpty || offset == log.logEndOffset {
+                // In place of uncommitted records, the leader may have had batches of other producers.
+                let mayHaveDiverged = offset == log.logEndOffset && self.highWatermark < offset
+                if offset > 0, !log.producers.table.isEmpty || mayHaveDiverged {
                     self.report(
                         RecoveryNotice(
                             .forgetsProducers, [], cause: "the replica starts again, without the earlier records",
@@ -78,7 +80,8 @@ extension PartitionLog {
     package func prepareTruncation(_ target: LogTruncation.Target, keeping tail: TailMark? = nil) -> LogTruncation {
         precondition(!self.isBeingTruncated, "a truncation is in progress")
         self.isBeingTruncated = true
-        return LogTruncation(target: target, tail: tail, state: self.image, report: self.report)
+        return LogTruncation(
+            target: target, tail: tail, state: self.image, highWatermark: self.highWatermark, report: self.report)
     }
 
     /// Takes over the result of a truncation, and throws its error if it has failed. Uses no file.
