@@ -28,6 +28,18 @@ struct TieredLogTests {
         #expect(try tiered.remoteRecords() == (0..<9).map { "\($0) k=v" })
     }
 
+    @Test("A manifest has a producer with old timestamps for as long as the log has it")
+    func oldTimestamps() throws {
+        let tiered = try TieredLog()
+        try tiered.put(producer: 7, time: 1000)
+        try tiered.upload()
+        #expect(try tiered.manifest.producerStates().entries.map(\.id) == [7])
+        for afterMs: Int64 in [0, 3_600_000] { tiered.log.removeExpiredProducers(now: TieredLog.now + afterMs) }
+        try tiered.put()
+        try tiered.upload()
+        #expect(try tiered.manifest.producerStates().isEmpty)
+    }
+
     @Test("An upload that begins after the manifest takes the producers from the log")
     func uploadAfterGap() throws {
         let tiered = try TieredLog()
