@@ -193,7 +193,7 @@ struct TieredLogTests {
         let copy = LogCopy(target.log)
         while !copy.position.isCaughtUp {
             let ticket = try #require(try tiered.log.prepareCopy(after: copy.position, bytesMax: 1000))
-            _ = try copy.apply(ticket.perform(now: TieredLog.now), now: TieredLog.now)
+            _ = try copy.apply(ticket.perform(), now: TieredLog.now)
         }
         #expect([copy.position.logStartOffset, copy.position.firstOffset, copy.position.endOffset] == [0, 15, 18])
     }

@@ -184,7 +184,7 @@ package final class FutureLog: Sendable {
         // The first read may only compare the logs.
         for attempt in 0...Self.readsMax where bytes == 0 {
             let position = copy.position
-            guard let piece = try self.read(after: position, bytesMax: bytesMax, time: time) else { break }
+            guard let piece = try self.read(after: position, bytesMax: bytesMax) else { break }
             do throws(LogError) {
                 bytes = try copy.apply(piece, now: time)
                 try copy.maintain(now: time)
@@ -198,14 +198,14 @@ package final class FutureLog: Sendable {
     }
 
     /// Returns nil if the original was truncated meanwhile.
-    private func read(after position: LogCopy.Position, bytesMax: Int, time: Timestamp) throws(Failure) -> CopyPiece? {
+    private func read(after position: LogCopy.Position, bytesMax: Int) throws(Failure) -> CopyPiece? {
         let ticket = try Self.inSource { () throws(LogError) in
             try self.partition.withState { (state) throws(LogError) in
                 try state.log.prepareCopy(after: position, bytesMax: bytesMax)
             }
         }
         guard let ticket else { return nil }
-        let result = Result { () throws(LogError) in try ticket.perform(now: time) }
+        let result = Result { () throws(LogError) in try ticket.perform() }
         guard self.partition.withState({ $0.log.isCurrent(ticket) }) else { return nil }
         return try Self.inSource { () throws(LogError) in try result.get() }
     }

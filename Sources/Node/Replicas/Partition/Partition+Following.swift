@@ -72,6 +72,8 @@ extension Partition {
                         mustFlush = try state.log.appendAsFollower(
                             data.records, leaderEpoch: data.leaderEpoch, now: time
                         ).rolled
+                        // Only a follower that catches up gets committed records.
+                        if data.fetchOffset < data.highWatermark { state.log.noteUndatedBatches() }
                         state.noteUnwritten()
                         _ = state.noteDueFlush()
                         cached = state.noteCachedBytes()

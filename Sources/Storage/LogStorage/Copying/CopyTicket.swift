@@ -29,7 +29,7 @@ package struct CopyTicket: Sendable {
     /// Settles the changes of the original, and reads its files. May block on the disk.
     ///
     /// The result, or the error, counts only if `PartitionLog.isCurrent` returns true for the ticket afterwards.
-    package func perform(now: Timestamp) throws(LogError) -> CopyPiece {
+    package func perform() throws(LogError) -> CopyPiece {
         switch self.work {
         case .compare(let image, let copy):
             let log = try PartitionLog.settled(image)
@@ -41,7 +41,7 @@ package struct CopyTicket: Sendable {
                 original: self.original,
                 content: .comparison(
                     common: isUsable ? (start..<end, try log.byteCount(of: start..<end)) : nil,
-                    producers: try log.producers.load(self.original.firstOffset, context: log.replayContext(now: now))))
+                    producers: try log.producers.load(self.original.firstOffset, context: log.replayContext)))
         case .read(let read):
             try self.changes.settleLog()
             let found = try read?.perform()
@@ -138,6 +138,7 @@ extension PartitionLog {
     private func takeFiles(of copy: PartitionLog) {
         var producers = copy.producers
         (producers.table, producers.expected) = (self.producers.table, self.producers.expected)
+        producers.expiry = self.producers.expiry
         self.producers = producers
         self.folder = copy.folder
         self.segments = copy.segments

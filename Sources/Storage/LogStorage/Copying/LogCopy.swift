@@ -102,7 +102,10 @@ package final class LogCopy {
         let count = self.log.segmentCountBelowStart(highWatermark: self.keptOffset)
         let needsFlush = try self.log.deleteSegments(count, now: now) < count
         try self.log.takeRemovableFiles(now: Instant(nanoseconds: 0))?.perform()
-        if self.hasRolled { self.log.removeExpiredProducers(now: now) }
+        if self.hasRolled {
+            self.log.noteUndatedBatches()
+            self.log.removeExpiredProducers(now: now)
+        }
         if needsFlush || self.hasRolled || self.unflushedByteCount >= Self.unflushedByteCountMax { try self.flush() }
     }
 

@@ -51,6 +51,8 @@ extension PartitionLog {
             // The file lacks the times of some batches, and a truncation drops an epoch without records.
             (self.producers.table, self.epochs) = (beginning.producers, beginning.epochs)
             try self.writeSpareSnapshot()
+            self.noteUndatedBatches()
+            self.removeExpiredProducers(now: beginning.time)
         }
     }
 }

@@ -43,7 +43,6 @@ extension LogOpener {
 
     var replayContext: ProducerStates.ReplayContext {
         ProducerStates.ReplayContext(
-            folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.origin.logStartOffset,
-            now: self.now, expirationMilliseconds: self.origin.configuration.producerIDExpirationMilliseconds)
+            folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.origin.logStartOffset)
     }
 }

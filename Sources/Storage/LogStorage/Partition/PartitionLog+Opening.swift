@@ -82,7 +82,10 @@ extension PartitionLog {
                 $0 < end && $0 != newest && !bases.contains($0)
             }
         }
-        if isCurrent, self.producers.table.endOffset == end, self.producers.snapshots.last ?? end <= end { return }
-        try self.rebuildProducers(now: now)
+        if !isCurrent || self.producers.table.endOffset != end || self.producers.snapshots.last ?? end > end {
+            try self.rebuildProducers()
+        }
+        self.noteUndatedBatches()
+        self.removeExpiredProducers(now: now)
     }
 }

@@ -20,15 +20,25 @@ extension PartitionLog {
         self.producers.table.highWatermarkAdvanced(to: highWatermark)
     }
 
-    /// Removes producers that have been idle for `producer.id.expiration.ms`.
+    /// Removes producers whose last timestamp is older than `producer.id.expiration.ms`, once earlier calls show that they
+    /// have appended nothing for an hour, or for that time if it is shorter.
     package func removeExpiredProducers(now: Timestamp) {
         let expirationMs = self.configuration.producerIDExpirationMilliseconds
-        self.producers.table.removeExpired(now: now, expirationMs: expirationMs)
-        self.producers.expected.removeExpired(now: now, expirationMs: expirationMs)
+        self.producers.removeExpired(now: now, expirationMs: expirationMs)
     }
 
-    /// The number of producers that have written or are expected to.
-    package var trackedProducerCount: Int { self.producers.table.producerCount + self.producers.expected.count }
+    /// Notes that the log may have got its batches long after their producers sent them. Only a limited number of these
+    /// producers outlives the expiration.
+    package func noteUndatedBatches() {
+        let end = self.logEndOffset
+        self.producers.expiry.noteUndated(before: end)
+    }
+
+    /// The number of producers that count for the limits: those that have written or are expected to, except for the expired
+    /// ones of undated batches.
+    package var trackedProducerCount: Int {
+        max(0, self.producers.table.producerCount - self.producers.expiry.undatedCount) + self.producers.expected.count
+    }
 
     /// Whether a producer has written or is expected to.
     package func tracks(_ producer: ProducerID) -> Bool {
@@ -54,10 +64,10 @@ extension PartitionLog {
 
     /// Resets the producer state to the log end offset after a truncation. Deletes later snapshots durably, which
     /// blocks on the disk if there are any.
-    func rebuildProducers(now: Timestamp) throws(LogError) {
+    func rebuildProducers() throws(LogError) {
         let end = self.logEndOffset
         try self.removeProducerSnapshots { $0 > end }
-        try self.producers.rebuild(to: end, segments: self.segments, context: self.replayContext(now: now))
+        try self.producers.rebuild(to: end, segments: self.segments, context: self.replayContext)
         // The rebuilt state does not know yet which transactions are stable.
         self.highWatermarkAdvanced(to: min(self.highWatermark, end))
     }
@@ -116,7 +126,7 @@ extension PartitionLog {
     func replaceLostSnapshot() throws(LogError) {
         let first = self.segments[0].baseOffset
         guard self.hasRemoteRecords, self.configuration.storage != .cloud,
-            try ProducerStates.read(first, context: self.replayContext(now: .none)) == nil
+            try ProducerStates.read(first, context: self.replayContext) == nil
         else { return }
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.replaceContents(
@@ -134,7 +144,7 @@ extension PartitionLog {
             self.producers.table.firstUnstableOffset ?? first < first
                 || !self.abortedTransactions(from: first, to: first).isEmpty
         else { return }
-        let (producers, context) = (self.producers, self.replayContext(now: .none))
+        let (producers, context) = (self.producers, self.replayContext)
         let aborted = self.abortedTransactions(from: first, to: first)
         self.isFolderChanged = true
         try self.changeFolder { folder, fileSystem in
@@ -151,9 +161,8 @@ extension PartitionLog {
         self.producers.table.rewound(to: offset, aborted: self.abortedTransactions(from: offset, to: offset))
     }
 
-    func replayContext(now: Timestamp) -> ProducerStates.ReplayContext {
+    var replayContext: ProducerStates.ReplayContext {
         ProducerStates.ReplayContext(
-            folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.logStartOffset, now: now,
-            expirationMilliseconds: self.configuration.producerIDExpirationMilliseconds)
+            folder: self.folder, fileSystem: self.fileSystem, logStartOffset: self.logStartOffset)
     }
 }

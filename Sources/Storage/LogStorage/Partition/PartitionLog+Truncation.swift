@@ -94,7 +94,7 @@ extension PartitionLog {
         self.compactedEnd = min(self.compactedEnd, self.active.baseOffset)
         self.unflushedRecords = min(self.unflushedRecords, self.logEndOffset - self.recoveryPoint)
         if self.epochs.truncate(to: self.logEndOffset) { try self.writeEpochs() }
-        try self.rebuildProducers(now: .none)
+        try self.rebuildProducers()
     }
 
     /// Advances the log start offset after records were deleted by DeleteRecords or by retention. Returns false if it

@@ -60,6 +60,9 @@ package struct ProducerEntry: Hashable, Sendable {
     /// `none` without a batch of this epoch.
     package var lastSequence: SequenceNumber { self.batches.last?.lastSequence ?? .none }
 
+    /// The last offset of the latest batch; `unknown` without a batch of this epoch.
+    var lastOffset: Offset { self.batches.last?.lastOffset ?? .unknown }
+
     /// The batch with exactly these sequence numbers; nil if it is not among the latest.
     func batch(from first: SequenceNumber, through last: SequenceNumber) -> Batch? {
         self.batches.first { $0.firstSequence == first && $0.lastSequence == last }

@@ -20,14 +20,10 @@ package struct ProducerStateTable: Hashable, Sendable {
         self.endOffset = endOffset
     }
 
-    /// Creates the state from a snapshot at `endOffset`, without producers that have expired by `now`.
-    package init(
-        _ entries: [(id: ProducerID, entry: ProducerEntry)], endOffset: Offset, now: Timestamp, expirationMs: Int64
-    ) {
+    /// Creates the state from a snapshot at `endOffset`.
+    package init(_ entries: [(id: ProducerID, entry: ProducerEntry)], endOffset: Offset) {
         self.endOffset = endOffset
-        for (id, entry) in entries where !Self.isExpired(entry, now: now, expirationMs: expirationMs) {
-            self.producers[id] = entry
-        }
+        for (id, entry) in entries { self.producers[id] = entry }
         self.ongoing = OngoingTransactions(of: self.producers)
     }
 }
@@ -242,13 +238,28 @@ extension ProducerStateTable {
         self.endOffset = max(self.endOffset, offset)
     }
 
-    /// Removes producers that have been idle for `expirationMs` (`producer.id.expiration.ms`) and have no open
-    /// transaction.
-    package mutating func removeExpired(now: Timestamp, expirationMs: Int64) {
-        let isExpired = { (entry: ProducerEntry) in Self.isExpired(entry, now: now, expirationMs: expirationMs) }
-        guard self.producers.values.contains(where: isExpired) else { return }
+    /// Removes producers whose last timestamp is `expirationMs` old (`producer.id.expiration.ms`), unless they have an open
+    /// transaction or `isKept` is true.
+    package mutating func removeExpired(
+        now: Timestamp, expirationMs: Int64, unless isKept: (ProducerID, ProducerEntry) -> Bool = { _, _ in false }
+    ) {
+        let hasExpired = self.producers.contains {
+            Self.isExpired($0.value, now: now, expirationMs: expirationMs) && !isKept($0.key, $0.value)
+        }
+        guard hasExpired else { return }
         // A new dictionary also returns the memory.
-        self.producers = self.producers.filter { !isExpired($0.value) }
+        self.producers = self.producers.filter {
+            !Self.isExpired($0.value, now: now, expirationMs: expirationMs) || isKept($0.key, $0.value)
+        }
+    }
+
+    /// The last offsets of the expired producers whose latest batch ends in `offsets`, ascending.
+    func lastOffsetsOfExpired(in offsets: Range<Offset>, now: Timestamp, expirationMs: Int64) -> [Offset] {
+        var found: [Offset] = []
+        for entry in self.producers.values where offsets.contains(entry.lastOffset) {
+            if Self.isExpired(entry, now: now, expirationMs: expirationMs) { found.append(entry.lastOffset) }
+        }
+        return found.sorted()
     }
 
     private static func isExpired(_ entry: ProducerEntry, now: Timestamp, expirationMs: Int64) -> Bool {

@@ -11,6 +11,7 @@ struct ProducerStates: Sendable {
     var table: ProducerStateTable
     /// Has no producer that is in `table`.
     var expected = ExpectedProducers()
+    var expiry = ProducerExpiry()
     /// The offsets of the snapshots that are in the directory or due, ascending.
     private(set) var snapshots: [Offset]
     /// Snapshots that no flush has taken yet, ascending.
@@ -92,6 +93,11 @@ struct ProducerStates: Sendable {
         try LogError.storage { () throws(FileSystemError) in
             try segment.abortedTransactions.append(aborted, through: changes)
         }
+    }
+
+    mutating func removeExpired(now: Timestamp, expirationMs: Int64) {
+        self.expiry.sweep(&self.table, now: now, expirationMs: expirationMs)
+        self.expected.removeExpired(now: now, expirationMs: expirationMs)
     }
 
     // MARK: Snapshots
@@ -185,6 +191,7 @@ struct ProducerStates: Sendable {
     ) throws(LogError) {
         // The log may continue behind the batches that were expected.
         self.expected = ExpectedProducers()
+        self.expiry.truncated(to: offset)
         let first = segments.first?.baseOffset ?? offset
         let latest = try self.loadLatest(upTo: offset, context: context)
         let validEnd = latest?.endOffset ?? .unknown
@@ -193,7 +200,6 @@ struct ProducerStates: Sendable {
         }
         self.table = latest ?? ProducerStateTable(endOffset: min(max(first, context.logStartOffset), offset))
         try self.table.replay(segments, to: offset)
-        self.table.removeExpired(now: context.now, expirationMs: context.expirationMilliseconds)
     }
 
     /// Additional information for rebuilding the state.
@@ -201,8 +207,6 @@ struct ProducerStates: Sendable {
         var folder: String
         var fileSystem: FileSystemPort
         var logStartOffset: Offset
-        var now: Timestamp
-        var expirationMilliseconds: Int64
     }
 
     /// The state in the latest valid snapshot at or before `offset`; nil if there is none.
@@ -221,7 +225,7 @@ struct ProducerStates: Sendable {
         if let table = try Self.read(offset, context: context) { return table }
         guard let spare = try SpareSnapshot.read(folder: context.folder, context.fileSystem), spare.offset == offset
         else { return nil }
-        return Self.decode(spare.contents, at: offset, context: context)
+        return Self.decode(spare.contents, at: offset)
     }
 
     /// The state in the file of a snapshot; nil if it is missing or damaged.
@@ -232,16 +236,14 @@ struct ProducerStates: Sendable {
                 try context.fileSystem.contents(
                     of: Self.path(offset, folder: context.folder), maxBytes: Self.snapshotBytesMax)
             }
-            if let bytes, let table = Self.decode(bytes, at: offset, context: context) { return table }
+            if let bytes, let table = Self.decode(bytes, at: offset) { return table }
         }
         return nil
     }
 
-    private static func decode(_ bytes: ByteSlice, at offset: Offset, context: ReplayContext) -> ProducerStateTable? {
+    private static func decode(_ bytes: ByteSlice, at offset: Offset) -> ProducerStateTable? {
         do {
-            return ProducerStateTable(
-                try ProducerSnapshotFile.decode(bytes), endOffset: offset, now: context.now,
-                expirationMs: context.expirationMilliseconds)
+            return ProducerStateTable(try ProducerSnapshotFile.decode(bytes), endOffset: offset)
         } catch {
             // The snapshot was damaged by a crash. Use an older one and replay more of the log.
             return nil

@@ -23,7 +23,7 @@ extension Manifest {
                 && entry.batches.allSatisfy { $0.offsetDelta >= 0 && $0.firstOffset >= 0 && $0.lastOffset >= 0 }
         }
         guard isOrdered, isInLog else { throw DamagedObject(key: self.key, reason: "its producers are invalid") }
-        return ProducerStateTable(entries, endOffset: self.endOffset, now: 0, expirationMs: .max)
+        return ProducerStateTable(entries, endOffset: self.endOffset)
     }
 
     /// The state with which a log continues after this manifest.

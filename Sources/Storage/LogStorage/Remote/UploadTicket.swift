@@ -37,7 +37,7 @@ package struct UploadTicket: Sendable {
         producerBytesMax: Int = ObjectLimits.producerBytesMax
     ) throws(LogError) -> Upload {
         let log = try PartitionLog.settled(self.image)
-        var producers = try self.producers(of: log, now: now)
+        var producers = try self.producers(of: log)
         var upload = Upload(endOffset: self.offsets.upperBound)
         // The log forgets the epochs below its start, so those of the uploaded records come from their batches.
         var epochs = log.epochs
@@ -65,7 +65,8 @@ package struct UploadTicket: Sendable {
             (offset, upload.endOffset) = (object.entry.endOffset, object.entry.endOffset)
             byteCount += object.entry.batchBytes
         }
-        producers.removeExpired(now: now, expirationMs: log.configuration.producerIDExpirationMilliseconds)
+        let expirationMs = log.configuration.producerIDExpirationMilliseconds
+        producers.removeExpired(now: now, expirationMs: expirationMs) { id, _ in log.producers.table[id] != nil }
         upload.producers = Manifest.encode(producers)
         guard upload.producers.count <= producerBytesMax else {
             throw LogError(
@@ -78,7 +79,7 @@ package struct UploadTicket: Sendable {
     }
 
     /// The state before the first batch that is not uploaded yet.
-    private func producers(of log: PartitionLog, now: Timestamp) throws(LogError) -> ProducerStateTable {
+    private func producers(of log: PartitionLog) throws(LogError) -> ProducerStateTable {
         let start = self.offsets.lowerBound
         guard start > self.manifest.endOffset else {
             do throws(DamagedObject) {
@@ -87,7 +88,7 @@ package struct UploadTicket: Sendable {
                 throw LogError(.corruptFile, error.description)
             }
         }
-        let latest = try log.producers.loadLatest(upTo: start, context: log.replayContext(now: now))
+        let latest = try log.producers.loadLatest(upTo: start, context: log.replayContext)
         var table = latest ?? ProducerStateTable(endOffset: log.segments[0].baseOffset)
         try table.replay(log.segments, to: start)
         return table

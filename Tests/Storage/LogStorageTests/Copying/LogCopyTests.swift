@@ -23,7 +23,7 @@ struct LogCopyTests {
         var bytes = 0
         repeat {
             let ticket = try #require(try log.prepareCopy(after: copy.position, bytesMax: 100))
-            bytes += try copy.apply(try ticket.perform(now: self.source.now), now: self.source.now)
+            bytes += try copy.apply(try ticket.perform(), now: self.source.now)
             try copy.maintain(now: self.source.now)
         } while !copy.position.isCaughtUp
         return bytes

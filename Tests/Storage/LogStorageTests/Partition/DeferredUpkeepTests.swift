@@ -126,7 +126,7 @@ struct DeferredUpkeepTests {
         func catchUp() throws {
             for _ in 0..<5 {
                 let ticket = try #require(try log.prepareCopy(after: copy.position, bytesMax: 1000))
-                _ = try copy.apply(ticket.perform(now: 0), now: 0)
+                _ = try copy.apply(ticket.perform(), now: 0)
             }
             try copy.flush()
         }

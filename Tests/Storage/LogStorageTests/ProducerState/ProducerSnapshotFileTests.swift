@@ -40,7 +40,7 @@ struct ProducerSnapshotFileTests {
     @Test("restore the state")
     func continued() throws {
         let entries = try ProducerSnapshotFile.decode(try ProducerGolden.bytes("00000000000000000006.snapshot"))
-        var table = ProducerStateTable(entries, endOffset: 6, now: 1_700_000_000_000, expirationMs: 86_400_000)
+        var table = ProducerStateTable(entries, endOffset: 6)
         #expect(table.firstUndecidedOffset == 0)
         _ = try self.replay("00000000000000000006.log", into: &table)
         #expect(try table.lastSnapshotRows() == (try ProducerGolden.bytes("00000000000000000013.snapshot")))
@@ -99,7 +99,7 @@ struct ProducerSnapshotFileTests {
     func manyProducers() throws {
         let ids: [ProducerID] = (0...ByteReader.arrayCountMax).map { ProducerID(Int64($0)) }
         let entry = ProducerEntry(epoch: 0, lastTimestamp: 0)
-        let table = ProducerStateTable(ids.map { (id: $0, entry: entry) }, endOffset: 0, now: 0, expirationMs: .max)
+        let table = ProducerStateTable(ids.map { (id: $0, entry: entry) }, endOffset: 0)
         let count = try ProducerSnapshotFile.decode(ProducerSnapshotFile.encode(table)).count
         #expect(count == ByteReader.arrayCountMax + 1)
     }
@@ -130,7 +130,6 @@ extension ProducerStateTable {
                 epoch: entry.epoch, batch: entry.batches.last, lastTimestamp: entry.lastTimestamp,
                 coordinatorEpoch: entry.coordinatorEpoch, transactionFirstOffset: entry.transactionFirstOffset)
         }
-        return ProducerSnapshotFile.encode(
-            ProducerStateTable(entries, endOffset: self.endOffset, now: 0, expirationMs: .max))
+        return ProducerSnapshotFile.encode(ProducerStateTable(entries, endOffset: self.endOffset))
     }
 }

@@ -159,8 +159,7 @@ struct ProducerStateTableTests {
     @Test("a marker ends its own producer's transaction where a damaged snapshot lets two begin at one offset")
     func sameFirstOffset() {
         let entry = ProducerEntry(epoch: 0, lastTimestamp: 1000, transactionFirstOffset: 3)
-        var table = ProducerStateTable(
-            [(id: 7, entry: entry), (id: 8, entry: entry)], endOffset: 10, now: 1000, expirationMs: 1000)
+        var table = ProducerStateTable([(id: 7, entry: entry), (id: 8, entry: entry)], endOffset: 10)
         let end = TransactionEnd(isAbort: true, coordinatorEpoch: 0, timestamp: 1000)
         for (producer, offset) in [(7, 10), (8, 11)] as [(ProducerID, Offset)] {
             let aborted = table.update(self.header(at: offset, sequence: .none, producer: producer), end: end)

@@ -35,9 +35,8 @@ struct ProducerTraceTests {
             default:
                 let bytes = try self.table.lastSnapshotRows()
                 let endOffset = self.table.endOffset
-                self.table = ProducerStateTable(
-                    try ProducerSnapshotFile.decode(bytes), endOffset: endOffset, now: now,
-                    expirationMs: ProducerTraceTests.expirationMs)
+                self.table = ProducerStateTable(try ProducerSnapshotFile.decode(bytes), endOffset: endOffset)
+                self.table.removeExpired(now: now, expirationMs: ProducerTraceTests.expirationMs)
                 result = bytes.array.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
             }
             let isLate = self.table.hasLateTransaction(now: now + 362_000, transactionTimeoutMaxMs: 60_000)

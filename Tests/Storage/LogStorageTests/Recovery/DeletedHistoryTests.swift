@@ -26,7 +26,7 @@ struct DeletedHistoryTests {
     private func follow(_ log: PartitionLog, _ copy: LogCopy) throws {
         repeat {
             let ticket = try #require(try log.prepareCopy(after: copy.position, bytesMax: 1000))
-            _ = try copy.apply(try ticket.perform(now: 0), now: 0)
+            _ = try copy.apply(try ticket.perform(), now: 0)
         } while !copy.position.isCaughtUp
     }
 
