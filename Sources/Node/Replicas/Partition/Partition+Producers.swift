@@ -9,13 +9,10 @@ extension Partition {
     /// The number of producers that have written to the log or are expected to.
     package var producerCount: Int { self.withState { $0.log.trackedProducerCount } }
 
-    /// Whether a follower that starts at `offset` misses a batch whose retry this log recognizes. A follower that must
-    /// continue from the object store gets the producers there.
+    /// Whether a follower that starts at `offset` misses a batch that may be retried. A follower that continues from the
+    /// object store gets the producers there.
     func losesProducers(skippingTo offset: Offset) -> Bool {
-        guard offset > 0 else { return false }
-        return self.withState { state -> Bool in
-            !state.log.hasRemoteRecords && state.log.producerStates.hasBatch(before: offset)
-        }
+        self.withState { state -> Bool in !state.log.hasRemoteRecords && state.log.expectsRetry(before: offset) }
     }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.

@@ -40,6 +40,12 @@ extension PartitionLog {
         max(0, self.producers.table.producerCount - self.producers.expiry.undatedCount) + self.producers.expected.count
     }
 
+    /// Whether the log would recognize the retry of a batch below `offset` that it got within about the last hour.
+    package func expectsRetry(before offset: Offset) -> Bool {
+        let start = self.producers.expiry.idleEnd
+        return start < offset && self.producers.table.hasBatch(in: start..<offset)
+    }
+
     /// Whether a producer has written or is expected to.
     package func tracks(_ producer: ProducerID) -> Bool {
         self.producers.table[producer] != nil || self.producers.expected.contains(producer)

@@ -44,11 +44,10 @@ extension ProducerStateTable {
         return entries
     }
 
-    /// Whether it would recognize the retry of a batch below `offset`. May visit all producers.
-    package func hasBatch(before offset: Offset) -> Bool {
+    /// Whether it would recognize the retry of a batch that ends in `offsets`. May visit all producers.
+    func hasBatch(in offsets: Range<Offset>) -> Bool {
         self.producers.values.contains { (entry: ProducerEntry) -> Bool in
-            guard let oldest = entry.batches.first else { return false }
-            return oldest.lastOffset < offset
+            entry.batches.contains { offsets.contains($0.lastOffset) }
         }
     }
 

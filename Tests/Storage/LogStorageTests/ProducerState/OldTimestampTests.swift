@@ -78,6 +78,19 @@ struct OldTimestampTests {
         #expect(self.sweep(log, afterMs: 2 * Self.hourMs) == [7])
     }
 
+    @Test("are not expected to retry after an hour, even if they have not expired")
+    func expectedRetries() throws {
+        var fixture = self.fixture
+        fixture.configuration.producerIDExpirationMilliseconds = 100 * Self.hourMs
+        let log = try fixture.open()
+        try self.send(7, to: log)
+        #expect(self.sweep(log, afterMs: 0) == [7])
+        #expect(!log.expectsRetry(before: 0))
+        #expect(log.expectsRetry(before: 1))
+        #expect(self.sweep(log, afterMs: Self.hourMs) == [7])
+        #expect(!log.expectsRetry(before: 1))
+    }
+
     @Test("expire although the clock was set back")
     func clockSetBack() throws {
         let log = try self.fixture.open()
