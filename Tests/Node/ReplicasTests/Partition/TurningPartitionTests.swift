@@ -5,10 +5,11 @@ import Glibc
 import KafkaPrimitives
 import KafkaRecords
 import LogStorage
-import Replicas
 import Replication
 import SimulatedStorage
 import Testing
+
+@testable import Replicas
 
 struct TurningPartitionTests {
     private let now = Instant(nanoseconds: 0)
@@ -64,6 +65,17 @@ struct TurningPartitionTests {
         let log = try #require(partition.turningLog)
         #expect(log.highWatermark == log.endOffset)
         #expect(!log.isStopped)
+    }
+
+    @Test("The expired producers of a mirror do not count for the limits", arguments: [false, true])
+    func expiredProducers(isMirror: Bool) throws {
+        let partition = try Partition.leader(on: SimulatedFileSystem(), time: 0)
+        self.set(.clients, of: partition)
+        for sequence in [0, nil] as [SequenceNumber?] { try self.append(sequence, to: partition) }
+        if isMirror { self.set(.mirror, of: partition) }
+        partition.expireProducers(now: 1_700_000_000_000)
+        let expected: Int = isMirror ? 0 : 1
+        #expect(partition.producerCount == expected)
     }
 
     @Test("A mirror's log start reaches that of its source in the step that commits the records")
