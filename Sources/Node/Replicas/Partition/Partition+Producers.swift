@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import KafkaRecords
 import LogStorage
 
@@ -16,7 +17,13 @@ extension Partition {
     }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.
-    func expireProducers(now: Timestamp) { self.withState { $0.log.removeExpiredProducers(now: now) } }
+    func expireProducers(now: Timestamp) {
+        self.withState { state in
+            // A mirror can copy the producers of weeks within an hour, and its followers are in sync meanwhile.
+            if state.policy.writers == .mirror { state.log.noteUndatedBatches() }
+            state.log.removeExpiredProducers(now: now)
+        }
+    }
 
     /// Notes a client's batch that cannot be appended yet, so that the later batches of a new producer do not overtake it.
     package func expect(_ header: RecordBatchHeader, time: Timestamp) {
