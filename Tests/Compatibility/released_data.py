@@ -3,7 +3,7 @@
     .local/venv/bin/python Tests/Compatibility/released_data.py PROGRAM VERSION
 
 writes the archive of a release to ReleasedData. An archive that is checked in is never written again. released_store.py
-writes a second one, with an object store and the topics of inspection.
+writes a second one, with an object store and the topics of inspection, and released_features.py a third.
 
 Each of three nodes has the only replica of one partition of most topics, including the internal ones, so that
 replication cannot hide a loss. One node is killed with SIGKILL, and the others shut down.
@@ -12,6 +12,7 @@ replication cannot hide a loss. One node is killed with SIGKILL, and the others 
 import contextlib
 import itertools
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -33,6 +34,7 @@ NODES, KILLED = range(3), 2
 DATA = [f"{node}/data" for node in NODES]
 # The metadata log keeps the ports of the nodes that wrote it. These are below the range of `free_port`.
 STORED_PORT = 10_400
+OTHER_BOOT = "boot 00000000-0000-0000-0000-000000000000"
 INT_MAX = 2**31 - 1
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 # The records before this offset are deleted from the topic `records`.
@@ -177,12 +179,20 @@ def write_security(cluster, admin):
     run(cluster, "quotas", "set", "--ip", "192.0.2.7", "connection_creation_rate=10")
 
 
+def change_boot(folder):
+    """Lets the log directories in a folder name another run of the kernel. A killed node then assumes a power loss."""
+    for file in folder.rglob("log-incidents"):
+        file.write_text(re.sub(r"\Aboot .*", OTHER_BOOT, file.read_text()))
+
+
 def pack(folder, names, archive, shift=0):
     """Writes entries of a folder without the names of this machine's users and directories. `shift` is added to their times."""
     def anonymous(entry):
         entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", int(entry.mtime + shift)
         return entry
 
+    # The archive must open on this machine as it does on any other.
+    change_boot(folder)
     for file in (file for name in names for file in [folder / name, *(folder / name).rglob("*")]):
         assert file.is_dir() or bytes(folder) not in file.read_bytes(), file
     with tarfile.open(archive, "x:xz") as tar:

@@ -62,30 +62,41 @@ CONFIGS = [
     "apus.inspection.probe.interval.ms=1000"]
 
 
+def shifted_program(program, folder):
+    """Writes a script that runs the program in a folder, with the clock of `shift_clock`. Returns its path."""
+    program = pathlib.Path(program).resolve()
+    library, launcher = program.with_name("libapus-fault-clock.so"), folder / "apus"
+    assert library.exists(), f"{library} is missing; build the product apus-fault-clock"
+    launcher.write_text(
+        f"#!/bin/sh\ncd {shlex.quote(str(folder))}\n"
+        f'LD_PRELOAD={shlex.quote(str(library))} APUS_FAULT_CLOCK=clock exec {shlex.quote(str(program))} "$@"\n')
+    launcher.chmod(0o755)
+    return str(launcher)
+
+
+def shift_clock(folder, moment):
+    """Sets the clock of a folder's programs, and returns its shift in seconds."""
+    shift = int(datetime.datetime.fromisoformat(moment).timestamp() - time.time())
+    (folder / "clock").write_text(f"shift {shift * 1000}\n")
+    return shift
+
+
 class ShiftedCluster(Cluster):
     """Nodes with a store and a management listener. Their clock is shifted, and their paths are relative."""
 
     def __init__(self, program, folder, port, *extra, receiver=RECEIVER):
-        library = pathlib.Path(program).resolve().with_name("libapus-fault-clock.so")
-        assert library.exists(), f"{library} is missing; build the product apus-fault-clock"
         super().__init__(program, folder, port, extra=lambda node: [
             *CONFIGS, f"apus.alert.allowed.urls={RECEIVER},{receiver}", *extra,
             f"apus.management.listeners=PLAINTEXT://127.0.0.1:{port + MANAGEMENT + node}"])
         self.api, self.shift = Client(self), 0
-        launcher = self.folder / "apus"
-        launcher.write_text(
-            f"#!/bin/sh\ncd {shlex.quote(str(self.folder))}\n"
-            f'LD_PRELOAD={shlex.quote(str(library))} APUS_FAULT_CLOCK=clock exec {shlex.quote(self.program)} "$@"\n')
-        launcher.chmod(0o755)
-        self.program = str(launcher)
+        self.program = shifted_program(program, self.folder)
         for node in NODES:
             with open(self._properties(node), "a") as file:
                 file.write(f"log.dirs={DATA[node]}\n")
 
     def set_clock(self, moment):
         """Call it while no node runs."""
-        self.shift = int(datetime.datetime.fromisoformat(moment).timestamp() - time.time())
-        (self.folder / "clock").write_text(f"shift {self.shift * 1000}\n")
+        self.shift = shift_clock(self.folder, moment)
 
     def cloud(self, *words):
         """The JSON output of `apus cloud`."""
@@ -118,6 +129,15 @@ def opened(program, archive, folder, receiver=RECEIVER):
 
 def members(items, *names):
     return [{name: item[name] for name in names} for item in items]
+
+
+def without_additions(value, earlier):
+    """A JSON value without the members that a later version has added to its objects."""
+    if isinstance(value, dict) and isinstance(earlier, dict):
+        return {name: without_additions(member, earlier[name]) for name, member in value.items() if name in earlier}
+    if isinstance(value, list) and isinstance(earlier, list) and len(value) == len(earlier):
+        return list(map(without_additions, value, earlier))
+    return value
 
 
 def findings(api, state):

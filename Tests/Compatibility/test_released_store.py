@@ -11,7 +11,17 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient
 from receivers import SECRET, running_receivers
 from released_data import ARCHIVES, DATA, NODES, flush, offsets, read, record, reopened, run, unpack, whole
-from released_store import COMMITTED, OPENED, RECORDS, STORE_TOPICS, ShiftedCluster, opened, queue_record, shown
+from released_store import (
+    COMMITTED,
+    OPENED,
+    RECORDS,
+    STORE_TOPICS,
+    ShiftedCluster,
+    opened,
+    queue_record,
+    shown,
+    without_additions,
+)
 
 # The offsets of the committed records of each partition, and the next offset.
 EXPECTED = {
@@ -60,15 +70,6 @@ def unpacked(apus, archive, tmp_path):
     unpack(archive, cluster)
     cluster.set_clock(OPENED)
     return cluster
-
-
-def without_additions(value, earlier):
-    """A JSON value without the members that a later version has added to its objects."""
-    if isinstance(value, dict) and isinstance(earlier, dict):
-        return {name: without_additions(member, earlier[name]) for name, member in value.items() if name in earlier}
-    if isinstance(value, list) and isinstance(earlier, list) and len(value) == len(earlier):
-        return list(map(without_additions, value, earlier))
-    return value
 
 
 def as_if_stored(responses):
