@@ -23,6 +23,8 @@ def test_the_changelog_and_the_chart_have_the_version_of_the_program():
 def test_every_earlier_release_has_its_data_among_the_fixtures():
     # The first release had no object store.
     wanted = {f"apus-{release}.tar.xz" for release in RELEASES[1:]} | {f"store-{release}.tar.xz" for release in RELEASES[1:-1]}
+    # This kind of archive begins with 0.4.0.
+    wanted |= {f"features-{release}.tar.xz" for release in RELEASES[1:-3]}
     assert wanted <= {archive.name for archive in (ROOT / "Tests/Compatibility/ReleasedData").iterdir()}
 
 

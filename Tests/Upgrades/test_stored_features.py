@@ -1,4 +1,4 @@
-"""The schemas, share groups and mirrors of an earlier release continue. The archives of released data have none of them."""
+"""The schemas, share groups and mirrors of an earlier release continue. The archives before 0.4.0 have none of them."""
 
 import json
 import re
