@@ -200,6 +200,7 @@ package final class DeadLetterWorkload: Workload, @unchecked Sendable {
             repeat {
                 let result = try await queue.redrive(order)
                 self.lastRedrive = "\(result.doneCount) done, \(result.failedCount) failed"
+                if let first = result.failures.first { self.lastRedrive += ", such as \(first.id) (\(first.reason))" }
                 order.cursor = result.next
             } while order.cursor != nil
             self.isRedriveInDoubt = false
