@@ -173,6 +173,31 @@ import Testing
         cluster.close()
     }
 
+    /// How many minutes the clocks of the three nodes are ahead after these jumps and the healing.
+    private func minutesAhead(after jumps: [(node: NodeID, minutes: Int64)]) -> [Int64] {
+        let (world, cluster, client) = self.serving(13)
+        let before: [Int64] = cluster.nodes.map { $0.machine.clock.wallStart }
+        let faults: [Fault] = jumps.map { Fault.jumpClock($0.node, milliseconds: $0.minutes * 60_000) }
+        let steps: [FaultStep] = faults.map { FaultStep(time: .zero, fault: $0, lasting: .milliseconds(10)) }
+        let injector = FaultInjector(FaultSchedule(steps: steps), cluster: cluster)
+        injector.begin()
+        world.run(for: .milliseconds(100))
+        injector.heal()
+        let after: [Int64] = cluster.nodes.map { $0.machine.clock.wallStart }
+        client.close()
+        cluster.close()
+        return zip(after, before).map { ($0 - $1) / 60_000 }
+    }
+
+    @Test("The healing moves clocks only if a broker would refuse the records of a client or of another broker")
+    func healedClocks() {
+        #expect(self.minutesAhead(after: [(1, -50), (2, 5)]) == [-50, 5, 0])
+        #expect(self.minutesAhead(after: [(1, 90), (2, 60), (3, 60)]) == [90, 60, 60])
+        #expect(self.minutesAhead(after: [(1, -40), (1, -40), (2, -20)]) == [-29, -20, 0])
+        #expect(self.minutesAhead(after: [(1, -40), (2, 40)]) == [-29, 29, 0])
+        #expect(self.minutesAhead(after: [(1, 720), (2, 720), (3, 720)]) == [29, 29, 29])
+    }
+
     @Test("A second copy may not be lost before the first is there again")
     func oneLostCopy() {
         let (world, cluster, client) = self.serving(6)

@@ -10,6 +10,8 @@ struct ShareScenarios {
         "group.share.heartbeat.interval.ms": "100", "group.share.min.heartbeat.interval.ms": "100",
         "group.share.assignment.interval.ms": "0",
     ].reduce(ClusterShape.brokers(3)) { $0.with($1.key, $1.value) }
+    private static let queueShape = Self.shape.with("transaction.state.log.num.partitions", "1")
+        .with("group.share.record.lock.duration.ms", "1000").with("group.share.min.record.lock.duration.ms", "1000")
 
     @Test("A worker that dies of poison holds no last attempt of another leader")
     func poison() throws {
@@ -30,9 +32,7 @@ struct ShareScenarios {
 
     @Test("Failed jobs wait for their letters through a refusing topic and a killed leader, and are sent back once")
     func deadLetters() throws {
-        let shape = Self.shape.with("transaction.state.log.num.partitions", "1")
-            .with("group.share.record.lock.duration.ms", "1000").with("group.share.min.record.lock.duration.ms", "1000")
-        try Scenario.run(shape, times: isThorough ? 4 : 1, hasTasks: true) { s in
+        try Scenario.run(Self.queueShape, times: isThorough ? 4 : 1, hasTasks: true) { s in
             let queue = s.start { DeadLetterWorkload($0, memberCount: 2, isScripted: true) }
             queue.obstacle = .tooSmall
             queue.jobCountLeft = 25
@@ -50,6 +50,23 @@ struct ShareScenarios {
             queue.jobCountLeft = 25
             try s.wait(until: "more jobs are dead") { queue.deadCount > count && queue.jobCountLeft == 0 }
             #expect(queue.blindSpots.isEmpty)
+        }
+    }
+
+    @Test("Letters stay while the brokers' clocks are over an hour behind, and are sent back once after the healing")
+    func laggingClocks() throws {
+        try Scenario.run(Self.queueShape, hasTasks: true) { s in
+            let queue = s.start { DeadLetterWorkload($0, memberCount: 2, isScripted: true) }
+            queue.jobCountLeft = 25
+            try s.wait(until: "a job is dead") { queue.deadCount > 0 }
+            for _ in 0..<2 {
+                for broker in Self.queueShape.brokers { try s.inflict(.jumpClock(broker.id, milliseconds: -2_400_000)) }
+            }
+            // If a redrive was interrupted, the next one reports only that it cannot repeat the batch.
+            try s.wait(until: "the leader refuses the time of a redrive") {
+                let complaint = queue.unfinished
+                return complaint.contains("is out of range") || complaint.contains("cannot tell whether")
+            }
         }
     }
 }
