@@ -23,6 +23,8 @@ package final class FaultInjector {
     var mendsStore = true
     /// The number of starts of each node when the faults ended. Only these processes may still report a disk fault.
     private var startsAtHealing: [NodeID: Int] = [:]
+    /// The sum of the jumps of each node's wall clock, in milliseconds.
+    private var clockOffsets: [NodeID: Int64] = [:]
     private var random: SeededRandom
 
     private var world: World { self.cluster.world }
@@ -32,6 +34,10 @@ package final class FaultInjector {
     /// The interval at which the supervisor and the fault model check the nodes.
     private static let watchInterval = Interval.milliseconds(250)
     static let watchLabel = "supervision"
+    /// A leader refuses a record that is an hour ahead of its clock (`message.timestamp.after.max.ms`).
+    private static let clockLagMsMax: Int64 = 58 * 60_000
+    /// A leader refuses a redrive's batch that is 12 hours behind its clock (half of `producer.id.expiration.ms`).
+    private static let clockLeadMsMax: Int64 = 11 * 3_600_000
 
     package init(_ plan: FaultSchedule, cluster: SimulatedCluster) {
         self.plan = plan
@@ -56,6 +62,7 @@ package final class FaultInjector {
     /// killed.
     package func heal(but dead: Set<NodeID> = []) {
         self.endFaults()
+        self.limitClockOffsets()
         self.network.mendAll()
         for node in self.cluster.nodes { node.cancelCrash() }
         for node in self.cluster.nodes where dead.contains(node.id) { node.kill() }
@@ -69,6 +76,27 @@ package final class FaultInjector {
     func endFaults() {
         self.isHealed = true
         for number in self.undoing.keys.sorted() { self.undoing.removeValue(forKey: number)?() }
+    }
+
+    /// Clocks stay wrong after the healing, but not so wrong that a broker must refuse the records of clients, whose
+    /// clocks never jump, or those of another broker.
+    private func limitClockOffsets() {
+        let brokers: [NodeID] = self.cluster.shape.brokers.map(\.id)
+        let offsets: [Int64] = brokers.map { self.clockOffsets[$0] ?? 0 }
+        let lead: Int64 = max(0, offsets.max() ?? 0)
+        let lag: Int64 = lead - (offsets.min() ?? 0)
+        guard lag > Self.clockLagMsMax || lead > Self.clockLeadMsMax else { return }
+        let limit: Int64 = Self.clockLagMsMax / 2
+        for (id, offset) in zip(brokers, offsets) where abs(offset) > limit {
+            let limited: Int64 = offset.signum() * limit
+            self.moveClock(of: id, byMilliseconds: limited - offset)
+            self.world.note(.fault, "the offset of the clock of node \(id) is cut from \(offset) to \(limited) ms")
+        }
+    }
+
+    private func moveClock(of id: NodeID, byMilliseconds milliseconds: Int64) {
+        self.cluster.node(id).machine.clock.wallStart += milliseconds
+        self.clockOffsets[id, default: 0] += milliseconds
     }
 
     // MARK: - Striking
@@ -357,7 +385,7 @@ package final class FaultInjector {
             node.flipReads(oneIn: interval)
             return { node.flipReads(oneIn: nil) }
         case .jumpClock(let id, let milliseconds):
-            self.cluster.node(id).machine.clock.wallStart += milliseconds
+            self.moveClock(of: id, byMilliseconds: milliseconds)
             return {}
         default:
             preconditionFailure("\(fault) does not affect a machine")
