@@ -62,7 +62,6 @@ package final class FaultInjector {
     /// killed.
     package func heal(but dead: Set<NodeID> = []) {
         self.endFaults()
-        self.limitClockOffsets()
         self.network.mendAll()
         for node in self.cluster.nodes { node.cancelCrash() }
         for node in self.cluster.nodes where dead.contains(node.id) { node.kill() }
@@ -78,9 +77,9 @@ package final class FaultInjector {
         for number in self.undoing.keys.sorted() { self.undoing.removeValue(forKey: number)?() }
     }
 
-    /// Clocks stay wrong after the healing, but not so wrong that a broker must refuse the records of clients, whose
-    /// clocks never jump, or those of another broker.
-    private func limitClockOffsets() {
+    /// Reduces the offsets of the clocks if a broker would refuse the records of another broker or of a client. The clocks
+    /// of clients never jump. `heal` leaves all clocks as they are.
+    package func limitClockOffsets() {
         let brokers: [NodeID] = self.cluster.shape.brokers.map(\.id)
         let offsets: [Int64] = brokers.map { self.clockOffsets[$0] ?? 0 }
         let lead: Int64 = max(0, offsets.max() ?? 0)

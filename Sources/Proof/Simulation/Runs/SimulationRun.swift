@@ -237,6 +237,8 @@ package final class SimulationRun {
         guard self.watch.violation == nil else { return nil }
         self.phase = .healing
         for workload in self.workloads { workload.windDown() }
+        // Dead letters and redrives must still be written. All other runs must converge with any clocks.
+        if self.workloads.contains(where: { $0 is DeadLetterWorkload }) { self.injector.limitClockOffsets() }
         self.injector.heal(but: self.scenario.dead)
         guard self.converge() else { return nil }
         self.phase = .reading

@@ -173,7 +173,7 @@ import Testing
         cluster.close()
     }
 
-    /// How many minutes the clocks of the three nodes are ahead after these jumps and the healing.
+    /// How many minutes the clocks of the three nodes are ahead after these jumps and `limitClockOffsets`.
     private func minutesAhead(after jumps: [(node: NodeID, minutes: Int64)]) -> [Int64] {
         let (world, cluster, client) = self.serving(13)
         let before: [Int64] = cluster.nodes.map { $0.machine.clock.wallStart }
@@ -182,14 +182,14 @@ import Testing
         let injector = FaultInjector(FaultSchedule(steps: steps), cluster: cluster)
         injector.begin()
         world.run(for: .milliseconds(100))
-        injector.heal()
+        injector.limitClockOffsets()
         let after: [Int64] = cluster.nodes.map { $0.machine.clock.wallStart }
         client.close()
         cluster.close()
         return zip(after, before).map { ($0 - $1) / 60_000 }
     }
 
-    @Test("The healing moves clocks only if a broker would refuse the records of a client or of another broker")
+    @Test("Clocks are corrected only if a broker would refuse the records of a client or of another broker")
     func healedClocks() {
         #expect(self.minutesAhead(after: [(1, -50), (2, 5)]) == [-50, 5, 0])
         #expect(self.minutesAhead(after: [(1, 90), (2, 60), (3, 60)]) == [90, 60, 60])
