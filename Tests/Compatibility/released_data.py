@@ -180,7 +180,7 @@ def write_security(cluster, admin):
 
 
 def change_boot(folder):
-    """Lets the log directories in a folder name another run of the kernel. A killed node then assumes a power loss."""
+    """Replaces the boot id in all log directories of a folder. A killed node then assumes a power loss."""
     for file in folder.rglob("log-incidents"):
         file.write_text(re.sub(r"\Aboot .*", OTHER_BOOT, file.read_text()))
 

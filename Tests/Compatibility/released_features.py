@@ -3,7 +3,7 @@
     .local/venv/bin/python Tests/Compatibility/released_features.py PROGRAM VERSION
 
 writes the archive of a release from 0.4.0 on to ReleasedData. As in released_store.py, the clock is shifted, and
-libapus-fault-clock.so must be in the directory of PROGRAM. The archive also has what the API has shown before the end.
+libapus-fault-clock.so must be in the directory of PROGRAM. The archive's shown.json has the last responses of the API.
 
 Each of two sites has one node. East has most of the data, and is killed with SIGKILL. West has inspection, and stops.
 """
@@ -95,7 +95,7 @@ class Site(Broker):
                            for key, value in zip(keys or [None] * len(values), values)], enable_idempotence=True)
 
     def is_read_only(self, topic):
-        """The record has a time that the shifted clock accepts."""
+        """Whether the topic refuses a record, although the shifted clock accepts its timestamp."""
         return deliver(Producer(self.client), topic, [{"timestamp": TIMESTAMP}]) == [KafkaError.POLICY_VIOLATION]
 
     def ask(self, api, version, **fields):
@@ -131,7 +131,7 @@ def write_rows(east, topic, keys):
 
 
 def table_at(east, topic, end):
-    """The metadata of a table that ends at this offset. Otherwise the result is false."""
+    """The table's metadata if the table ends at this offset, and otherwise a false value."""
     status, table = east.api.request("GET", f"/iceberg/v1/namespaces/topics/tables/{topic}")
     snapshots = table["metadata"].get("snapshots") if status == 200 else None
     return snapshots and snapshots[-1]["summary"]["apus.positions"].startswith(f"0:{end}:") and table["metadata"]
