@@ -194,14 +194,16 @@ private struct Redrive {
         attempt.letters = OffsetRanges(attempt.letters.ranges.flatMap { settled.gaps(in: $0).ranges })
         // The order reports the letters that fail when it reaches them.
         let before = self.result
-        let letters = try await self.sendAgain(attempt, in: log)
+        var refusal: String?
+        let letters = try await self.sendAgain(attempt, in: log, refusal: &refusal)
         self.result = before
         if letters.isEmpty, !self.order.allowsDuplicates, let first = attempt.letters.ranges.first {
             if self.order.discards { return }
             let id = LetterID(partition: log.partition.partition, offset: first.lowerBound)
+            let retry: String = refusal.map { "a broker refuses them (\($0)), so remove that cause, " } ?? ""
             throw APIError.conflict(
                 "cannot tell whether an interrupted redrive has sent the letters that the list marks from \(id) on; "
-                    + "discard them, or allow duplicates")
+                    + "\(retry)discard them, or allow duplicates")
         }
         for letter in letters { log.progress.settled.insert(letter.id.range) }
         log.progress.attempt = nil
@@ -211,8 +213,11 @@ private struct Redrive {
         self.resumed.formUnion(letters.map { $0.id })
     }
 
+    /// - Parameter refusal: is set if a broker refuses the search or the batch.
     /// - Returns: the letters of the attempt if their batch is stored now, and otherwise none.
-    private mutating func sendAgain(_ attempt: RedriveProgress.Attempt, in log: Log) async throws -> [ListedLetter] {
+    private mutating func sendAgain(
+        _ attempt: RedriveProgress.Attempt, in log: Log, refusal: inout String?
+    ) async throws -> [ListedLetter] {
         guard attempt.letters.end <= log.bounds.upperBound else { return [] }
         let letters = try await self.read(attempt.letters, in: log, until: .distantFuture).letters
         guard let source = letters.first?.source, self.sources.contains(source) else { return [] }
@@ -236,6 +241,7 @@ private struct Redrive {
         } catch {
             // A caller with more rights can still finish the attempt.
             guard let code = Self.refusal(error), code != .topicAuthorizationFailed else { throw error }
+            refusal = "\(error)"
             return []
         }
     }

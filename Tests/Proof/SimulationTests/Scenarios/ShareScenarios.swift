@@ -62,10 +62,8 @@ struct ShareScenarios {
             for _ in 0..<2 {
                 for broker in Self.queueShape.brokers { try s.inflict(.jumpClock(broker.id, milliseconds: -2_400_000)) }
             }
-            // If a redrive was interrupted, the next one reports only that it cannot repeat the batch.
-            try s.wait(until: "the leader refuses the time of a redrive") {
-                let complaint = queue.unfinished
-                return complaint.contains("is out of range") || complaint.contains("cannot tell whether")
+            try s.wait(until: "a redrive says that its time is refused") {
+                queue.unfinished.contains("is out of range")
             }
         }
     }
