@@ -228,14 +228,20 @@ def test_many_producers_are_remembered_at_a_linear_cost(single):
     def ticks():
         return sum(map(int, pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split()[13:15]))
 
-    costs = []
-    for count in (3_000, 30_000):
-        topic = f"t{count}"
+    def add_producers(topic, ids):
+        start = ticks()
+        assert all(send_sequence(wire, topic, producer, 0).base_offset == producer for producer in ids)
+        return ticks() - start
+
+    for topic in ("few", "many"):
         create_topic(admin_of(node.port), NewTopic(topic, 1, 1))
-        with Wire(node.port) as wire:
-            start = ticks()
-            assert all(send_sequence(wire, topic, producer, 0).base_offset == producer for producer in range(count))
-            costs.append(ticks() - start)
-            assert send_sequence(wire, topic, 0, 0).base_offset == 0
-    print(f"clock ticks for 3,000 and 30,000 producers: {costs}")
-    assert costs[1] <= 15 * costs[0]
+    few = many = 0
+    with Wire(node.port) as wire:
+        add_producers("many", range(30_000))
+        # The cost of a request depends on the load of the machine, so the topics take turns.
+        for first in range(0, 3_000, 150):
+            few += add_producers("few", range(first, first + 150))
+            many += add_producers("many", range(30_000 + first, 30_150 + first))
+        assert [send_sequence(wire, topic, 0, 0).base_offset for topic in ("few", "many")] == [0, 0]
+    print(f"clock ticks for the first 3,000 producers: {few}; for 3,000 more beside 30,000: {many}")
+    assert many <= 1.5 * few
