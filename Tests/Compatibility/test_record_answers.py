@@ -232,7 +232,8 @@ def test_a_compacted_log_that_was_copied_twice_without_deleting_is_compacted_aga
     create(node, **{"min.cleanable.dirty.ratio": "0"})
     write(b"a", b"k", b"k", b"b", b"k", b"k", b"k")
     folder = node.folder / "data" / f"{node.prefix}a-0"
-    shutil.copytree(folder, tmp_path / "copy")
+    # The node runs, and renames its temporary files.
+    shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns("*.tmp"))
     configure("internal.segment.bytes", "700")
     configure("cleanup.policy", "compact")
     wait_until(lambda: offsets() == [0, 3, 5, 6], 30, "the first two segments are merged")
