@@ -200,7 +200,7 @@ private struct Redrive {
         if letters.isEmpty, !self.order.allowsDuplicates, let first = attempt.letters.ranges.first {
             if self.order.discards { return }
             let id = LetterID(partition: log.partition.partition, offset: first.lowerBound)
-            let retry: String = refusal.map { "a broker refuses them (\($0)), so remove that cause, " } ?? ""
+            let retry: String = refusal.map { "try again once a broker accepts them (\($0)), or else " } ?? ""
             throw APIError.conflict(
                 "cannot tell whether an interrupted redrive has sent the letters that the list marks from \(id) on; "
                     + "\(retry)discard them, or allow duplicates")
@@ -241,7 +241,7 @@ private struct Redrive {
         } catch {
             // A caller with more rights can still finish the attempt.
             guard let code = Self.refusal(error), code != .topicAuthorizationFailed else { throw error }
-            refusal = "\(error)"
+            refusal = code == .policyViolation ? RedriveClient.readOnlyReason(source) : "\(error)"
             return []
         }
     }
