@@ -213,7 +213,7 @@ private struct Redrive {
         self.resumed.formUnion(letters.map { $0.id })
     }
 
-    /// - Parameter refusal: is set if a broker refuses the search or the batch.
+    /// - Parameter refusal: is set if a broker refuses the search or the batch, and a later attempt may succeed.
     /// - Returns: the letters of the attempt if their batch is stored now, and otherwise none.
     private mutating func sendAgain(
         _ attempt: RedriveProgress.Attempt, in log: Log, refusal: inout String?
@@ -241,7 +241,8 @@ private struct Redrive {
         } catch {
             // A caller with more rights can still finish the attempt.
             guard let code = Self.refusal(error), code != .topicAuthorizationFailed else { throw error }
-            refusal = code == .policyViolation ? RedriveClient.readOnlyReason(source) : "\(error)"
+            // A mirror's copy stays read-only, so trying again does not help.
+            if code != .policyViolation { refusal = "\(error)" }
             return []
         }
     }
