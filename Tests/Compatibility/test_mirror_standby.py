@@ -10,6 +10,7 @@ import pytest
 from cluster import paused, wait_until
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
+from live_copy import copy_live
 from managed import MANAGEMENT
 from mirrors import Mirror, mirroring_broker, numbered
 from registries import ENABLED, Registry, avro
@@ -226,7 +227,7 @@ def test_a_record_comes_with_the_subject_that_chooses_its_context(mirror, is_for
 def test_ids_leap_when_an_older_copy_of_the_registry_is_put_back(site, tmp_path):
     broker = site("only")
     log, ids = broker.node.folder / "data" / "__apus_schemas-0", [broker.registry.register("a-value", PAID)]
-    shutil.copytree(log, tmp_path / "copy")
+    copy_live(log, tmp_path / "copy")
     ids.append(broker.registry.register("b-value", SHIPPED))
     broker.node.stop()
     shutil.rmtree(log)

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 from cluster import wait_until
+from live_copy import copy_live
 from manual import Site
 from mirrors import Mirror, mirroring_broker
 
@@ -262,7 +263,7 @@ def test_a_later_leader_epoch_alone_is_a_lasting_finding(apus, tmp_path):
         site.found(*CONFIGS, f"metadata.log.dir={metadata}", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
                    "offsets.topic.replication.factor=1")
         site.run("apus topics create --topic orders --replica-assignment 0")
-        older = shutil.copytree(metadata, tmp_path / "older")
+        older = copy_live(metadata, tmp_path / "older")
         for _ in range(3):
             site.end(0)
             site.start(0)
@@ -338,7 +339,7 @@ def test_a_mirror_whose_failover_is_lost_keeps_what_was_written_here(apus, tmp_p
         mirror.create()
         mirror.await_ends(topic)
         log, config, report = node.folder / "data" / "__cluster_metadata-0", node.folder / "server.properties", tmp_path / "report"
-        older = shutil.copytree(log, tmp_path / "older")
+        older = copy_live(log, tmp_path / "older")
         mirror.run("failover")
         standby.write(topic, [b"here"])
         source.write(topic, [b"there"] * 3)

@@ -9,6 +9,7 @@ from differential.batches import append_to_log, built
 from differential.data_path import ENDLESS_WAIT, INT_MAX
 from differential.planted import LAST_EPOCH, planted_prefix
 from differential.side import PROGRAMS, Step, running_program
+from live_copy import copy_live
 
 OUT_OF_ORDER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 45, 47, 48
 # Of a batch with one value of 40 bytes.
@@ -232,8 +233,7 @@ def test_a_compacted_log_that_was_copied_twice_without_deleting_is_compacted_aga
     create(node, **{"min.cleanable.dirty.ratio": "0"})
     write(b"a", b"k", b"k", b"b", b"k", b"k", b"k")
     folder = node.folder / "data" / f"{node.prefix}a-0"
-    # The node runs, and renames its temporary files.
-    shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns("*.tmp"))
+    copy_live(folder, tmp_path / "copy")
     configure("internal.segment.bytes", "700")
     configure("cleanup.policy", "compact")
     wait_until(lambda: offsets() == [0, 3, 5, 6], 30, "the first two segments are merged")

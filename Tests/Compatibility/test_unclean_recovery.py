@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from cluster import Cluster, log, wait_until
 from command_line import Shell
+from live_copy import copy_live
 
 ELECT = "leaders elect --election-type unclean -t orders"
 
@@ -105,7 +106,7 @@ def restore_older_leader(own_cluster: Cluster, policy: str) -> Shell:
     shell.run(f"topics create -t orders --replica-assignment 1:2 -c min.insync.replicas=1 -c cleanup.policy={policy}")
     own_cluster.await_topic("orders")
     shell.run("produce -t orders --key-separator :", input="order:kept\n" * 2)
-    older = shutil.copytree(data / "orders-0", data.with_name("older"))
+    older = copy_live(data / "orders-0", data.with_name("older"))
     shell.run("produce -t orders --key-separator :", input="order:lost\n" * 3)
     checkpoint = own_cluster.folder / "2" / "data" / "replication-offset-checkpoint"
     wait_until(lambda: checkpoint.exists() and "orders 0 5" in checkpoint.read_text(), 30, "the high watermark is saved")
