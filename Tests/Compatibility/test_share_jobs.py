@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import json
+import socket
 import subprocess
 import sys
 import termios
@@ -128,9 +129,9 @@ def test_the_command_leaves_its_group_when_its_output_ends(cluster, option, read
 
 
 @contextlib.contextmanager
-def piped(cluster, topic, options, **streams):
+def piped(cluster, topic, options, stdout=subprocess.PIPE, **streams):
     with subprocess.Popen([cluster.program, "consume", "-t", topic, *options.split(), "-b", cluster.plain],
-                          stdout=subprocess.PIPE, **streams) as process:
+                          stdout=stdout, **streams) as process:
         try:
             yield process
         finally:
@@ -185,8 +186,31 @@ def test_records_that_are_in_the_pipe_when_the_command_ends_are_reported(cluster
     with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.PIPE) as process:
         assert process.wait(20 * PATIENCE) == 0
         assert process.stderr.read() == (
-            b"%s records are still in the pipe (6 bytes); they are lost unless its reader takes them\n" % word + TOTAL)
+            b"%s records are still in the pipe; they are lost unless its reader takes them\n" % word + TOTAL)
         assert process.stdout.read() == b"0\n1\n2\n"
+
+
+@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
+@pytest.mark.parametrize("taken", [2, 6])
+def test_records_that_the_reader_of_a_socket_leaves_are_reported(cluster, options, word, taken):
+    topic, group = queue(cluster, 1, 3)
+    reader, writer = socket.socketpair()
+    with reader, writer, piped(cluster, topic, options.format(group), stdout=writer, stderr=subprocess.PIPE) as process:
+        reader.settimeout(20 * PATIENCE)
+        wait_until(lambda: len(reader.recv(6, socket.MSG_PEEK)) == 6, 20, "all jobs are in the socket")
+        reader.recv(taken)
+        reader.close()
+        assert process.wait(10 * PATIENCE) == 141
+        assert (word + b" records are unread" in process.stderr.read()) == (taken < 6)
+
+
+@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
+def test_records_that_are_in_a_socket_when_the_command_ends_are_reported(cluster, options, word):
+    topic, group = queue(cluster, 1, 3)
+    reader, writer = socket.socketpair()
+    with reader, writer, piped(cluster, topic, options.format(group) + " -n 3", stdout=writer, stderr=subprocess.PIPE) as process:
+        assert process.wait(20 * PATIENCE) == 0
+        assert word + b" records are still in the pipe" in process.stderr.read()
 
 
 @pytest.mark.parametrize("options", MEMBERS.values())

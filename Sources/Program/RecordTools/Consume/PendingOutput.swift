@@ -87,18 +87,18 @@ struct PendingOutput {
         return first
     }
 
-    /// Waits briefly until the reader of a pipe has taken the written records, or has gone.
+    /// Waits briefly until the reader of a pipe or a socket has taken the written records, or has gone.
     ///
-    /// - Returns: how many bytes stay in the pipe and need a warning.
-    func drain() -> Int {
-        guard self.printedCount > 0, self.unreadCount == 0, self.terminal.isPipe else { return 0 }
+    /// - Returns: whether records stay unread and need a warning.
+    func drain() -> Bool {
+        guard self.printedCount > 0, self.unreadCount == 0 else { return false }
         // A warning in the same pipe would be read only after the records, and would block if the pipe is full.
-        guard !OutputPipe.carriesErrors else { return 0 }
+        guard !self.terminal.mixesErrorsWithResults else { return false }
         let deadline: Instant = MonotonicClock.now() + Self.drainMax
         while self.terminal.outputError == nil, MonotonicClock.now() < deadline {
-            if self.terminal.isDrained(withinMilliseconds: 50) { return 0 }
+            if self.terminal.isDrained(withinMilliseconds: 50) { return false }
         }
-        return OutputPipe.unreadCount
+        return self.terminal.hasUnreadResults
     }
 
     /// Returns whether all bytes in the pipe count as written.

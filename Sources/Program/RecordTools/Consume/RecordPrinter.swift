@@ -155,11 +155,9 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
 
     /// Warns of records in a pipe that the group does not deliver again. It waits, so it must not run on the loop.
     private func reportUnread(_ word: String) {
-        let count = self.output.drain()
-        guard count > 0 else { return }
+        guard self.output.drain() else { return }
         if self.terminal.outputError == nil {
-            self.terminal.complain(
-                "\(word) records are still in the pipe (\(count) bytes); they are lost unless its reader takes them")
+            self.terminal.complain("\(word) records are still in the pipe; they are lost unless its reader takes them")
         } else {
             self.terminal.complain(
                 "the reader of the pipe has ended, and \(word) records are unread; take fewer with --max-messages")

@@ -31,20 +31,35 @@ extension Terminal {
         var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         // After an error, the next write fails and returns it.
         guard poll(&state, 1, Int32(clamping: max(0, wait))) == 1 else { return 0 }
-        var unread: CInt = 0
-        let isEmpty = ioctl(descriptor, UInt(FIONREAD), &unread) == 0 && unread == 0
-        return max(Self.roomMin, isEmpty ? Int(fcntl(descriptor, Self.getPipeSize)) : 0)
+        return max(Self.roomMin, self.hasUnreadResults ? 0 : Int(fcntl(descriptor, Self.getPipeSize)))
     }
 
     /// Whether results go to a pipe.
     package var isPipe: Bool { self.descriptor.map { fcntl($0, Self.getPipeSize) > 0 } ?? false }
 
-    /// Whether the reader of a pipe takes all results within about this time. No event announces an empty pipe, so this polls.
+    /// Whether standard error goes to the same place as the results.
+    package var mixesErrorsWithResults: Bool {
+        var output = stat()
+        var errors = stat()
+        guard let descriptor = self.descriptor, fstat(descriptor, &output) == 0, fstat(STDERR_FILENO, &errors) == 0
+        else { return false }
+        return output.st_dev == errors.st_dev && output.st_ino == errors.st_ino
+    }
+
+    /// Whether the reader of a pipe or a socket has not taken all results. Node.js and ksh use sockets as pipes.
+    package var hasUnreadResults: Bool {
+        guard let descriptor = self.descriptor else { return false }
+        var count: CInt = 0
+        if self.isPipe { return ioctl(descriptor, UInt(FIONREAD), &count) == 0 && count > 0 }
+        guard !self.showsResults, ioctl(descriptor, UInt(TIOCOUTQ), &count) == 0 else { return false }
+        // A socket that is closed with unread bytes discards them, and gives its peer an error.
+        return count > 0 || self.hasEvent(POLLERR)
+    }
+
+    /// Whether the reader takes all results within about this time. No event announces an empty pipe, so this polls.
     package func isDrained(withinMilliseconds wait: Int64) -> Bool {
-        guard let descriptor = self.descriptor else { return true }
         var waitedMicroseconds: Int64 = 0
-        var unread: CInt = 0
-        while ioctl(descriptor, UInt(FIONREAD), &unread) == 0, unread > 0 {
+        while self.hasUnreadResults {
             guard waitedMicroseconds / 1000 < wait else { return false }
             let pause: Int64 = min(10 + waitedMicroseconds / 2, 5000)
             _ = usleep(UInt32(pause))
@@ -59,10 +74,12 @@ extension Terminal {
     private static let getPipeSize: CInt = 1032
 
     /// `EPIPE` if the reader of the results has gone; otherwise nil.
-    package var outputError: CInt? {
-        guard let descriptor = self.descriptor else { return nil }
+    package var outputError: CInt? { self.hasEvent(POLLERR | POLLHUP) ? EPIPE : nil }
+
+    private func hasEvent(_ events: CInt) -> Bool {
+        guard let descriptor = self.descriptor else { return false }
         var state = pollfd(fd: descriptor, events: 0, revents: 0)
-        return poll(&state, 1, 0) == 1 && state.revents & Int16(POLLERR | POLLHUP) != 0 ? EPIPE : nil
+        return poll(&state, 1, 0) == 1 && state.revents & Int16(events) != 0
     }
 
     /// Writes all bytes. Waits while a non-blocking descriptor accepts none.
