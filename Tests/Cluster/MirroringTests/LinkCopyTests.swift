@@ -17,6 +17,8 @@ private final class Driver: CopyView {
     var machine: LinkCopy
     var connection: SourceConnection? = SourceConnection { _, newest in min(newest, 12) }
     var refusal = ErrorCode.noError
+    /// The changes of state that the metadata shows as just made.
+    var moves: [MirrorMove] = []
     private(set) var line: LineID?
     private(set) var verdicts: [CopyVerdict] = []
     private(set) var tailReader: CopyID?
@@ -77,6 +79,7 @@ private final class Driver: CopyView {
         var mirror = MirrorTopic(link: "old", sourceID: .zero, followsConfigs: true, at: 0)
         mirror.gaps = self.sentGaps
         mirror.seenStarts = self.seenStarts
+        for move in self.moves { mirror = mirror.moved(by: move, at: self.time) ?? mirror }
         return mirror
     }
 
@@ -234,6 +237,17 @@ struct LinkCopyTests {
         #expect(try driver.findings() == ["mirror old: late start"])
         driver.commitGaps()
         #expect(driver.advance(milliseconds: 500).contains("fetch 8"))
+    }
+
+    @Test("a failback makes an empty copy new, but a resumption does not", arguments: [true, false])
+    func startAfterMove(isFailback: Bool) throws {
+        let driver = Driver()
+        driver.advance(milliseconds: 61_000)
+        driver.moves = isFailback ? [.hold, .seal, .join(safeSince: 0)] : [.fail(reason: "no access"), .retry]
+        driver.commitGaps()
+        driver.findLeader()
+        #expect(driver.sourceBegins(at: 8).contains("fetch 8") == isFailback)
+        #expect(try driver.findings() == (isFailback ? [] : ["mirror old: late start"]))
     }
 
     @Test(

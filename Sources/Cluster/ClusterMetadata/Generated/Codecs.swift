@@ -252,6 +252,7 @@ extension MirrorTopic: ConfigPart {
         self.starts = try reader.tagged("MirrorTopic.1", or: [] as [Offset])
         self.cuts = try reader.tagged("MirrorTopic.2", or: [] as [LogCut])
         self.seenStarts = try reader.tagged("MirrorTopic.3", or: [] as [Offset])
+        self.beganAt = try reader.tagged("MirrorTopic.4", or: nil as Timestamp?)
     }
     package func encode(into writer: inout PartWriter) {
         (self.link as String).encode(into: &writer)
@@ -268,6 +269,7 @@ extension MirrorTopic: ConfigPart {
         writer.put(self.starts as [Offset], tagged: "MirrorTopic.1")
         writer.put(self.cuts as [LogCut], tagged: "MirrorTopic.2")
         writer.put(self.seenStarts as [Offset], tagged: "MirrorTopic.3")
+        writer.put(self.beganAt as Timestamp?, tagged: "MirrorTopic.4")
     }
 }
 

@@ -26,6 +26,8 @@ package struct MirrorTopic: Hashable, Sendable {
     package var sourceID: TopicID
     package var state = State.mirroring
     package var changedAt: Timestamp
+    /// When the copy began; nil if that was the last change of state.
+    package var beganAt: Timestamp?
     /// Why it has failed.
     package var reason: String?
     package var cause: MirrorCause?
@@ -115,6 +117,7 @@ package struct MirrorTopic: Hashable, Sendable {
     package func moved(by move: MirrorMove, cause: MirrorCause? = nil, at time: Timestamp) -> MirrorTopic? {
         var next = self
         (next.changedAt, next.cause) = (time, cause)
+        next.beganAt = self.beganAt ?? self.changedAt
         switch (move, self.state) {
         case (.fail(let reason), .mirroring), (.fail(let reason), .promoting):
             (next.state, next.reason) = (.failed, reason)
@@ -143,6 +146,7 @@ package struct MirrorTopic: Hashable, Sendable {
         case (.join(let safeSince), .stopped):
             next.state = .mirroring
             next.safeSince = safeSince
+            next.beganAt = nil
         case (.fail, .failed), (.retry, .mirroring), (.endPromotion, .mirroring), (.promote, .promoted),
             (.failOver, .promoted), (.takeOver, .promoted), (.hold, .stopping), (.seal, .stopped), (.join, .mirroring):
             // The response to an earlier attempt was lost.

@@ -195,7 +195,7 @@ struct CopiedPartition {
             effects.append(.log(.skipped(self.id.name, first: Offset(start.rawValue - skipped), last: start - 1)))
         }
         if end == 0, start > 0, expected == nil, before.sourceStart == nil,
-            time - self.mirror.changedAt > Self.firstAnswerMillisecondsMax
+            time - (self.mirror.beganAt ?? self.mirror.changedAt) > Self.firstAnswerMillisecondsMax
         {
             self.lateStartAt = time
             effects.append(.log(.lateStart(self.id.name, start: start)))
