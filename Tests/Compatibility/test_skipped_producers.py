@@ -1,4 +1,4 @@
-"""A replica that starts after deleted records does not know their producers."""
+"""A replica does not know the producers of records that it has skipped, nor those that have expired."""
 
 import time
 
@@ -12,6 +12,7 @@ from wire import batch
 
 SKIPS = "a follower skips deleted batches of producers"
 REPEATS = "stored a batch that an earlier leader may have stored and deleted"
+DOUBTS = "cannot tell whether a batch is a late retry"
 
 
 def write(cluster, data):
@@ -53,3 +54,15 @@ def test_a_move_that_skips_no_producer_reports_nothing(own_cluster):
     assert own_cluster.stop() == {0: 0, 1: 0, 2: 0}
     assert SKIPS not in log(own_cluster, 0)
     assert REPEATS not in log(own_cluster, 1)
+
+
+@pytest.mark.parametrize("own_cluster", [["producer.id.expiration.ms=100", "producer.id.expiration.check.interval.ms=50"]],
+                         indirect=True)
+def test_the_leader_warns_of_the_retry_of_an_expired_producer(own_cluster):
+    create_topic(AdminClient(own_cluster.settings()),
+                 NewTopic("orders", 1, replica_assignment=[[0]], config={"retention.ms": "-1"}))
+    first = batch([b"order"], producer=(7, 0, 0))
+    wait_until(lambda: write(own_cluster, first) == 1, 30, "the retry is stored again")
+    assert own_cluster.stop() == {0: 0, 1: 0, 2: 0}
+    [line] = [line for line in log(own_cluster, 0).splitlines() if DOUBTS in line]
+    assert "WARN" in line and "offset=1 producer=7" in line, line

@@ -55,6 +55,7 @@ final class RetryCheck: Sendable {
     private let replication: ReplicaServices
     private let coldReads: ColdReads?
     private let lines = LineLimit()
+    private let expiryLines = LineLimit()
     private let queuedCount = Atomic(0)
 
     /// Further retries are judged by their times alone.
@@ -75,6 +76,14 @@ final class RetryCheck: Sendable {
         }
         self.queuedCount.add(1, ordering: .relaxed)
         self.compare(retry, in: partition, deadline: self.replication.clock.monotonic + Self.storeWaitMax)
+    }
+
+    /// For `AppendReply.mayHaveExpired`. The first batch of a backfill looks the same, so this raises no finding.
+    func warnOfExpiry(of producer: ProducerID, in partition: Partition, at offset: Offset) {
+        self.warn(
+            "cannot tell whether a batch is a late retry, and stored it; "
+                + "set producer.id.expiration.ms above the age of the records' timestamps",
+            of: producer, in: partition, at: offset, limit: self.expiryLines)
     }
 
     private func compare(_ retry: DoubtfulRetry, in partition: Partition, deadline: Instant) {
@@ -111,14 +120,21 @@ final class RetryCheck: Sendable {
     private func report(_ retry: DoubtfulRetry, in partition: Partition, stored: RecordBatchHeader?) {
         let verdict = retry.verdict(stored: stored)
         if verdict == .otherBatch { self.replication.report(.doubtfulRetry, in: partition, from: retry.offset) }
-        guard verdict != .retry, let omitted = self.lines.admit(now: self.replication.clock.monotonic) else { return }
+        guard verdict != .retry else { return }
+        self.warn(
+            "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
+                + "check that this offset has the producer's records",
+            of: retry.header.producerID, in: partition, at: retry.offset, limit: self.lines)
+    }
+
+    private func warn(
+        _ message: String, of producer: ProducerID, in partition: Partition, at offset: Offset, limit: LineLimit
+    ) {
+        guard let omitted = limit.admit(now: self.replication.clock.monotonic) else { return }
         var fields: LogFields = [
-            "partition": LogValue(partition.topicPartition), "offset": LogValue(retry.offset),
-            "producer": LogValue(retry.header.producerID),
+            "partition": LogValue(partition.topicPartition), "offset": LogValue(offset), "producer": LogValue(producer),
         ]
         fields.add(omitted: omitted, as: "lines_left_out")
-        self.replication.log.warn(
-            "took a batch for a retry by its sequence numbers alone; if nodes were started from older disks, "
-                + "check that this offset has the producer's records", fields)
+        self.replication.log.warn(message, fields)
     }
 }

@@ -18,6 +18,8 @@ package struct AppendReply: Sendable {
     package var isDuplicate = false
     /// The batch was appended, but an earlier leader may have stored and deleted it.
     package var mayBeRepeated = false
+    /// The batch was appended, but its producer may have expired after an earlier attempt.
+    package var mayHaveExpired = false
     /// After a successful append, this broker and the epoch of the append.
     package var leader: LeaderHint?
     package var writes = PendingWrites()
@@ -116,6 +118,7 @@ extension Partition {
             guard reply.error == .noError else { return reply }
             let producerCount = state.log.trackedProducerCount
             let mayBeRepeated = state.mayHaveForgotten(batch.header, time: time)
+            let mayHaveExpired = state.log.mayHaveExpired(producerOf: batch.header, now: time)
             do throws(LogError) {
                 let result = try state.log.appendAsLeader(
                     [batch], leaderEpoch: state.replica.leaderEpoch,
@@ -131,6 +134,7 @@ extension Partition {
                 case .appended(let baseOffset, let lastOffset):
                     reply.baseOffset = baseOffset
                     reply.mayBeRepeated = mayBeRepeated
+                    reply.mayHaveExpired = mayHaveExpired
                     if batch.header.timestampType == .logAppendTime { reply.logAppendTime = batch.header.maxTimestamp }
                     requiredOffset = lastOffset + 1
                 case .duplicate(let baseOffset, let lastOffset, let timestamp):

@@ -46,6 +46,14 @@ extension PartitionLog {
         return start < offset && self.producers.table.hasBatch(in: start..<offset)
     }
 
+    /// Whether a batch is so old that its producer may have expired since a first attempt. The log then takes a retry for
+    /// a new batch.
+    package func mayHaveExpired(producerOf header: RecordBatchHeader, now: Timestamp) -> Bool {
+        let ageMs: Int64 = now.rawValue &- header.maxTimestamp.rawValue
+        return header.hasProducerID && ageMs >= self.configuration.producerIDExpirationMilliseconds
+            && self.producers.expiry.mayHaveRemoved && self.producers.table[header.producerID] == nil
+    }
+
     /// Whether a producer has written or is expected to.
     package func tracks(_ producer: ProducerID) -> Bool {
         self.producers.table[producer] != nil || self.producers.expected.contains(producer)

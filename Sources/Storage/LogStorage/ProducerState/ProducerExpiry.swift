@@ -26,6 +26,9 @@ struct ProducerExpiry: Sendable {
     /// About 3 MB. A week of a log can have many more producers than the limits allow at one time.
     private static let undatedCountMax = 10_000
 
+    /// Whether a sweep may have removed a producer, here or before its batches were loaded.
+    var mayHaveRemoved: Bool { self.idleEnd > 0 || self.undatedEnd > 0 }
+
     mutating func noteUndated(before offset: Offset) { self.undatedEnd = max(self.undatedEnd, offset) }
 
     /// The offsets from `offset` on will belong to new batches.

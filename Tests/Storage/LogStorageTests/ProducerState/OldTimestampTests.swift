@@ -68,6 +68,27 @@ struct OldTimestampTests {
         #expect(log.trackedProducerCount == 0)
     }
 
+    @Test("are in doubt once they have left, also after a restart")
+    func doubts() throws {
+        func isDoubted(in log: PartitionLog, producer: ProducerID = 7, ageHours: Int64 = 48) -> Bool {
+            let created: Timestamp = self.fixture.now - ageHours * Self.hourMs
+            let batch = BatchMaker.batch(timestamp: created, producerID: producer, producerEpoch: 0, baseSequence: 0)
+            return log.mayHaveExpired(producerOf: batch.header, now: self.fixture.now)
+        }
+        let first = try self.fixture.open()
+        #expect(!isDoubted(in: first))
+        try self.send(7, to: first)
+        for afterMs in [0, Self.hourMs] { _ = self.sweep(first, afterMs: afterMs) }
+        #expect(isDoubted(in: first))
+        try first.close()
+        let log = try self.fixture.open(recoveryPoint: 1, isClean: true)
+        #expect(isDoubted(in: log))
+        #expect(!isDoubted(in: log, ageHours: 23))
+        #expect(!isDoubted(in: log, producer: ProducerID.none))
+        try self.send(7, to: log)
+        #expect(!isDoubted(in: log))
+    }
+
     @Test("get their hour at offsets that a truncation has freed")
     func truncation() throws {
         let log = try self.fixture.open()
