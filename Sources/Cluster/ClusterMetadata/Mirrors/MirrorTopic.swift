@@ -26,7 +26,7 @@ package struct MirrorTopic: Hashable, Sendable {
     package var sourceID: TopicID
     package var state = State.mirroring
     package var changedAt: Timestamp
-    /// When the copy began; nil if that was the last change of state.
+    /// When the copy began; nil means `changedAt`.
     package var beganAt: Timestamp?
     /// Why it has failed.
     package var reason: String?

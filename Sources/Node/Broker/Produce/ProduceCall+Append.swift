@@ -30,11 +30,7 @@ extension ProduceCall {
     }
 
     /// Passes a retry on to `RetryCheck`, unless the producer state shows that it has the timestamp of its first try.
-    /// Also warns of a stored batch that may be the retry of an expired producer.
     func checkRetry(of batch: ProducedBatch, _ reply: AppendReply) {
-        if reply.mayHaveExpired {
-            self.handler.retries.warnOfExpiry(of: batch.header.producerID, in: batch.partition, at: reply.baseOffset)
-        }
         guard reply.isDuplicate, reply.logAppendTime != Timestamp.none, batch.partition.storage != .local else {
             return
         }

@@ -92,6 +92,9 @@ struct ProduceCall {
         self.handler.replication.storageWork.follow(reply, of: batch.partition)
         self.paceConnection(after: batch, reply.writes)
         if reply.mayBeRepeated { self.handler.replication.reportRepeat(in: batch.partition, at: reply.baseOffset) }
+        if reply.mayHaveExpired {
+            self.handler.retries.warnOfExpiry(of: batch.header.producerID, in: batch.partition, at: reply.baseOffset)
+        }
         let flushWaiter = self.awaitFlush(of: batch, reply)
         self.results.appended(batch, reply, waiter: waiter?.id ?? flushWaiter)
     }

@@ -55,7 +55,7 @@ final class RetryCheck: Sendable {
     private let replication: ReplicaServices
     private let coldReads: ColdReads?
     private let lines = LineLimit()
-    private let expiryLines = LineLimit()
+    private let expiryLines = LineLimit(period: .seconds(60))
     private let queuedCount = Atomic(0)
 
     /// Further retries are judged by their times alone.
@@ -82,7 +82,7 @@ final class RetryCheck: Sendable {
     func warnOfExpiry(of producer: ProducerID, in partition: Partition, at offset: Offset) {
         self.warn(
             "cannot tell whether a batch is a late retry, and stored it; "
-                + "set producer.id.expiration.ms above the age of the records' timestamps",
+                + "this is expected if a new producer sends timestamps older than producer.id.expiration.ms",
             of: producer, in: partition, at: offset, limit: self.expiryLines)
     }
 

@@ -2,42 +2,43 @@ package import ApusCore
 import Synchronization
 import Telemetry
 
-/// Limits the number of log lines per second for events that clients can cause at any rate. The next line contains the
+/// Limits the number of log lines for events that clients can cause at any rate. The next line contains the
 /// number of omitted ones.
 package final class LineLimit: Sendable {
-    /// The maximum number of lines logged per second.
-    private static let linesMaxPerSecond = 20
+    /// The maximum number of lines logged in a period.
+    private static let linesMax = 20
 
-    private struct Second {
+    private struct Window {
         var start = Instant(nanoseconds: 0)
         var written = 0
         var suppressed = 0
     }
 
-    private let second = Mutex(Second())
+    private let window = Mutex(Window())
+    private let period: Interval
 
-    package init() {}
+    package init(period: Interval = .seconds(1)) { self.period = period }
 
     /// The number of lines omitted since the last one; nil if this one must be omitted, too.
     package func admit(now: Instant) -> Int? {
-        self.second.withLock { second in
-            if now >= second.start + .seconds(1) {
-                second.start = now
-                second.written = 0
+        self.window.withLock { window in
+            if now >= window.start + self.period {
+                window.start = now
+                window.written = 0
             }
-            guard second.written < Self.linesMaxPerSecond else {
-                second.suppressed += 1
+            guard window.written < Self.linesMax else {
+                window.suppressed += 1
                 return nil
             }
-            second.written += 1
-            defer { second.suppressed = 0 }
-            return second.suppressed
+            window.written += 1
+            defer { window.suppressed = 0 }
+            return window.suppressed
         }
     }
 
     /// Whether a new limit could take its place. A number of omitted lines waits an hour for a line to carry it.
     fileprivate func isIdle(now: Instant) -> Bool {
-        self.second.withLock { now >= $0.start + .seconds($0.suppressed == 0 ? 1 : 3600) }
+        self.window.withLock { now >= $0.start + ($0.suppressed == 0 ? self.period : .seconds(3600)) }
     }
 }
 

@@ -46,7 +46,7 @@ extension Terminal {
         return output.st_dev == errors.st_dev && output.st_ino == errors.st_ino
     }
 
-    /// Whether the reader of a pipe or a socket has not taken all results. Node.js and ksh use sockets as pipes.
+    /// Whether the reader of a pipe or a Unix socket has not taken all results. Node.js and ksh use these sockets as pipes.
     package var hasUnreadResults: Bool {
         guard let descriptor = self.descriptor else { return false }
         var count: CInt = 0
