@@ -136,6 +136,21 @@ def test_roles_and_connectors_are_applied_exported_and_pruned(run, worker, tmp_p
     assert worker.configs["db"]["pin"] == "third-s3cret"
 
 
+def test_apply_forgets_a_former_connector_once_connectors_are_off(apus, worker, tmp_path):
+    text = f"- {{kind: Connector, cluster: etl, name: db, config: {{connector.class: {PLUGIN}, topics: [orders], host: a}}}}\n"
+    with mirroring_broker(apus, tmp_path / "broker", lambda port: [f"apus.connect.allowed.urls={worker.url}"]) as broker:
+        broker.shell.run(f"configs set --broker-defaults apus.connect.cluster.etl.urls={worker.url}")
+        wait_until(lambda: broker.shell.run("connectors list", code=None).returncode == 0, 20, "the broker knows the worker")
+        broker.shell.run("apply - --set shop", input=text)
+        broker.node.stop()
+        with open(broker.node.config, "a") as config:
+            config.write("apus.connect.allowed.urls=\n")
+        broker.node.start()
+        broker.shell.run("apply - --set shop --prune --yes", input="- {kind: Topic, name: orders}\n")
+        wait_until(lambda: broker.offsets("orders"), 20, "the topic exists")
+        assert list(worker.configs) == ["db"]
+
+
 def test_apply_changes_nothing_while_connectors_are_off(apus, tmp_path):
     text = f"- {{kind: Topic, name: orders}}\n- {{kind: Connector, cluster: etl, name: db, config: {{connector.class: {PLUGIN}}}}}\n"
     with mirroring_broker(apus, tmp_path / "broker", lambda port: []) as broker:

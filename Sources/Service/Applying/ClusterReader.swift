@@ -192,6 +192,12 @@ struct ClusterReader {
         do {
             found = try await call.resource()
         } catch let refusal as RouteRefusal where refusal.status == 409 || refusal.status == 503 {
+            // A connector that has left the files must not block the set after connectors were switched off.
+            if wanted.configs.isEmpty,
+                try await self.admin.route("GET", "/apus/v1/connect")["enabled"] == .boolean(false)
+            {
+                return
+            }
             throw ApplyError(
                 "connector '\(wanted.key.name.excerpt)' cannot be planned, so nothing was changed: \(refusal)")
         }
