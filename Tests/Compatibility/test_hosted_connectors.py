@@ -9,8 +9,9 @@ import signal
 import subprocess
 
 import pytest
-from cluster import free_port, in_background, is_listening, kafka_home, log
+from cluster import free_port, in_background, is_listening, kafka_home, log, wait_until
 from command_line import Shell
+from confluent_kafka import Consumer
 from connect_workers import BROKER_CONFIGS, HAS_PASSWORD, Workers, install_plugins
 from managed import Client, managed_cluster
 from mirrors import mirroring_broker
@@ -82,6 +83,18 @@ def test_up_refuses_exactly_once_sources_with_too_few_brokers(apus, tmp_path):
     with mirroring_broker(apus, tmp_path / "node", lambda port: [*BROKER_CONFIGS, f"{config}=3"]) as broker:
         line = f"connect up etl --host 127.0.0.1 --port {free_port()} --open-port -c exactly.once.source.support=enabled"
         assert f"lower their {config}" in broker.shell.run(line, "--dir", tmp_path / "connect", code=1).stderr
+        assert "connect-etl" not in broker.shell.run("topics list").stdout
+
+
+@with_workers
+def test_up_refuses_a_group_that_consumers_use(apus, tmp_path):
+    with (mirroring_broker(apus, tmp_path / "node", lambda port: BROKER_CONFIGS) as broker,
+          contextlib.closing(Consumer(broker.client | {"group.id": "etl"})) as consumer):
+        broker.shell.run("topics create -t orders")
+        consumer.subscribe(["orders"])
+        wait_until(lambda: consumer.poll(0.1) is None and consumer.assignment(), 20, "the consumer has joined")
+        line = f"connect up etl --host 127.0.0.1 --port {free_port()} --open-port"
+        assert "which consumers are using" in broker.shell.run(line, "--dir", tmp_path / "connect", code=1).stderr
         assert "connect-etl" not in broker.shell.run("topics list").stdout
 
 

@@ -87,6 +87,7 @@ struct WorkerSetup: Sendable {
         let earlier = try self.folder.plan()
         try await self.refuseTakeover(call, ownURLs: earlier?.clusterID == cluster.clusterID ? earlier?.urls : nil)
         try await self.refuseTooFewBrokers(call.admin, in: cluster)
+        try await self.refuseUsedGroup(call.admin)
         try await self.createTopics(call.admin, replicationFactor: Int16(min(cluster.brokers.count, 3)))
         try await self.grant(call.admin)
         try self.writeFiles(clusterID: cluster.clusterID)
@@ -157,6 +158,15 @@ struct WorkerSetup: Sendable {
             // The setup does not need the right to describe these.
             guard case .refused = error.code else { throw error }
         }
+    }
+
+    /// A worker exits if its group has members of another kind.
+    private func refuseUsedGroup(_ admin: Admin) async throws {
+        guard let group = try await admin.groups().first(where: { $0.id == self.name }),
+            group.protocolType != "connect", group.state != "Empty"
+        else { return }
+        throw CommandFailure(
+            "the workers need the group '\(self.name)', which consumers are using; stop these, or choose another name")
     }
 
     /// A worker checks the cleanup policy and the partitions of topics that exist already.
