@@ -44,7 +44,8 @@ def test_default_clients_leave_a_frozen_leader(apus, tmp_path):
 
 @pytest.mark.parametrize("fault, cause", [
     ("hung-disk: leader-of-most, writes: false", "hung_disk"),
-    ("cut: leader-of-most, clients: false, controllers: false", "cut_off")], ids=["disk", "peers"])
+    ("hung-disk: active-controller", "blocked"),
+    ("cut: leader-of-most, clients: false, controllers: false", "cut_off")], ids=["disk", "controller", "peers"])
 def test_a_grey_leader_is_replaced(apus, tmp_path, fault, cause):
     _, logs = run(apus, tmp_path, fault)
     assert any(f"cause={found}" in logs for found in (cause, "blocked", "silent")), logs

@@ -33,6 +33,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     private var configuration: FailoverConfiguration
     private var watch: BrokerWatch
     private var registrations: [NodeID: BrokerRegistration] = [:]
+    /// Nil without a connection to the controller.
+    private var channel: RequestChannel?
     /// Nil without a connection, while a report is under way, and if the controller does not know reports.
     private var idleChannel: RequestChannel?
     private var timer: TimerID?
@@ -82,7 +84,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             let now = self.platform.clock.monotonic
             guard now.nanoseconds >= self.vouchedUntil.load(ordering: .relaxed) else { return reply(.success(.empty)) }
             self.loop.execute {
-                reply(self.configuration.brokerSilence == nil ? .failure(.refused(.policyViolation)) : .success(.empty))
+                if self.configuration.brokerSilence == nil { return reply(.failure(.refused(.policyViolation))) }
+                reply(.success(self.watch.needsRelay ? self.currentReport.payload : .empty))
             }
         }
     }
@@ -100,7 +103,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     }
 
     package func abandon() {
-        self.idleChannel = nil
+        self.controllerLost()
         self.links.abandon()
     }
 
@@ -125,12 +128,14 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         guard self.isRunning, let silence = self.configuration.brokerSilence else { return self.standAside(false) }
         let now = self.loop.now
         self.watch.threshold = Threshold(silence)
-        self.vouchedUntil.store((now + self.watch.threshold.times(1, over: 4)).nanoseconds, ordering: .relaxed)
         for index in self.store.directories.indices where self.store.isFailed(directory: index) {
             self.watch.tookOffline(directory: index)
         }
         let doubtsStore = self.platform.objectStore?.status.isDoubtful(at: now, patience: silence) == true
         for effect in self.watch.tick(now: now, doubtsStore: doubtsStore) { self.perform(effect) }
+        // Only this loop can put the report into an answer.
+        let vouched: Interval = self.watch.needsRelay ? .zero : self.watch.threshold.times(1, over: 4)
+        self.vouchedUntil.store((now + vouched).nanoseconds, ordering: .relaxed)
         self.report()
         self.standAside(self.isConvicted || self.watch.isIsolated)
         self.timer = self.loop.schedule(after: self.watch.threshold.beat) { [weak self] in self?.tick() }
@@ -140,8 +145,11 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         switch effect {
         case .call(let broker, let epoch):
             let request = NodeCallRequest(.beat, payload: .empty)
+            let calledAt = self.loop.now
             self.links.send(request, to: self.registrations[broker], timeout: self.callTimeout) { result in
                 self.update { $0.peers.answered(Self.answer(result), by: broker, epoch: epoch) }
+                guard case .success(let response) = result, !response.payload.isEmpty else { return }
+                self.loop.execute { self.relay(response.payload, calledAt: calledAt) }
             }
         case .flush(let index):
             self.platform.diskProbes.submit {
@@ -192,17 +200,31 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     // MARK: - Reporting
 
     package func controllerConnected(_ channel: RequestChannel) {
+        self.channel = channel
         self.idleChannel = channel
         if self.timer != nil { self.report() }
     }
 
-    package func controllerLost() { self.idleChannel = nil }
+    package func controllerLost() {
+        self.channel = nil
+        self.idleChannel = nil
+    }
+
+    private var currentReport: LivenessReport {
+        self.watch.report(
+            of: self.localID, epoch: self.replication.brokerEpoch.value,
+            allowsDemotion: self.configuration.allowsDemotion)
+    }
+
+    /// Passes a peer's report on. If it is lost, the next beat brings another.
+    private func relay(_ report: ByteSlice, calledAt: Instant) {
+        guard self.watch.relaysReport(calledAt: calledAt, now: self.loop.now) else { return }
+        self.channel?.send(NodeCallRequest(.livenessReport, payload: report), timeout: self.callTimeout) { _ in }
+    }
 
     private func report() {
-        let epoch = self.replication.brokerEpoch.value
-        guard epoch != .unknown, let channel = self.idleChannel.take() else { return }
-        let report = self.watch.report(
-            of: self.localID, epoch: epoch, allowsDemotion: self.configuration.allowsDemotion)
+        let report = self.currentReport
+        guard report.epoch != .unknown, let channel = self.idleChannel.take() else { return }
         channel.send(NodeCallRequest(.livenessReport, payload: report.payload), timeout: self.callTimeout) { result in
             switch (Self.answer(result), result) {
             case (.unsupported, _): self.watch.controllerAnswered(nil)

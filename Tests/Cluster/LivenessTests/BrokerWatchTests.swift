@@ -74,6 +74,23 @@ struct BrokerWatchTests {
         #expect([self.report.flushTime, self.report.flushPeak] == [.milliseconds(1200), .milliseconds(1200)])
     }
 
+    @Test("Witnesses carry the reports while a flush is late, even if a controller answers")
+    mutating func relay() {
+        self.tick(3)
+        #expect(!self.watch.needsRelay)
+        self.tick()
+        #expect(self.watch.needsRelay)
+        self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: false))
+        #expect(self.watch.needsRelay)
+        self.watch.flushed(directory: 0, now: self.now)
+        #expect(!self.watch.needsRelay)
+    }
+
+    @Test("A witness does not pass on a report that may be old", arguments: [500, 501] as [Int64])
+    func lateRelay(ageMs: Int64) {
+        #expect(self.watch.relaysReport(calledAt: self.now, now: self.now + .milliseconds(ageMs)) == (ageMs == 500))
+    }
+
     @Test("A directory that is offline may hang")
     mutating func offline() {
         self.tick(9)

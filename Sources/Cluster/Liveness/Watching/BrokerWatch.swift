@@ -66,7 +66,7 @@ package struct BrokerWatch: Sendable {
                 effects.append(.flush(directory: index))
             }
         }
-        let isLate = self.flushWait >= self.threshold.half
+        let isLate = self.isFlushLate
         for index in self.pings.indices {
             if let age = self.pings[index] {
                 self.pings[index] = age + step
@@ -107,6 +107,13 @@ package struct BrokerWatch: Sendable {
         return self.controllerSilence ?? .zero >= time && self.peers.areAllSilent(for: time)
     }
 
+    /// Whether the witnesses must pass the broker's reports on. While its metadata log hangs, a broker cannot learn which
+    /// controller is active. Answers prove nothing, because a replaced controller gives them for seconds.
+    package var needsRelay: Bool { self.isFlushLate }
+
+    /// Whether to pass on the report in a peer's answer to a call. The controller takes it for a current one.
+    package func relaysReport(calledAt: Instant, now: Instant) -> Bool { now - calledAt <= self.threshold.half }
+
     package func report(of broker: NodeID, epoch: BrokerEpoch, allowsDemotion: Bool) -> LivenessReport {
         var report = LivenessReport(broker: broker, epoch: epoch, threshold: self.threshold)
         report.allowsDemotion = allowsDemotion
@@ -119,6 +126,8 @@ package struct BrokerWatch: Sendable {
         report.peers = self.peers.peers
         return report
     }
+
+    private var isFlushLate: Bool { self.flushWait >= self.threshold.half }
 
     private var flushWait: Interval { self.directories.reduce(.zero) { max($0, $1.probe?.age ?? .zero) } }
 }

@@ -107,6 +107,22 @@ struct FailoverScenarios {
         }
     }
 
+    @Test(
+        "A leader whose only disk hangs is replaced, whether or not it is the active controller",
+        arguments: usuallyFirst(1, of: [true, false]), [true, false])
+    func hungOnlyDisk(isActive: Bool, hangsWrites: Bool) throws {
+        var shape = self.combined
+        for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
+        try Scenario.run(shape, times: scaled(1, thorough: 4)) { s in
+            let active = try #require(s.node(1).node?.health.controller)
+            let node = try isActive ? active : self.follower(s)
+            let events = try self.events(s, on: [node] + [1, 2, 3].filter { $0 != node })
+            try s.inflict(hangsWrites ? .hangWrites(node) : .hangFlushes(node))
+            _ = s.beginWrite(to: events, at: node)
+            #expect(try self.failover(s, of: events, from: node) < .seconds(3))
+        }
+    }
+
     @Test("A broker names a hung log directory, with and without the fast failover", arguments: ["0", "1000"])
     func hungDirectory(silence: String) throws {
         try Scenario.run(self.split.with(ClusterShape.silenceKey, silence)) { s in
