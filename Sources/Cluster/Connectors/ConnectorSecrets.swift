@@ -21,7 +21,7 @@ package struct ConnectorSecrets: Sendable {
     /// Stands for a message that may quote a resolved reference.
     package static let withheld =
         "[the message may quote a referenced secret; check that the workers can read that secret, "
-        + "or start them with --log-messages]"
+        + "or start them with --log-messages (in the chart: logMessages)]"
     /// The keys that are shown even if the definitions are unknown.
     private static let plainKeys = Set(
         ["name", "connector.class", "topics", "topics.regex", "tasks.max", ConnectorChange.groupKey] + TaskBounds.keys)

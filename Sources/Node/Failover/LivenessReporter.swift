@@ -85,7 +85,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             guard now.nanoseconds >= self.vouchedUntil.load(ordering: .relaxed) else { return reply(.success(.empty)) }
             self.loop.execute {
                 if self.configuration.brokerSilence == nil { return reply(.failure(.refused(.policyViolation))) }
-                reply(.success(self.watch.needsRelay ? self.currentReport.payload : .empty))
+                reply(.success(self.watch.isFlushLate ? self.currentReport.payload : .empty))
             }
         }
     }
@@ -134,7 +134,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         let doubtsStore = self.platform.objectStore?.status.isDoubtful(at: now, patience: silence) == true
         for effect in self.watch.tick(now: now, doubtsStore: doubtsStore) { self.perform(effect) }
         // Only this loop can put the report into an answer.
-        let vouched: Interval = self.watch.needsRelay ? .zero : self.watch.threshold.times(1, over: 4)
+        let vouched: Interval = self.watch.isFlushLate ? .zero : self.watch.threshold.times(1, over: 4)
         self.vouchedUntil.store((now + vouched).nanoseconds, ordering: .relaxed)
         self.report()
         self.standAside(self.isConvicted || self.watch.isIsolated)

@@ -77,13 +77,13 @@ struct BrokerWatchTests {
     @Test("Witnesses carry the reports while a flush is late, even if a controller answers")
     mutating func relay() {
         self.tick(3)
-        #expect(!self.watch.needsRelay)
+        #expect(!self.watch.isFlushLate)
         self.tick()
-        #expect(self.watch.needsRelay)
+        #expect(self.watch.isFlushLate)
         self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: false))
-        #expect(self.watch.needsRelay)
+        #expect(self.watch.isFlushLate)
         self.watch.flushed(directory: 0, now: self.now)
-        #expect(!self.watch.needsRelay)
+        #expect(!self.watch.isFlushLate)
     }
 
     @Test("A witness does not pass on a report that may be old", arguments: [500, 501] as [Int64])

@@ -107,9 +107,9 @@ package struct BrokerWatch: Sendable {
         return self.controllerSilence ?? .zero >= time && self.peers.areAllSilent(for: time)
     }
 
-    /// Whether the witnesses must pass the broker's reports on. While its metadata log hangs, a broker cannot learn which
-    /// controller is active. Answers prove nothing, because a replaced controller gives them for seconds.
-    package var needsRelay: Bool { self.isFlushLate }
+    /// While a flush is late, the witnesses pass the broker's reports on. If its metadata log hangs, it cannot learn of a
+    /// new controller, and the replaced one still answers for seconds.
+    package var isFlushLate: Bool { self.flushWait >= self.threshold.half }
 
     /// Whether to pass on the report in a peer's answer to a call. The controller takes it for a current one.
     package func relaysReport(calledAt: Instant, now: Instant) -> Bool { now - calledAt <= self.threshold.half }
@@ -126,8 +126,6 @@ package struct BrokerWatch: Sendable {
         report.peers = self.peers.peers
         return report
     }
-
-    private var isFlushLate: Bool { self.flushWait >= self.threshold.half }
 
     private var flushWait: Interval { self.directories.reduce(.zero) { max($0, $1.probe?.age ?? .zero) } }
 }

@@ -162,9 +162,14 @@ struct WorkerSetup: Sendable {
 
     /// A worker exits if its group has members of another kind.
     private func refuseUsedGroup(_ admin: Admin) async throws {
-        guard let group = try await admin.groups().first(where: { $0.id == self.name }),
-            group.protocolType != "connect", group.state != "Empty"
-        else { return }
+        let group: ListedGroup?
+        do throws(ClientError) {
+            group = try await admin.groups().first { $0.id == self.name }
+        } catch {
+            // The workers do not need an answer from every broker.
+            return
+        }
+        guard let group, group.protocolType != "connect", group.state != "Empty" else { return }
         throw CommandFailure(
             "the workers need the group '\(self.name)', which consumers are using; stop these, or choose another name")
     }

@@ -120,6 +120,8 @@ struct FailoverScenarios {
             try s.inflict(hangsWrites ? .hangWrites(node) : .hangFlushes(node))
             _ = s.beginWrite(to: events, at: node)
             #expect(try self.failover(s, of: events, from: node) < .seconds(3))
+            try s.pass(.seconds(12))
+            #expect(s.committedMetadata.partition(events)?.isr.contains(node) == false)
         }
     }
 
