@@ -156,12 +156,13 @@ def free_port():
     """The first of 300 unused ports below the range for outgoing connections."""
     ports = range(11_000, 32_000, 300)
     for port in random.sample(ports, len(ports)):
-        # The ports that the nodes of a cluster use: clients, TLS, controllers, brokers, metrics.
-        if any(is_listening(port + offset + node) for offset in (0, 50, 100, 200, 250) for node in range(3)):
+        if not (held := guard(port)):
             continue
-        if held := guard(port):
+        # A proxy can outlive the nodes of its cluster, so every port counts.
+        if not any(map(is_listening, range(port, port + ports.step))):
             GUARDS.append(held)
             return port
+        held.close()
     raise RuntimeError("other tests have reserved all ports; run at most four processes of tests on this machine")
 
 
