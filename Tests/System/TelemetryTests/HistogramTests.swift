@@ -38,7 +38,13 @@ struct HistogramTests {
             let found = try #require(snapshot.quantile(fraction))
             #expect(found >= exact && found - exact <= exact / 16 + 1, "seed \(seed), quantile \(fraction)")
         }
-        #expect(Histogram(unit: .count).snapshot.quantile(0.5) == nil)
+    }
+
+    @Test("the snapshot of an unused histogram has no buckets")
+    func unused() {
+        let snapshot = Histogram(unit: .count).snapshot
+        #expect(snapshot.counts == [])
+        #expect([snapshot.count, snapshot.count(upTo: .max), snapshot.quantile(0.5)] == [0, 0, nil])
     }
 
     @Test("concurrent updates are not lost")

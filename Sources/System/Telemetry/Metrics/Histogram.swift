@@ -48,9 +48,9 @@ package final class Histogram: Sendable {
 
     /// The values recorded so far. Concurrently recorded values may be missing from the sum or from the buckets.
     package var snapshot: HistogramSnapshot {
-        var counts = [UInt64](repeating: 0, count: HistogramScale.bucketCount)
+        var counts: [UInt64] = []
         if let buckets = self.buckets.load(ordering: .acquiring) {
-            for index in counts.indices { counts[index] = buckets[index].load(ordering: .relaxed) }
+            counts = (0..<HistogramScale.bucketCount).map { buckets[$0].load(ordering: .relaxed) }
         }
         return HistogramSnapshot(unit: self.unit, counts: counts, sum: self.sum.load(ordering: .relaxed))
     }
@@ -95,7 +95,7 @@ package enum HistogramScale {
 /// The contents of a histogram at one time.
 package struct HistogramSnapshot: Hashable, Sendable {
     package var unit: Histogram.Unit
-    /// By bucket index of `HistogramScale`.
+    /// By bucket index of `HistogramScale`. Empty before the first value, so that a scrape passes unused histograms quickly.
     package var counts: [UInt64]
     package var sum: UInt64
 
@@ -118,6 +118,6 @@ package struct HistogramSnapshot: Hashable, Sendable {
     /// The number of values up to `limit`, with an error of 1/16 of the limit.
     package func count(upTo limit: UInt64) -> UInt64 {
         let last = HistogramScale.bucket(of: limit)
-        return self.counts[0...last].reduce(0, &+)
+        return self.counts.prefix(last + 1).reduce(0, &+)
     }
 }
