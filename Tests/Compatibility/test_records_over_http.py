@@ -4,6 +4,7 @@ import itertools
 import json
 import socket
 import struct
+from functools import partial
 
 import pytest
 from cluster import Cluster, paused, wait_until
@@ -285,7 +286,13 @@ def test_a_user_sees_and_changes_only_what_its_acls_allow(cluster):
 def test_the_limit_of_a_response_counts_its_escapes(cluster):
     name = topic(cluster)
     produce(cluster.client, name, [{"value": bytes(100_000)}] * 20)
-    found = [get(cluster, "records", topic=name, encoding=encoding) for encoding in ("auto", "base64")]
+
+    def page_in_time(encoding):
+        """On a busy machine, a read can reach its time limit first."""
+        page = get(cluster, "records", topic=name, encoding=encoding)
+        return page["stopped"] != "time" and page
+
+    found = [wait_until(partial(page_in_time, encoding), 60, "a read ends in time") for encoding in ("auto", "base64")]
     assert [(len(page["records"]), page["stopped"]) for page in found] == [(14, "bytes"), (20, "end")]
 
 
