@@ -62,13 +62,19 @@ def cluster(apus, request):
     yield from running(SharedCluster, apus, request)
 
 
+@pytest.fixture(scope="module")
+def checked_after_file():
+    """Clusters whose event loops must have made no file call. The check costs more than most tests, so it follows a file."""
+    clusters = set()
+    yield clusters
+    for each in clusters:
+        each.check_file_calls()
+
+
 @pytest.fixture(autouse=True)
-def checked_file_calls(request):
-    """Fails the test during which an event loop of the shared cluster has made a file call."""
-    used = request.getfixturevalue("cluster") if "cluster" in request.fixturenames else None
-    yield
-    if isinstance(used, SharedCluster):
-        used.check_file_calls()
+def checked_file_calls(request, checked_after_file):
+    if "cluster" in request.fixturenames and isinstance(used := request.getfixturevalue("cluster"), SharedCluster):
+        checked_after_file.add(used)
 
 
 @pytest.fixture
