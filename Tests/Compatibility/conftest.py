@@ -63,8 +63,8 @@ def cluster(apus, request):
 
 
 @pytest.fixture(scope="module")
-def checked_after_file():
-    """Clusters whose event loops must have made no file call. The check costs more than most tests, so it follows a file."""
+def used_clusters():
+    """Fails if one of their event loops has made a file call. That costs more than most tests, so it runs once for a module."""
     clusters = set()
     yield clusters
     for each in clusters:
@@ -72,9 +72,9 @@ def checked_after_file():
 
 
 @pytest.fixture(autouse=True)
-def checked_file_calls(request, checked_after_file):
+def note_shared_cluster(request, used_clusters):
     if "cluster" in request.fixturenames and isinstance(used := request.getfixturevalue("cluster"), SharedCluster):
-        checked_after_file.add(used)
+        used_clusters.add(used)
 
 
 @pytest.fixture
