@@ -146,7 +146,8 @@ def test_apply_forgets_a_former_connector_once_connectors_are_off(apus, worker, 
         with open(broker.node.config, "a") as config:
             config.write("apus.connect.allowed.urls=\n")
         broker.node.start()
-        broker.shell.run("apply - --set shop --prune --yes", input="- {kind: Topic, name: orders}\n")
+        applied = broker.shell.run("apply - --set shop --prune --yes", input="- {kind: Topic, name: orders}\n")
+        assert "Connector etl/db is not in the files, and this set forgets it" in applied.stdout + applied.stderr
         wait_until(lambda: broker.offsets("orders"), 20, "the topic exists")
         assert list(worker.configs) == ["db"]
 

@@ -38,6 +38,8 @@ package struct ObservedCluster: Sendable {
     var changedConfigs: [ResourceKey: [String]] = [:]
     /// Why the broker refuses the config in a connector's file.
     var refusals: [ResourceKey: String] = [:]
+    /// The connectors that have left the files, and that the broker cannot look for because connectors are off.
+    var unseenConnectors: Set<ResourceKey> = []
     /// The subjects whose latest version is not the last one of their file.
     var overtaken: Set<ResourceKey> = []
     /// The mirror of each read-only topic; empty if the user may not know it.
@@ -192,6 +194,11 @@ package struct ApplyPlan: Sendable {
     private mutating func release(_ key: ResourceKey) {
         let own = self.facts[key, default: []].filter { $0.set == self.options.set }
         guard let old = self.state.resources[key] else {
+            if self.state.unseenConnectors.contains(key) {
+                self.notes.append(
+                    "\(key) is not in the files, and this set forgets it: connectors are off on this broker, "
+                        + "so if workers still run it, delete it there")
+            }
             // A broker may not show a topic yet, and no other topic can have its id.
             self.withdrawn += own.filter { $0.verb != .created || key.kind != .topic }
             return

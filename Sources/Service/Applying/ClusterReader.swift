@@ -196,6 +196,7 @@ struct ClusterReader {
             if wanted.configs.isEmpty,
                 try await self.admin.route("GET", "/apus/v1/connect")["enabled"] == .boolean(false)
             {
+                self.state.unseenConnectors.insert(wanted.key)
                 return
             }
             throw ApplyError(
