@@ -25,7 +25,9 @@ def load(lake, topics):
     stop, random = threading.Event(), Random(0)
 
     def write():
-        producer = Producer(lake.settings | {"enable.idempotence": True, "reconnect.backoff.max.ms": 500})
+        # By default, a request to a paused node would hold all writing up for a minute.
+        timeouts = {"socket.timeout.ms": 5000, "request.timeout.ms": 5000, "reconnect.backoff.max.ms": 500}
+        producer = Producer(lake.settings | {"enable.idempotence": True} | timeouts)
         while not stop.wait(0.05):
             for topic in topics:
                 records = [{"partition": index % 3, "key": str(random.randrange(200)),
