@@ -64,7 +64,7 @@ def cluster(apus, request):
 
 @pytest.fixture(scope="module")
 def used_clusters():
-    """Fails if one of their event loops has made a file call. That costs more than most tests, so it runs once for a module."""
+    """The shared clusters that a module has used. Checking their event loops for file calls is slow, so it runs once, at the end."""
     clusters = set()
     yield clusters
     for each in clusters:

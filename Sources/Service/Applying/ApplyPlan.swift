@@ -197,7 +197,7 @@ package struct ApplyPlan: Sendable {
             if self.state.unseenConnectors.contains(key) {
                 self.notes.append(
                     "\(key) is not in the files, and this set forgets it: connectors are off on this broker, "
-                        + "so if workers still run it, delete it there")
+                        + "so it may still run on its workers")
             }
             // A broker may not show a topic yet, and no other topic can have its id.
             self.withdrawn += own.filter { $0.verb != .created || key.kind != .topic }
