@@ -122,14 +122,16 @@ struct BrokerWatchTests {
         #expect(!self.watch.isIsolated)
     }
 
-    @Test("A report survives its encoding, and no part of it is accepted")
+    @Test("A report survives its encoding, and none is accepted that lacks an untagged field")
     mutating func encoding() throws {
         self.tick()
         self.watch.peers.answered(.heard, by: 2, epoch: 7)
         self.tick(9)
         let bytes = self.report.payload
         #expect(try LivenessReport(payload: bytes) == self.report)
-        for count in 0..<bytes.count {
+        #expect(self.report.beat == 10)
+        // The tagged fields begin with this byte. A report of 0.3.0 ends before them.
+        for count in 0..<(try #require(bytes.array.lastIndex(of: 0xff))) {
             #expect(throws: DecodeError.self) { try LivenessReport(payload: bytes[0..<count]) }
         }
     }

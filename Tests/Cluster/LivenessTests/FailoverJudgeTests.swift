@@ -80,6 +80,28 @@ struct FailoverJudgeTests {
         #expect(cluster.judge.holds(try #require(cluster.metadata.brokers[3]), now: cluster.now) { true })
     }
 
+    @Test(
+        "A report that a later one has overtaken does not release a blocked broker", arguments: [8, 9, 10] as [Int64])
+    func overtakenReport(beat: Int64) throws {
+        var cluster = try TestCluster()
+        cluster.edit = { if $0.broker == 3 { ($0.beat, $0.flushWait, $0.loopStall) = (9, .seconds(3), .seconds(1)) } }
+        #expect(try cluster.run(for: 200) == ["200 3 blocked"])
+        cluster.edit = { $0.beat = beat }
+        #expect(try cluster.run(for: 200) == [])
+        let isHeld = cluster.judge.holds(try #require(cluster.metadata.brokers[3]), now: cluster.now) { true }
+        #expect(isHeld == (beat < 9))
+    }
+
+    @Test("A restarted broker counts its beats from the beginning")
+    func beatsAfterRestart() throws {
+        var cluster = try TestCluster()
+        cluster.edit = { $0.beat = 9 }
+        #expect(try cluster.run(for: 200) == [])
+        try cluster.change(3) { $0.epoch = 8 }
+        cluster.edit = { if $0.broker == 3 { $0.flushWait = .seconds(2) } else { $0.beat = 10 } }
+        #expect(try cluster.run(for: 200) == ["200 3 hung_disk"])
+    }
+
     @Test("Among slow disks, a hung one counts once it has waited ten times as long", arguments: [6000, 6200])
     func hungAmongSlow(waitMs: Int64) throws {
         var cluster = try TestCluster()

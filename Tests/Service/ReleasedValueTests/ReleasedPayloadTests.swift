@@ -71,7 +71,7 @@ struct ReleasedPayloadTests {
         try self.check(
             report,
             is: "000000000100000000000000020000000301000000000000000400000000000000050000000000020000000600000000"
-                + "0000000700000008")
+                + "0000000700000008", appending: "ff0002114c6976656e6573735265706f72742e3002030000")
     }
 
     @Test("Loss reports and statements keep their bytes") func losses() throws {

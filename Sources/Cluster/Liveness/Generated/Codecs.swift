@@ -16,6 +16,7 @@ extension LivenessReport: ReportPart {
         self.storeOutage = try reader.microseconds() as Interval
         self.isStoreConfirmed = try Bool(from: &reader)
         self.peers = try [Peer](from: &reader)
+        self.beat = try reader.tagged("LivenessReport.0", or: 0 as Int64)
     }
     package func encode(into writer: inout PartWriter) {
         writer.put(fixed: self.broker as NodeID)
@@ -29,6 +30,7 @@ extension LivenessReport: ReportPart {
         writer.put(microseconds: self.storeOutage as Interval)
         (self.isStoreConfirmed as Bool).encode(into: &writer)
         (self.peers as [Peer]).encode(into: &writer)
+        writer.put(self.beat as Int64, tagged: "LivenessReport.0")
     }
 }
 

@@ -61,7 +61,12 @@ package struct FailoverJudge: Sendable {
     /// Takes a report. Returns nil if the early failover is off, or the report is not from a registered process.
     package mutating func receive(_ report: LivenessReport, image: MetadataImage, now: Instant) -> LivenessAnswer? {
         guard let threshold = self.threshold, image.brokers[report.broker]?.epoch == report.epoch else { return nil }
-        let testimony = Testimony(report, after: self.testimonies[report.broker], now: now)
+        let previous = self.testimonies[report.broker]
+        // A report that a witness has passed on can arrive after a later one.
+        if let latest = previous?.report, latest.epoch == report.epoch, report.beat < latest.beat {
+            return LivenessAnswer(asksAboutStore: now < self.storeInquiryEnd)
+        }
+        let testimony = Testimony(report, after: previous, now: now)
         self.testimonies[report.broker] = testimony
         if testimony.isAlarming {
             self.nextReview = min(self.nextReview, self.lastReview + threshold.times(1, over: 20))

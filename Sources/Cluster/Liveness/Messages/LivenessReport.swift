@@ -34,6 +34,8 @@ package struct LivenessReport: Equatable, Sendable {
     /// Whether a recent probe of the object store has succeeded.
     package var isStoreConfirmed = false
     package var peers: [Peer] = []
+    /// The number of beats since the sender's process has started. Release 0.3.0 always sends 0.
+    package var beat: Int64 = 0
 
     package init(broker: NodeID, epoch: BrokerEpoch, threshold: Threshold) {
         self.broker = broker

@@ -124,6 +124,7 @@ package struct BrokerWatch: Sendable {
         report.storeOutage = self.store.outage ?? .zero
         report.isStoreConfirmed = self.store.worked(within: self.threshold.times(3, over: 2))
         report.peers = self.peers.peers
+        report.beat = Int64(self.tickCount)
         return report
     }
 

@@ -214,7 +214,8 @@ struct FailoverScenarios {
             try s.inflict(.kill(2))
             try s.wait(until: "it has no leader") { s.committedMetadata.partition(behind)?.hasLeader == false }
             try s.undo(.kill(3))
-            try s.wait(until: "3 leads") { s.committedMetadata.partition(behind)?.leader == 3 }
+            try s.wait(until: "it has a leader") { s.committedMetadata.partition(behind)?.hasLeader == true }
+            #expect(s.committedMetadata.partition(behind)?.leader == 3)
             try s.pass(.seconds(20))
             #expect(s.committedMetadata.fencedSuspects == [1])
             #expect(s.committedMetadata.partition(complete)?.hasLeader == false)
