@@ -92,6 +92,21 @@ struct FailoverJudgeTests {
         #expect(isHeld == (beat < 9))
     }
 
+    @Test("A blocked broker whose reports are late stays fenced for a while", arguments: [false, true])
+    func lateReports(hasNewController: Bool) throws {
+        var cluster = try TestCluster()
+        cluster.edit = { if $0.broker == 3 { ($0.flushWait, $0.loopStall) = (.seconds(3), .seconds(1)) } }
+        #expect(try cluster.run(for: 200) == ["200 3 blocked"])
+        if hasNewController {
+            cluster.judge = FailoverJudge(
+                threshold: second, sessionTimeout: .seconds(9), image: cluster.metadata, now: cluster.now)
+        }
+        let broker = try #require(cluster.metadata.brokers[3])
+        let end = cluster.now + .seconds(hasNewController ? 2 : 9)
+        #expect(cluster.judge.holds(broker, now: end - .milliseconds(1)) { true })
+        #expect(!cluster.judge.holds(broker, now: end) { true })
+    }
+
     @Test("A restarted broker counts its beats from the beginning")
     func beatsAfterRestart() throws {
         var cluster = try TestCluster()

@@ -71,11 +71,18 @@ struct TestCluster {
     }
 
     private mutating func carryOut(_ ruling: FailoverJudge.Ruling) throws {
-        for (list, brokers) in [(BrokerListConfig.suspected, ruling.suspected), (.demoted, ruling.demoted)] {
+        var causes = SuspicionCauses(self.metadata)
+        causes.byBroker[ruling.verdict.broker] = ruling.verdict.cause
+        let configs: [(String, String?)] = [
+            (SuspicionCauses.key, causes.text),
+            (BrokerListConfig.suspected.rawValue, BrokerListConfig.text(of: ruling.suspected)),
+            (BrokerListConfig.demoted.rawValue, BrokerListConfig.text(of: ruling.demoted)),
+        ]
+        for (name, value) in configs {
             var record = ConfigRecord()
             record.resourceType = ConfigResource.Kind.broker.rawValue
-            record.name = list.rawValue
-            record.value = BrokerListConfig.text(of: brokers)
+            record.name = name
+            record.value = value
             try self.apply(.config(record))
         }
         if ruling.verdict.cause.action == .fence { try self.change(ruling.verdict.broker) { $0.isFenced = true } }

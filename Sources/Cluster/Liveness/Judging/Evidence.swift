@@ -10,8 +10,8 @@ struct Testimony: Sendable {
     /// Since when all probes of its disks have been slow; nil if the latest was not.
     let slowSince: Instant?
 
+    /// - Parameter previous: of the same broker epoch.
     init(_ report: LivenessReport, after previous: Testimony?, now: Instant) {
-        let previous = previous?.report.epoch == report.epoch ? previous : nil
         self.report = report
         self.time = now
         self.steadySince = previous.flatMap { $0.isFresh(at: now) ? $0.steadySince : nil } ?? now

@@ -27,6 +27,8 @@ package struct FailoverJudge: Sendable {
     private var threshold: Threshold?
     private let sessionTimeout: Interval
     private let start: Instant
+    /// The brokers that an earlier controller has found blocked.
+    private let blockedAtStart: Set<NodeID>
     private var testimonies: [NodeID: Testimony] = [:]
     /// Also ended ones, because a relapse doubles the length.
     private var probations: [NodeID: Probation] = [:]
@@ -47,6 +49,7 @@ package struct FailoverJudge: Sendable {
         self.threshold = threshold
         self.sessionTimeout = sessionTimeout
         self.start = now
+        self.blockedAtStart = Set(SuspicionCauses(image).byBroker.filter { $0.value == .blocked }.keys)
         self.lastReview = now
         self.storeInquiryEnd = now
         self.listsChanged(image)
@@ -61,17 +64,16 @@ package struct FailoverJudge: Sendable {
     /// Takes a report. Returns nil if the early failover is off, or the report is not from a registered process.
     package mutating func receive(_ report: LivenessReport, image: MetadataImage, now: Instant) -> LivenessAnswer? {
         guard let threshold = self.threshold, image.brokers[report.broker]?.epoch == report.epoch else { return nil }
-        let previous = self.testimonies[report.broker]
+        let previous = self.testimonies[report.broker].flatMap { $0.report.epoch == report.epoch ? $0 : nil }
         // A report that a witness has passed on can arrive after a later one.
-        if let latest = previous?.report, latest.epoch == report.epoch, report.beat < latest.beat {
-            return LivenessAnswer(asksAboutStore: now < self.storeInquiryEnd)
+        if report.beat >= previous?.report.beat ?? 0 {
+            let testimony = Testimony(report, after: previous, now: now)
+            self.testimonies[report.broker] = testimony
+            if testimony.isAlarming {
+                self.nextReview = min(self.nextReview, self.lastReview + threshold.times(1, over: 20))
+            }
+            if report.storeOutage >= threshold.half { self.storeInquiryEnd = now + threshold.interval }
         }
-        let testimony = Testimony(report, after: previous, now: now)
-        self.testimonies[report.broker] = testimony
-        if testimony.isAlarming {
-            self.nextReview = min(self.nextReview, self.lastReview + threshold.times(1, over: 20))
-        }
-        if report.storeOutage >= threshold.half { self.storeInquiryEnd = now + threshold.interval }
         return LivenessAnswer(asksAboutStore: now < self.storeInquiryEnd)
     }
 
@@ -89,13 +91,16 @@ package struct FailoverJudge: Sendable {
 
     /// Whether a fenced broker has to stay so. `isNeeded` tells whether a partition lacks it.
     package func holds(_ broker: BrokerRegistration, now: Instant, isNeeded: () -> Bool) -> Bool {
-        guard let threshold = self.threshold, let probation = self.probations[broker.id],
-            probation.epoch == broker.epoch
-        else { return false }
-        let testimony = self.testimonies[broker.id].flatMap { $0.isFresh(at: now) ? $0 : nil }
-        if testimony?.isBlocked(threshold) == true { return true }
+        guard let threshold = self.threshold else { return false }
+        let latest = self.testimonies[broker.id]
+        // The heartbeats of a blocked broker can go on while its reports are late.
+        if latest == nil, self.blockedAtStart.contains(broker.id), now - self.start < threshold.times(2) { return true }
+        guard let probation = self.probations[broker.id], probation.epoch == broker.epoch else { return false }
+        if let latest, latest.isBlocked(threshold), now - latest.time < self.sessionTimeout { return true }
         guard now - probation.start < self.sessionTimeout else { return false }
-        if let testimony, now - max(testimony.steadySince, probation.start) >= threshold.times(2) { return false }
+        if let latest, latest.isFresh(at: now), now - max(latest.steadySince, probation.start) >= threshold.times(2) {
+            return false
+        }
         return !isNeeded()
     }
 
