@@ -149,10 +149,17 @@ class StoreNode:
     def log(self):
         return (self.folder / "server.log").read_text()
 
-    def problem(self):
-        """Why /health fails; None if it does not."""
+    def problems(self):
+        """All reasons why /health fails."""
         status, body = call(f"http://127.0.0.1:{self.port + 250}/health")
-        return None if status == 200 else json.loads(body)["reason"]
+        if status == 200:
+            return []
+        answer = json.loads(body)
+        return [answer["reason"], *answer.get("otherReasons", [])]
+
+    def problem(self):
+        """The first reason why /health fails; None if it does not."""
+        return next(iter(self.problems()), None)
 
     def metric(self, name):
         lines = call(f"http://127.0.0.1:{self.port + 250}/metrics")[1].decode().splitlines()
