@@ -318,7 +318,7 @@ def test_a_new_cluster_is_restored_from_the_store_alone(apus, tmp_path, request,
             fenced.produce(cloud, b"fenced", on_delivery=lambda error, _: outcomes.append(error))
             # The new broker can delete the object of the old one's running trial, which is then the first problem.
             wait_until(lambda: "restored elsewhere" in " ".join(old.problems()), 10, "the old cluster notices the restore")
-            assert (fenced.flush(0), outcomes) == (1, [])
+            assert (fenced.flush(1), outcomes) == (1, [])
             fenced.purge()
             old.lose_disk()
 
