@@ -94,17 +94,33 @@ struct FailoverJudgeTests {
 
     @Test("A blocked broker whose reports are late stays fenced for a while", arguments: [false, true])
     func lateReports(hasNewController: Bool) throws {
-        var cluster = try TestCluster()
-        cluster.edit = { if $0.broker == 3 { ($0.flushWait, $0.loopStall) = (.seconds(3), .seconds(1)) } }
-        #expect(try cluster.run(for: 200) == ["200 3 blocked"])
-        if hasNewController {
-            cluster.judge = FailoverJudge(
-                threshold: second, sessionTimeout: .seconds(9), image: cluster.metadata, now: cluster.now)
-        }
+        var cluster = try self.clusterWithBlockedBroker()
+        if hasNewController { cluster.replaceController() }
         let broker = try #require(cluster.metadata.brokers[3])
         let end = cluster.now + .seconds(hasNewController ? 2 : 9)
         #expect(cluster.judge.holds(broker, now: end - .milliseconds(1)) { true })
         #expect(!cluster.judge.holds(broker, now: end) { true })
+    }
+
+    @Test("The first report tells a new controller whether a broker is still blocked", arguments: [false, true])
+    func firstReport(isBlocked: Bool) throws {
+        var cluster = try self.clusterWithBlockedBroker()
+        cluster.replaceController()
+        if !isBlocked { cluster.edit = { _ in } }
+        cluster.report(3)
+        let isHeld = cluster.judge.holds(try #require(cluster.metadata.brokers[3]), now: cluster.now) { true }
+        #expect(isHeld == isBlocked)
+    }
+
+    private func clusterWithBlockedBroker() throws -> TestCluster {
+        var cluster = try TestCluster()
+        cluster.edit = { report in
+            guard report.broker == 3 else { return }
+            report.flushWait = .seconds(3)
+            report.loopStall = .seconds(1)
+        }
+        #expect(try cluster.run(for: 200) == ["200 3 blocked"])
+        return cluster
     }
 
     @Test("A restarted broker counts its beats from the beginning")

@@ -59,7 +59,11 @@ struct TestCluster {
         try self.apply(.registerBroker(broker.record))
     }
 
-    private mutating func report(_ id: NodeID) {
+    mutating func replaceController() {
+        self.judge = FailoverJudge(threshold: second, sessionTimeout: .seconds(9), image: self.metadata, now: self.now)
+    }
+
+    mutating func report(_ id: NodeID) {
         var report = LivenessReport(broker: id, epoch: self.metadata.brokers[id]?.epoch ?? .unknown, threshold: second)
         for peer in self.metadata.brokerIDs where peer != id {
             let silence = self.isCut(id, peer) ? self.silences[[id, peer], default: .zero] + second.beat : .zero

@@ -10,7 +10,7 @@ struct Testimony: Sendable {
     /// Since when all probes of its disks have been slow; nil if the latest was not.
     let slowSince: Instant?
 
-    /// - Parameter previous: of the same broker epoch.
+    /// - Parameter previous: the last testimony of the same broker epoch.
     init(_ report: LivenessReport, after previous: Testimony?, now: Instant) {
         self.report = report
         self.time = now

@@ -64,7 +64,7 @@ package struct FailoverJudge: Sendable {
     /// Takes a report. Returns nil if the early failover is off, or the report is not from a registered process.
     package mutating func receive(_ report: LivenessReport, image: MetadataImage, now: Instant) -> LivenessAnswer? {
         guard let threshold = self.threshold, image.brokers[report.broker]?.epoch == report.epoch else { return nil }
-        let previous = self.testimonies[report.broker].flatMap { $0.report.epoch == report.epoch ? $0 : nil }
+        let previous = self.testimony(of: report.broker, epoch: report.epoch)
         // A report that a witness has passed on can arrive after a later one.
         if report.beat >= previous?.report.beat ?? 0 {
             let testimony = Testimony(report, after: previous, now: now)
@@ -89,19 +89,26 @@ package struct FailoverJudge: Sendable {
         return ruling
     }
 
-    /// Whether a fenced broker has to stay so. `isNeeded` tells whether a partition lacks it.
+    /// Whether a fenced suspect has to stay fenced. `isNeeded` tells whether a partition lacks it.
     package func holds(_ broker: BrokerRegistration, now: Instant, isNeeded: () -> Bool) -> Bool {
         guard let threshold = self.threshold else { return false }
-        let latest = self.testimonies[broker.id]
+        let latest = self.testimony(of: broker.id, epoch: broker.epoch)
         // The heartbeats of a blocked broker can go on while its reports are late.
-        if latest == nil, self.blockedAtStart.contains(broker.id), now - self.start < threshold.times(2) { return true }
+        if let latest {
+            if latest.isBlocked(threshold), now - latest.time < self.sessionTimeout { return true }
+        } else if self.blockedAtStart.contains(broker.id), now - self.start < threshold.times(2) {
+            return true
+        }
         guard let probation = self.probations[broker.id], probation.epoch == broker.epoch else { return false }
-        if let latest, latest.isBlocked(threshold), now - latest.time < self.sessionTimeout { return true }
         guard now - probation.start < self.sessionTimeout else { return false }
         if let latest, latest.isFresh(at: now), now - max(latest.steadySince, probation.start) >= threshold.times(2) {
             return false
         }
         return !isNeeded()
+    }
+
+    private func testimony(of id: NodeID, epoch: BrokerEpoch) -> Testimony? {
+        self.testimonies[id].flatMap { $0.report.epoch == epoch ? $0 : nil }
     }
 
     // MARK: - Verdicts
