@@ -107,6 +107,17 @@ public final class FileSlot: Sendable {
         }
     }
 
+    /// Removes the file if it exists, so that `create` makes a new one even if another thread is opening the old one. A power
+    /// loss may undo it until the directory is synchronized.
+    public func remove() throws(FileSystemError) {
+        try self.settle()
+        try self.naming.withLock { (_) throws(FileSystemError) in
+            try self.cache.fileSystem.removeIfPresent(self.path)
+            _ = self.takeFile()
+        }
+        self.cache.closed(self)
+    }
+
     /// Updates the path after the directory of the file was renamed. Waits for a thread that is opening the file.
     public func moved(to path: String) {
         self.naming.withLock { _ in self.state.withLock { $0.path = path } }

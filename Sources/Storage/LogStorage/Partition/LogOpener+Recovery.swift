@@ -146,13 +146,19 @@ extension LogOpener {
                 try file.synchronize()
             }
             try segment.close()
-            if segment.abortedTransactions.entries.isEmpty {
-                // The next opening would take an empty file for a damaged one.
-                segment.abortedTransactions.slot.close()
-                try self.fileSystem.removeIfPresent(segment.abortedTransactions.slot.path)
-            }
+            try segment.removeEmptyTransactionIndex()
+            if self.mustSynchronizeIndexes(of: segment, endOffset: expected) { try segment.synchronizeIndexes() }
         }
         return segment.size == fileSize
+    }
+
+    /// Whether the next recovery may trust the rebuilt indexes of a segment before a flush has covered them.
+    ///
+    /// The active segment is trusted only if it is rolled before any append, and the power fails before the next flush. So
+    /// an idle partition waits for the disk only if that segment has aborts.
+    private func mustSynchronizeIndexes(of segment: LogSegment, endOffset: Offset) -> Bool {
+        guard endOffset <= self.origin.recoveryPoint else { return false }
+        return segment !== self.segments.last || !segment.abortedTransactions.entries.isEmpty
     }
 
     /// Throws `corruptFile` if a damaged segment cannot be truncated because it is a link.

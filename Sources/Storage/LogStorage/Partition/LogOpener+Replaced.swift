@@ -35,20 +35,17 @@ extension LogOpener {
         self.segments = kept + self.segments.suffix(1)
     }
 
-    /// The indexes of the compacted segments whose transaction index belongs to a segment that they have replaced. With such
-    /// an index, consumers would wait for a marker that is gone, and take later transactions of the producer for aborted.
+    /// The indexes of the segments whose transaction index is from before a compaction or a truncation. With such an index,
+    /// consumers would wait for a marker that is gone, and take later transactions of the producer for aborted.
     func segmentsWithRemovedAborts() throws(LogError) -> [Int] {
         var found: [Int] = []
-        for (index, segment) in self.segments.dropLast().enumerated() {
-            // Without a record of the gaps, this opening may find some, and the next one would then check the segment.
-            guard !self.areGapsRecorded || self.mayBeCompacted(segment) else { continue }
+        for (index, segment) in self.segments.enumerated() {
             let entries = segment.abortedTransactions.entries
             guard let first = entries.first, let last = entries.last else { continue }
             defer { segment.log.close() }
             do throws(LogError) {
-                for offset in [first.lastOffset, last.lastOffset] where found.last != index {
-                    let marker = try segment.storedBatch(atOrAfter: offset)
-                    if marker?.baseOffset != offset || marker?.header?.recordCount == 0 { found.append(index) }
+                for entry in [first, last] where found.last != index {
+                    if try self.lacksMarker(of: entry, inSegment: index) { found.append(index) }
                 }
             } catch {
                 // Rebuilding the indexes would truncate the log at the damage.
@@ -56,6 +53,26 @@ extension LogOpener {
             }
         }
         return found
+    }
+
+    private func lacksMarker(of entry: AbortedTransaction, inSegment index: Int) throws(LogError) -> Bool {
+        let (segment, offset) = (self.segments[index], entry.lastOffset)
+        let batch = try segment.storedBatch(atOrAfter: offset)
+        if let next = self.segments[(index + 1)...].first {
+            if offset >= next.baseOffset { return true }
+            // Without a record of the gaps, this opening may find some, and the next one would then check the segment.
+            let mayHaveGaps = !self.areGapsRecorded || self.mayBeCompacted(segment)
+            if mayHaveGaps, batch?.baseOffset != offset || batch?.header?.recordCount == 0 { return true }
+        }
+        guard let batch, batch.baseOffset <= offset else { return false }
+        let file = try segment.openFile()
+        if batch.header?.producerID == entry.producerID, try batch.transactionEnd(in: file)?.isAbort == true {
+            return false
+        }
+        // A damaged batch proves nothing about the index. No checksum covers its base offset, but the next batch shows it.
+        var cursor = StoredBatchCursor(file: file, from: batch.endPosition, to: segment.size)
+        if let next = try cursor.next(), next.baseOffset <= batch.lastOffset { return false }
+        return try batch.hasValidChecksum(in: file)
     }
 
     private func mayBeCompacted(_ segment: LogSegment) -> Bool {

@@ -73,7 +73,8 @@ extension PartitionLog {
         }
         return try self.changing { () throws(LogError) in
             try self.forgetLoweredRecoveryPoint()
-            let first = self.segmentIndex(for: self.recoveryPoint) ?? 0
+            // A segment that ends at the recovery point may have been closed since, which changes its indexes.
+            let first = self.segmentIndex(for: self.recoveryPoint - 1) ?? 0
             var files: [FileSlot] = []
             for segment in self.segments[first...] {
                 try LogError.storage { () throws(FileSystemError) in

@@ -40,7 +40,12 @@ extension PartitionLog {
                 }
             }
             self.logEndOffset = try self.active.truncate(to: offset)
-            try LogError.storage { () throws(FileSystemError) in try self.active.log.file().synchronize() }
+            try LogError.storage { () throws(FileSystemError) in
+                try self.active.log.file().synchronize()
+                // If they came back, an abort would hide later transactions, and a timestamp would delay retention.
+                try self.active.synchronizeIndexes()
+                try self.active.removeEmptyTransactionIndex()
+            }
             try self.truncated()
         }
         return true

@@ -133,6 +133,17 @@ extension LogSegment {
         self.abortedTransactions = try TransactionIndex(emptying: self.abortedTransactions.slot)
     }
 
+    /// Makes the written contents of the index files survive a power loss. Blocks on the disk.
+    func synchronizeIndexes() throws(FileSystemError) {
+        for slot in self.slots where slot !== self.log { try slot.fileIfPresent()?.synchronize() }
+    }
+
+    /// Removes a transaction index without entries, which the next opening would take for a damaged one. A power loss may
+    /// undo it.
+    func removeEmptyTransactionIndex() throws(FileSystemError) {
+        if self.abortedTransactions.entries.isEmpty { try self.abortedTransactions.slot.remove() }
+    }
+
     /// Makes a loaded segment the active one.
     func reopen() throws(FileSystemError) {
         try self.offsetIndex.reopen()
