@@ -93,6 +93,9 @@ extension FaultInjector {
         let reports: [[TierProblems.Subject]] = brokers.map { $0.node?.storeSubjects ?? [] }
         // Trials are samples, so brokers promise nothing about other objects until each of them has seen one fail.
         if reports.allSatisfy({ $0.contains(.contract) }) { store.extendBreach() }
+        if self.isHealed, !store.lacksObjects, self.counts[Fault.olderStore.name] != nil {
+            for case .partition(let id) in reports.joined() { self.electCompleteReplica(id) }
+        }
         guard store.lacksObjects, reports.joined().contains(where: Self.asksForNewerObjects) else { return }
         self.cluster.world.note(.fault, "the newer objects are copied back into the store")
         store.copyBack()

@@ -15,6 +15,8 @@ package final class FaultInjector {
     private var losingDisk: Set<NodeID> = []
     /// Unregisters a broker without waiting for the response.
     package var unregister: (NodeID) -> Void = { _ in }
+    /// Answers the report that the store lacks records of a partition, after the newer objects were copied back.
+    var electCompleteReplica: (TopicIDPartition) -> Void = { _ in }
     /// Functions that undo the current faults, by number of the fault.
     private var undoing: [Int: () -> Void] = [:]
     private var nextNumber = 0

@@ -112,6 +112,7 @@ package final class SimulationRun {
         if self.scenario.plan.steps.contains(where: \.fault.unregisters) {
             self.injector.unregister = BrokerRemoval(self.context).unregister
         }
+        self.injector.electCompleteReplica = StoreRepair(self.context).electCompleteReplica
         if let sink { self.world.trace.sink = { sink($0.line) } }
         self.world.afterEvent = { [unowned self] in
             self.watch.lookAfterEvent()

@@ -96,13 +96,18 @@ struct AdminClient {
 
     /// Elects the preferred leaders of a topic, or of all topics if `topic` is nil.
     func electPreferred(_ topic: WorkloadTopic?, _ completion: @escaping Completion) {
+        self.electPreferred(in: topic?.partitions, completion)
+    }
+
+    /// - Parameter partitions: at least one, and all of one topic; nil for all topics.
+    func electPreferred(in partitions: [TopicPartition]?, _ completion: @escaping Completion) {
         var request = ElectLeadersRequest()
         request.electionType = 0
         request.timeoutMs = Int32(clamping: self.timeout.milliseconds)
-        request.topicPartitions = topic.map {
+        request.topicPartitions = partitions.map {
             var topic = ElectLeadersRequest.TopicPartitions()
-            topic.topic = $0.name
-            topic.partitions = $0.partitions.map(\.partition)
+            topic.topic = $0[0].topic
+            topic.partitions = $0.map(\.partition)
             return [topic]
         }
         self.ask(request, completion) { $0.errorCode }

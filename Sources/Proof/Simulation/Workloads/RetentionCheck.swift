@@ -16,6 +16,9 @@ final class RetentionCheck: Check {
     private let isRemote: Bool
     /// The offset of each partition below which records may be removed.
     private var removable: [PartitionIndex: Offset] = [:]
+    /// The batches that a replica took for committed before the committed log had them. A leader that still
+    /// recovers from an unclean election may upload them and let them expire.
+    private var unrecorded: [PartitionIndex: [BatchDigest]] = [:]
     /// The latest time that `readClock` has seen.
     private var latestTime = Timestamp(0)
     /// The clock of each node when it was last read. It may have run on until it jumped back.
@@ -50,9 +53,18 @@ final class RetentionCheck: Check {
         var removable = max(
             self.removable[now.name.partition] ?? 0, self.surplusEnd(of: log.batches, after: committed),
             memory.unobservedStarts[now.id] ?? 0)
+        for batch in log.batches.batches[log.batches.index(after: committed.endOffset)...]
+        where batch.endOffset <= now.highWatermark && self.unrecorded[now.name.partition]?.contains(batch) != true {
+            self.unrecorded[now.name.partition, default: []].append(batch)
+        }
         // The replica's own batches count too, because an unclean election may have given them up.
-        while let batch = [committed, log.batches].compactMap({ $0.batch(at: removable) })
-            .first(where: { self.hasExpired($0, at: self.latestTime) }),
+        func candidates(at offset: Offset) -> [BatchDigest] {
+            let unrecorded = self.unrecorded[now.name.partition]?.last {
+                $0.baseOffset <= offset && offset < $0.endOffset
+            }
+            return [committed.batch(at: offset) ?? unrecorded, log.batches.batch(at: offset)].compactMap(\.self)
+        }
+        while let batch = candidates(at: removable).first(where: { self.hasExpired($0, at: self.latestTime) }),
             batch.endOffset <= max(committed.endOffset, now.highWatermark)
         {
             removable = batch.endOffset
