@@ -37,7 +37,8 @@ extension TierLeader {
                 isOnlyReplica: self.tier.image.partition(self.partition.id)?.replicas.count == 1, isRepeated: isRepeated
             )
             switch action {
-            case .resume(let requiredEnd): self.resume(after: manifest, requiredEnd: requiredEnd)
+            case .resume(let requiredEnd, let wantedEnd):
+                self.resume(after: manifest, requiredEnd: requiredEnd, wantedEnd: wantedEnd)
             case .uploadAgain: self.resume(after: manifest, requiredEnd: manifest.endOffset, anew: true)
             case .replaceLog(let cause): self.replaceLog(by: manifest, cause: cause)
             case .purge: self.begin(after: manifest, writeAheadLog: nil)
@@ -59,9 +60,11 @@ extension TierLeader {
 
     private func replaceLog(by manifest: Manifest, cause: String) {
         let oldEnd = self.partition.localLog.endOffset
-        let time = self.tier.loop.clock.wall
+        let (store, time) = (self.tier.storeID, self.tier.loop.clock.wall)
         self.tier.offLoop(on: self.partition, for: self.scope) {
-            Result { () throws(LogError) in try self.partition.restart(from: manifest, heldIn: self.epoch, time: time) }
+            Result { () throws(LogError) in
+                try self.partition.restart(from: manifest, in: store, heldIn: self.epoch, time: time)
+            }
         } then: { result in
             switch result {
             case .success(true):
@@ -79,9 +82,10 @@ extension TierLeader {
     }
 
     /// The log continues the manifest. Its mark must say so durably before the store gets any of its unverified records.
-    private func resume(after manifest: Manifest, requiredEnd: Offset = 0, anew: Bool = false) {
+    private func resume(after manifest: Manifest, requiredEnd: Offset = 0, wantedEnd: Offset = 0, anew: Bool = false) {
         var writer = ManifestWriter(after: manifest, epoch: self.epoch, writeAheadLog: nil)
         writer.require(upTo: requiredEnd, anew: anew)
+        writer.want(upTo: wantedEnd)
         guard self.view?.log.unverifiedOffset != nil else { return self.begin(writer) }
         self.tier.offLoop(on: self.partition, for: self.scope) {
             self.tier.changeLog(of: self.partition) { () throws(LogError) in try self.partition.noteVerified() } != nil

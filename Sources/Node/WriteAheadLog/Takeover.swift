@@ -133,10 +133,11 @@ final class TakeoverGroup: @unchecked Sendable {
     private func restart(_ takeover: Takeover, from stored: Manifest?) {
         let time = self.tier.loop.clock.wall
         let foreignCache = self.caches(of: takeover, after: stored).first { $0.isOfOtherStore(than: self.tier.storeID) }
+        let store = self.tier.storeID
         self.tier.offLoop(on: takeover.partition, for: self.scope) {
             let manifest = stored ?? foreignCache?.beginning(log: self.tier.services.log)
             let result = Result { () throws(LogError) in
-                try takeover.partition.restart(from: manifest, heldIn: takeover.term.epoch, time: time)
+                try takeover.partition.restart(from: manifest, in: store, heldIn: takeover.term.epoch, time: time)
             }
             return (result, manifest)
         } then: { result, manifest in

@@ -39,7 +39,7 @@ struct StoreAgreementTests {
             log, with: .success(stored(wasLocal: wasLocal)), in: epoch, policy: leads ? policy : nil,
             isPurging: storage == .local, isOnlyReplica: isOnlyReplica, isRepeated: isRepeated)
         return switch verdict {
-        case .resume(let end): "resume \(end)"
+        case .resume(let end, let wanted): wanted > end ? "resume \(end), then \(wanted)" : "resume \(end)"
         case .uploadAgain: "upload again"
         case .replaceLog: "replace"
         case .stop(.diverged): "diverged"
@@ -179,6 +179,8 @@ struct StoreAgreementTests {
         #expect(self.verdict(whole) == "resume 150")
         whole.compactedEnd = 120
         #expect([self.verdict(whole), self.verdict(whole, wasLocal: true)] == ["resume 150", "upload again"])
+        whole.committedEnd = 40
+        #expect(self.verdict(whole) == "resume 40, then 150")
     }
 
     @Test("An epoch that may have begun anywhere in a copied gap does not contradict the store")

@@ -311,6 +311,27 @@ struct OlderCopyScenarios {
         }
     }
 
+    @Test("A leader uploads again what a follower has skipped, although it starts with an old high watermark")
+    func skippedBeforeRollback() throws {
+        try Scenario.run(self.pair.with("replica.high.watermark.checkpoint.interval.ms", "600000")) { s in
+            let settings = ["local.retention.bytes": "-1", "min.insync.replicas": "2"]
+            let events = try s.topic("events", on: [1], WorkloadTopic.tiered.merging(settings) { $1 })
+            try s.wait(until: "there is a manifest") { s.manifest(of: events) != nil }
+            try s.inflict(.olderStore)
+            try s.write(5, to: events)
+            try s.reassign(events, to: [1, 2])
+            try s.wait(until: "both are in sync") { s.replica(of: events, on: 1)?.isr.count == 2 }
+            #expect(s.replica(of: events, on: 2)?.localStartOffset == 5)
+            try s.inflict(.kill(2))
+            try s.wait(until: "broker 1 is alone") { s.replica(of: events, on: 1)?.isr == [1] }
+            try s.undo(.olderStore)
+            try s.wait(until: "the store is older") { s.manifest(of: events)?.endOffset == 0 }
+            try s.heal()
+            #expect(try s.leader(of: events) == 1)
+            try s.wait(until: "the store has the records again") { s.manifest(of: events)?.endOffset == 5 }
+        }
+    }
+
     @Test("A tiered leader does not skip the records that an older store lacks, even if it has no segment at all")
     func olderStoreOfTieredTopic() throws {
         try Scenario.run(self.lone) { s in

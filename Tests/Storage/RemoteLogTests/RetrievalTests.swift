@@ -52,7 +52,7 @@ struct RetrievalTests {
         let tiered = try TieredLog { $0.cleanupPolicy = .compact }
         for offset in 0..<10 { try tiered.put(offset < 3 ? "\(offset)" : "k") }
         try tiered.upload()
-        if hasSkipped { try tiered.truncate(.beginning(try tiered.manifest.beginning(now: TieredLog.now))) }
+        if hasSkipped { try tiered.truncate(.beginning(try tiered.manifest.beginning(in: .zero, now: TieredLog.now))) }
         for _ in 10..<14 { try tiered.put() }
         try tiered.dropSegments()
         try tiered.upload()

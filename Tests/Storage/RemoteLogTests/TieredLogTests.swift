@@ -202,11 +202,24 @@ struct TieredLogTests {
     func beginning() throws {
         let (leader, follower) = (try self.filled(8), try self.filled(2))
         try leader.upload()
-        try follower.truncate(.beginning(leader.manifest.beginning(now: TieredLog.now)))
+        try follower.truncate(.beginning(leader.manifest.beginning(in: .zero, now: TieredLog.now)))
         #expect([follower.log.logStartOffset, follower.log.localStartOffset, follower.log.logEndOffset] == [0, 8, 8])
         #expect(follower.log.epochs == leader.log.epochs)
         let outcome = try follower.put(producer: 7, sequence: 3, epoch: 2)
         #expect(outcome == .duplicate(baseOffset: 3, lastOffset: 3, timestamp: TieredLog.now + 3))
+    }
+
+    @Test("A log that skips to the end of a manifest notes that end and its store, so that an older copy shows")
+    func markedBeginning() throws {
+        let (former, current) = (KafkaUUID(high: 1, low: 1), KafkaUUID(high: 2, low: 2))
+        let follower = try self.filled(2)
+        for (count, store) in [(8, former), (5, current)] {
+            let leader = try self.filled(count)
+            try leader.upload()
+            try follower.truncate(.beginning(leader.manifest.beginning(in: store, now: TieredLog.now)))
+            #expect(follower.log.storeMark?.endOffset == leader.log.logEndOffset)
+            #expect(follower.log.storeMark?.store == store)
+        }
     }
 
     @Test("After a crash, a log never has the end of a manifest without its producers", arguments: [false, true])
@@ -217,7 +230,9 @@ struct TieredLogTests {
             let follower = try self.filled(7)
             try follower.log.flush()
             follower.disk.crash(afterOperations: operations)
-            let result = Result { try follower.truncate(.beginning(leader.manifest.beginning(now: TieredLog.now))) }
+            let result = Result {
+                try follower.truncate(.beginning(leader.manifest.beginning(in: .zero, now: TieredLog.now)))
+            }
             if losesPower {
                 follower.disk.restartAfterPowerLoss(seed: UInt64(operations))
             } else {
@@ -237,7 +252,7 @@ struct TieredLogTests {
     func newFolder(fromStore: Bool) throws {
         let leader = try self.filled(8)
         try leader.upload()
-        let beginning = try leader.manifest.beginning(now: TieredLog.now)
+        let beginning = try leader.manifest.beginning(in: .zero, now: TieredLog.now)
         for seed: UInt64 in 0..<10 {
             let (disk, file) = (SimulatedFileSystem(), "/log/\(PartitionMetadata.name)")
             func open() throws -> PartitionLog {

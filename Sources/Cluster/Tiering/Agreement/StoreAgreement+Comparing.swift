@@ -7,7 +7,8 @@ package import StoredObjects
 extension StoreAgreement {
     package enum OnManifest: Equatable, Sendable {
         /// The log continues the manifest. The store has had the records below `requiredEnd`, and gets them again first.
-        case resume(requiredEnd: Offset)
+        /// It has also had those below `wantedEnd`, and gets them as soon as the high watermark has passed them again.
+        case resume(requiredEnd: Offset, wantedEnd: Offset)
         /// The store has an outdated version of records that the log has too. They are uploaded again.
         case uploadAgain
         /// The store has all that the log has, or may lose. A leader that does not serve yet continues at the manifest's end.
@@ -66,7 +67,9 @@ extension StoreAgreement {
             self.conclude(.agrees(epoch))
             if manifest.isOfLocalTopic, log.outdates(manifest) { return .uploadAgain }
             // Segments before the first manifest would pass for a store that has lost its manifests.
-            return .resume(requiredEnd: manifest.id.epoch < 0 ? 0 : min(log.storedEnd, log.committedEnd))
+            // The wanted records follow that manifest.
+            let requiredEnd = manifest.id.epoch < 0 ? 0 : min(log.storedEnd, log.committedEnd)
+            return .resume(requiredEnd: requiredEnd, wantedEnd: min(log.storedEnd, log.endOffset))
         }
     }
 

@@ -68,11 +68,14 @@ extension Partition {
     /// See `PartitionLog.restart(at:)` for what survives a crash. Throws `corruptBatch` if the manifest is damaged.
     ///
     /// - Returns: false if the replica is not held in this epoch.
-    package func restart(from manifest: Manifest?, heldIn epoch: LeaderEpoch, time: Timestamp) throws(LogError) -> Bool
-    {
+    package func restart(
+        from manifest: Manifest?, in store: KafkaUUID, heldIn epoch: LeaderEpoch, time: Timestamp
+    ) throws(LogError) -> Bool {
         // A partition that was just created needs no file operation.
         if manifest == nil, self.withState({ $0.isHeld(in: epoch) && $0.log.logEndOffset == 0 }) { return true }
-        return try self.restart(from: manifest ?? Manifest(partition: self.id), time: time) { $0.isHeld(in: epoch) }
+        return try self.restart(from: manifest ?? Manifest(partition: self.id), in: store, time: time) {
+            $0.isHeld(in: epoch)
+        }
     }
 
     /// Appends committed batches to the log of a held replica. Blocks on the disk. They survive kill -9 when this returns.
@@ -139,8 +142,9 @@ extension Partition {
     ///
     /// - Returns: whether the log was replaced.
     func restartFromStore(leaderEpoch: LeaderEpoch, time: Timestamp) throws(LogError) -> Bool {
-        guard let manifest = self.withAgreement({ $0.skipTarget(leaderEpoch: leaderEpoch) }) else { return false }
-        return try self.restart(from: manifest, time: time) { state in
+        let (manifest, store) = self.withAgreement { ($0.skipTarget(leaderEpoch: leaderEpoch), $0.storeID) }
+        guard let manifest else { return false }
+        return try self.restart(from: manifest, in: store, time: time) { state in
             let end = state.log.logEndOffset
             return state.replica.replicationAdmission(leaderEpoch: leaderEpoch, at: end) == .noError
                 && state.agreement.skips(from: end, to: manifest)
@@ -164,11 +168,11 @@ extension Partition {
     }
 
     private func restart(
-        from manifest: Manifest, time: Timestamp, if isAllowed: @Sendable (State) -> Bool
+        from manifest: Manifest, in store: KafkaUUID, time: Timestamp, if isAllowed: @Sendable (State) -> Bool
     ) throws(LogError) -> Bool {
         let beginning: LogBeginning
         do throws(DamagedObject) {
-            beginning = try manifest.beginning(now: time)
+            beginning = try manifest.beginning(in: store, now: time)
         } catch {
             throw LogError(.corruptBatch, error.description)
         }

@@ -6,6 +6,8 @@ import KafkaPrimitives
 package struct LogBeginning: Hashable, Sendable {
     package let logStartOffset: Offset
     package let endOffset: Offset
+    /// The identity of the store.
+    let store: KafkaUUID
     let epochs: LeaderEpochCache
     let producers: ProducerStateTable
     /// The time from which `segment.ms` counts.
@@ -23,8 +25,11 @@ extension PartitionLog {
         let (end, isDurable) = (beginning.endOffset, self.configuration.storage != .cloud)
         let hadRecords = self.size > 0
         if isDurable { try self.synchronizeIdentity() }
+        // Without this end, a log that has skipped records would take an older store for complete.
+        var mark = self.storeMark ?? StoreMark()
+        if end > 0 { mark.noteEnd(end, in: beginning.store) }
         // A cache has a mark only while it is served.
-        try self.setStoreMark(isDurable ? self.storeMark ?? StoreMark() : nil)
+        try self.setStoreMark(isDurable ? mark : nil)
         try self.changing { () throws(LogError) in
             try self.retireAllSegments()
             let (folder, fileSystem) = (self.folder, self.fileSystem)

@@ -73,6 +73,12 @@ package struct StoreMark: Hashable, Sendable {
         StoreMatch(log: self.store, cluster: identity) == .other
     }
 
+    /// The store with this identity has had the records up to `end`. The end of another store no longer counts.
+    mutating func noteEnd(_ end: Offset, in identity: KafkaUUID) {
+        self.endOffset = max(end, self.isOfOtherStore(than: identity) ? 0 : self.endOffset)
+        self.store = identity
+    }
+
     /// Where the log starts when its topic becomes local: `remote.log.delete.on.disable` gives up what the local retention
     /// has removed. The old keys of a compacted topic are as current as the new ones, so it keeps them all.
     func startAsLocal(_ configuration: LogConfiguration) -> Offset {

@@ -26,10 +26,10 @@ extension Manifest {
         return ProducerStateTable(entries, endOffset: self.endOffset)
     }
 
-    /// The state with which a log continues after this manifest.
-    package func beginning(now: Timestamp) throws(DamagedObject) -> LogBeginning {
+    /// The state with which a log continues after this manifest, which is from the store with the identity `store`.
+    package func beginning(in store: KafkaUUID, now: Timestamp) throws(DamagedObject) -> LogBeginning {
         LogBeginning(
-            logStartOffset: self.logStartOffset, endOffset: self.endOffset, epochs: self.epochCache,
+            logStartOffset: self.logStartOffset, endOffset: self.endOffset, store: store, epochs: self.epochCache,
             producers: try self.producerStates(), time: now)
     }
 

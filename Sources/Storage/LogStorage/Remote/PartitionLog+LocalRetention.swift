@@ -44,8 +44,7 @@ extension PartitionLog {
     /// - Parameter store: the identity of its store.
     package func noteStored(_ manifest: Manifest, in store: KafkaUUID) throws(LogError) {
         try self.changeStoreMark { mark in
-            mark.endOffset = max(manifest.endOffset, mark.isOfOtherStore(than: store) ? 0 : mark.endOffset)
-            mark.store = store
+            mark.noteEnd(manifest.endOffset, in: store)
             mark.epoch = manifest.id.epoch
             mark.wasCompacted = self.configuration.cleanupPolicy.contains(.compact)
         }
