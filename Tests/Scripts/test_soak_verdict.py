@@ -107,3 +107,14 @@ def test_a_drill_explains_only_the_late_write_to_its_notes(topics, is_caused):
     value = f"{topics} written at the source after the promotion"
     finding = {"check": "mirror", "subject": "mirror d: late writes", "value": value}
     assert verdict.is_caused_by_run(finding, set(), set()) == is_caused
+
+
+@pytest.mark.parametrize("full_hour", range(0, 3600, 175))
+@pytest.mark.parametrize("late_rate, passes", [(0, True), (1, False)], ids=["steady", "ever faster"])
+def test_a_jump_at_the_full_hour_neither_fails_a_series_nor_hides_its_growth(full_hour, late_rate, passes):
+    def value(second):
+        jump = full_hour if second >= full_hour else 0
+        uncompacted = 5000 if second % 50 == 25 or 0 <= second - full_hour < 60 else 0
+        return second + jump + uncompacted + late_rate * max(0, second - 2400)
+
+    assert verdict.compare_rates_within_hours(hour(value), NOISE, full_hour).passes == passes

@@ -37,7 +37,9 @@ ALLOWANCES = {
     "objects": Allowance(10, 0.1), "bytes": Allowance(16 << 10, 0.1)}
 # These are kept for longer than the run, and no config shortens that. The README says what bounds them.
 GROWING_WITH_TIME = ["bytes of __apus_probe", "bytes of __apus_history-0"]
-GROWING_WITH_CHURN = ["bytes of __apus_history-1", "bytes of __apus_history-2"]
+GROWING_WITH_CHURN = ["bytes of __apus_history-1"]
+# At each full hour, a broker writes a sealed copy of that hour's usage.
+GROWING_WITH_CHURN_AND_HOURS = ["bytes of __apus_history-2"]
 RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
 # A tenant deletes three subjects. For a day, each leaves a batch in __apus_schemas with the tombstones of its version
 # and its schema. These are the bytes, without the name of the subject:
@@ -82,7 +84,7 @@ def watch(sites, seconds, file, begin_churn):
     return {key: [(now, values.get(key, 0)) for now, values in samples] for key in keys}
 
 
-def judge_growth(series, seconds):
+def judge_growth(series, seconds, full_hour):
     """Prints the table, and returns the series that fail."""
     failed = []
     print(f"\n{'series':46}{'compared':24}{'before':>14}{'last third':>14}{'limit':>14}")
@@ -91,6 +93,9 @@ def judge_growth(series, seconds):
             what, result = "per hour, without churn", verdict.compare_with_calm(points, RATE_ALLOWANCE, CALM * seconds)
         elif measure in GROWING_WITH_CHURN:
             what, result = "per hour, middle third", verdict.compare_rates(points, RATE_ALLOWANCE)
+        elif measure in GROWING_WITH_CHURN_AND_HOURS:
+            what = "per hour, middle third"
+            result = verdict.compare_rates_within_hours(points, RATE_ALLOWANCE, full_hour)
         elif measure == "bytes of __apus_schemas":
             what, result = "per hour, middle third", verdict.compare_with_budget(points, TOMBSTONE_BYTES_PER_HOUR)
         elif measure == "threads on demand":
@@ -152,6 +157,7 @@ def run(folder, seconds, file):
 
         try:
             steady.start()
+            full_hour = -time.time() % 3600
             series = watch(sites_of(cluster, source.node), seconds, file, begin_churn)
             writers.stop()
             steady.end()
@@ -161,7 +167,7 @@ def run(folder, seconds, file):
             # After an interruption, the threads are not worth the wait.
             writers.stopping.set()
             readers.stopping.set()
-    failed = judge_growth(series, seconds)
+    failed = judge_growth(series, seconds, full_hour)
     failed += judge_findings(fired, tenants.breached_rules, mirrors.deleted_at_source)
     print("Done: " + ", ".join(f"{count} {what}" for what, count in sorted(writers.done.items())) + ".")
     return writers.problems + readers.problems + failed

@@ -1,5 +1,6 @@
 """Judges the samples and the findings of a soak run. All functions are pure."""
 
+import itertools
 import math
 import statistics
 from typing import NamedTuple
@@ -53,6 +54,21 @@ def rate(points):
     return 3600 * statistics.linear_regression(*zip(*points, strict=True)).slope
 
 
+def rate_within_hours(points, full_hour):
+    """The growth in an hour, without the jump at each full hour: one slope fits the troughs of all hours.
+
+    The time `full_hour` is any full hour of the clock. The minute after each is left out, because compaction has yet
+    to remove the rewritten totals.
+    """
+    lowest = troughs([point for point in points if (point[0] - full_hour) % 3600 >= 60])
+    centered = []
+    for _, hour in itertools.groupby(lowest, key=lambda point: (point[0] - full_hour) // 3600):
+        times, values = zip(*hour, strict=True)
+        mean_time, mean_value = statistics.fmean(times), statistics.fmean(values)
+        centered += [(time - mean_time, value - mean_value) for time, value in zip(times, values, strict=True)]
+    return rate(centered)
+
+
 def compare_peaks(points, allowance):
     """For a series that must stop growing: the last third against the middle one."""
     before = peak(third(points, 1))
@@ -81,6 +97,12 @@ def compare_rates(points, allowance):
     """For a series that may grow, but not ever faster: the last third against the middle one."""
     before = rate(third(points, 1))
     return Comparison(before, rate(third(points, 2)), allowance.above(before))
+
+
+def compare_rates_within_hours(points, allowance, full_hour):
+    """Like `compare_rates`, for a compacted log that jumps at each full hour."""
+    before = rate_within_hours(third(points, 1), full_hour)
+    return Comparison(before, rate_within_hours(third(points, 2), full_hour), allowance.above(before))
 
 
 def compare_with_budget(points, budget):
