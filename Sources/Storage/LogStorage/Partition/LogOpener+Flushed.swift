@@ -1,7 +1,7 @@
 import ApusCore
 import FileSystem
 
-/// Checks the segments that recovery does not read, at a cost that does not depend on their size.
+/// Checks the segments that recovery does not read.
 extension LogOpener {
     /// The indexes of the segments whose transaction index has lost entries. If the list is lost or damaged, any may have.
     func segmentsWithLostAborts(_ listed: [ListedTransactionIndex]?) -> [Int] {
@@ -12,6 +12,17 @@ extension LogOpener {
             guard let line = byOffset[segment.baseOffset], line.segmentSize == segment.size else { return false }
             return segment.abortedTransactions.entries.count < line.entryCount
         }
+    }
+
+    /// The index of the segment that ends at the recovery point, if a power loss has shortened its time index. That file may
+    /// have been rebuilt since the last flush. Call it after `checkFlushedSegments`, which finds the timestamps at the end.
+    func segmentWithLostTimes() throws(LogError) -> Int? {
+        guard !self.origin.isClean,
+            let next = self.segments.firstIndex(where: { $0.baseOffset == self.origin.recoveryPoint }), next > 0
+        else { return nil }
+        let segment = self.segments[next - 1]
+        defer { segment.log.close() }
+        return try segment.hasUnknownTimestamp() ? next - 1 : nil
     }
 
     /// Reads the first and the last batch headers of each closed segment below the recovery point, and reports gaps between

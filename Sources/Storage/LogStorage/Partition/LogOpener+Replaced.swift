@@ -44,9 +44,13 @@ extension LogOpener {
             guard let first = entries.first, let last = entries.last else { continue }
             defer { segment.log.close() }
             do throws(LogError) {
-                for entry in [first, last] where found.last != index {
-                    if try self.lacksMarker(of: entry, inSegment: index) { found.append(index) }
+                if try !self.lacksMarker(of: first, inSegment: index), try !self.lacksMarker(of: last, inSegment: index)
+                {
+                    continue
                 }
+                // No checksum covers a base offset, and a damaged one can hide a marker.
+                try segment.checkOrder()
+                found.append(index)
             } catch {
                 // Rebuilding the indexes would truncate the log at the damage.
                 guard error.code == .corruptBatch else { throw error }
@@ -64,14 +68,12 @@ extension LogOpener {
             let mayHaveGaps = !self.areGapsRecorded || self.mayBeCompacted(segment)
             if mayHaveGaps, batch?.baseOffset != offset || batch?.header?.recordCount == 0 { return true }
         }
-        guard let batch, batch.baseOffset <= offset else { return false }
+        guard let batch, batch.baseOffset <= max(offset, self.copiedGapsEnd) else { return false }
         let file = try segment.openFile()
         if batch.header?.producerID == entry.producerID, try batch.transactionEnd(in: file)?.isAbort == true {
             return false
         }
-        // A damaged batch proves nothing about the index. No checksum covers its base offset, but the next batch shows it.
-        var cursor = StoredBatchCursor(file: file, from: batch.endPosition, to: segment.size)
-        if let next = try cursor.next(), next.baseOffset <= batch.lastOffset { return false }
+        // A damaged batch proves nothing about the index.
         return try batch.hasValidChecksum(in: file)
     }
 

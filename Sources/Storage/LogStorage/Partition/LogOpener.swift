@@ -71,6 +71,7 @@ struct LogOpener {
         }
         damaged.formUnion(self.segmentsWithLostAborts(listed))
         damaged.formUnion(try self.segmentsWithRemovedAborts())
+        if let index = try self.segmentWithLostTimes() { damaged.insert(index) }
         let stored = try LogError.storage { () throws(FileSystemError) in
             try LeaderEpochCheckpoint.read(folder: self.folder, self.fileSystem)
         }

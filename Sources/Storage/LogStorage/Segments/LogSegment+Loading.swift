@@ -91,6 +91,22 @@ extension LogSegment {
         return false
     }
 
+    /// Whether an intact batch is newer than `maxTimestamp`. Reads the batch headers after the last entry of the time index.
+    func hasUnknownTimestamp() throws(LogError) -> Bool {
+        guard let last = self.timeIndex.last else { return false }
+        do throws(LogError) {
+            let indexed = try self.batch(atOrAfter: self.baseOffset + Int64(last.relativeOffset))
+            let file = try self.openFile()
+            var cursor = StoredBatchCursor(file: file, from: indexed?.position ?? self.size, to: self.size)
+            while let batch = try cursor.next() {
+                if batch.maxTimestamp > self.maxTimestamp.timestamp { return try batch.hasValidChecksum(in: file) }
+            }
+        } catch {
+            guard error.code == .corruptBatch else { throw error }
+        }
+        return false
+    }
+
     /// The last offset in the headers that can still be read from any of `positions` on; nil if there is none.
     func lastOffset(from positions: [Int], to endPosition: Int) throws(LogError) -> Offset? {
         var last: Offset?
@@ -164,6 +180,9 @@ extension LogSegment {
         }
         return try self.endOffset(from: 0, atLeast: self.baseOffset)
     }
+
+    /// Reads all batch headers. Throws like `endOffset`.
+    func checkOrder() throws(LogError) { _ = try self.endOffset(from: 0, atLeast: self.baseOffset) }
 
     /// The offset after the last of the batches from `position` on.
     private func endOffset(from position: Int, atLeast least: Offset) throws(LogError) -> Offset {

@@ -1,5 +1,6 @@
 import ApusCore
 import FileSystem
+import KafkaPrimitives
 import KafkaRecords
 import LogStorage
 import SimulatedStorage
@@ -131,6 +132,25 @@ struct AbortCrashTests {
         #expect(try LogFixture(fileSystem).open(recoveryPoint: 100, isClean: true).logEndOffset == 100)
     }
 
+    @Test("are not rebuilt because a damaged base offset makes their marker look like a copied gap")
+    func damagedMarkerBeforeGap() throws {
+        let fileSystem = SimulatedFileSystem()
+        let fixture = try LogFixture(fileSystem)
+        let log = try fixture.open()
+        try Self.transact(commit: false, in: log)
+        let position = try #require(try log.headers(from: 0).first).sizeInBytes
+        for base in 5..<25 as Range<Int64> {
+            let batch = BatchMaker.bytes(BatchMaker.batch(), at: Offset(base), epoch: 0)
+            _ = try log.appendAsFollower(ByteSlice(batch), now: 0)
+        }
+        try log.close()
+        var bytes = try #require(fileSystem.content(of: fixture.path(0)))
+        // The marker at offset 1 now seems to be at 0.
+        bytes[position + 7] ^= 1
+        try fixture.cache.fileSystem.replaceContents(of: fixture.path(0), with: bytes)
+        #expect(try LogFixture(fileSystem).open(recoveryPoint: 25, isClean: true).logEndOffset == 25)
+    }
+
     @Test("are not those of an index from before a truncation", arguments: [2, 5])
     func staleIndex(commitCount: Int) throws {
         let fileSystem = SimulatedFileSystem()
@@ -148,5 +168,22 @@ struct AbortCrashTests {
         let reopened = try Self.fixture(fileSystem).open(recoveryPoint: log.logEndOffset, isClean: true)
         #expect(Self.listedAborts(in: reopened) == [])
         #expect(try reopened.everything() == records)
+    }
+
+    @Test("are not those of an index from before a truncation if a gap was copied where its marker was")
+    func staleIndexInCopiedGap() throws {
+        let fileSystem = SimulatedFileSystem()
+        let fixture = try Self.fixture(fileSystem)
+        let log = try fixture.open()
+        try Self.transact(commit: false, in: log)
+        try log.flush()
+        let stale = try #require(fileSystem.content(of: Self.indexPath))
+        #expect(try log.truncate(to: 0))
+        _ = try log.appendAsFollower(ByteSlice(BatchMaker.bytes(BatchMaker.batch(), at: 5, epoch: 1)), now: 0)
+        try log.close()
+        try fixture.cache.fileSystem.replaceContents(of: Self.indexPath, with: stale)
+        let reopened = try Self.fixture(fileSystem).open(recoveryPoint: 6, isClean: true)
+        #expect(Self.listedAborts(in: reopened) == [])
+        #expect(try reopened.everything().map(\.base) == [5])
     }
 }

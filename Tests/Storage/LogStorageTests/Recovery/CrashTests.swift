@@ -238,6 +238,21 @@ struct CrashTests {
         #expect(log.isFailed)
     }
 
+    @Test("the segment that ends at the recovery point keeps its newest timestamp if its time index is shortened")
+    func shortenedTimeIndex() throws {
+        let fileSystem = SimulatedFileSystem()
+        var fixture = try LogFixture(fileSystem)
+        fixture.configuration.segmentBytes = 2000
+        let log = try fixture.open()
+        // The newest record is far from the end, which every opening reads.
+        while log.segmentCount == 1 { try log.append(timestamp: log.logEndOffset == 8 ? 9000 : 1000) }
+        let path = fixture.path(0, .timeIndex)
+        let entries = try #require(fileSystem.content(of: path))
+        try fixture.cache.fileSystem.replaceContents(of: path, with: Array(entries.prefix(12)))
+        let reopened = try fixture.open(recoveryPoint: log.segmentBaseOffsets[1])
+        #expect(try reopened.lookup(notOlderThan: 5000).perform()?.offset == 8)
+    }
+
     @Test("gaps that a follower has copied are kept, whatever the cleanup policy is now", arguments: [false, true])
     func compactionGaps(isCompacted: Bool) throws {
         var fixture = try LogFixture(SimulatedFileSystem())
