@@ -40,4 +40,14 @@ struct LossReportStoreTests {
         #expect(kept.count == LossReportStore.countMax)
         #expect(kept.prefix(2).map(\.partition) == [id(2003), id(2002)])
     }
+
+    @Test("The schema registry's mark takes the room of a report, and stays")
+    func fullWithMark() throws {
+        var image = MetadataImage()
+        let mark = RegistryMark(floorID: 0, endOffset: 3, highestID: 2)
+        try image.apply(.config(mark.record), at: image.lastOffset + 1, epoch: 1)
+        #expect(try self.add((0..<1000).map { report(self.logs, partition: $0) }, to: &image) == 999)
+        #expect(image.lossReports.isFull && !image.lossReports.provesNoElection(of: id(2000)))
+        #expect(image.registryMark == mark)
+    }
 }

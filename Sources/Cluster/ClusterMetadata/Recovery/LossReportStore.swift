@@ -48,9 +48,12 @@ package struct LossReportStore: Equatable, Sendable {
         self.elections[partition]?.max() ?? .unknown
     }
 
-    /// Whether a partition has no report, and none can have been dropped for lack of room.
+    /// Whether reports may have been dropped for lack of room.
+    package var isFull: Bool { self.configs.count >= Self.countMax }
+
+    /// Whether a partition has no report, and none can have been dropped.
     package func provesNoElection(of partition: TopicIDPartition) -> Bool {
-        self.configs.count < Self.countMax && self.elections[partition] == nil
+        !self.isFull && self.elections[partition] == nil
     }
 
     /// The record that stores a report, or replaces it; nil if it has too many replicas for a record.

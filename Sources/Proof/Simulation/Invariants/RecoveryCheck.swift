@@ -41,7 +41,7 @@ package final class RecoveryCheck: Check {
         guard
             let report = memory.metadata.lossReports.report(of: election.partition, leaderEpoch: election.leaderEpoch)
         else {
-            if memory.metadata.lossReports.all.count == LossReportStore.countMax { return }
+            if memory.metadata.lossReports.isFull { return }
             throw Violation(.reportedRecovery, "\(name) has no report")
         }
         if report.verdict == .noneFound, report.replicas.contains(where: { $0.answer == nil && !$0.hasReturned }) {
