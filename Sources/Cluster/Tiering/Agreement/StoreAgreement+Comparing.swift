@@ -67,7 +67,7 @@ extension StoreAgreement {
             self.conclude(.agrees(epoch))
             if manifest.isOfLocalTopic, log.outdates(manifest) { return .uploadAgain }
             // Segments before the first manifest would pass for a store that has lost its manifests.
-            // The wanted records follow that manifest.
+            // So wanted records are uploaded only after the first manifest.
             let requiredEnd = manifest.id.epoch < 0 ? 0 : min(log.storedEnd, log.committedEnd)
             return .resume(requiredEnd: requiredEnd, wantedEnd: min(log.storedEnd, log.endOffset))
         }

@@ -59,10 +59,10 @@ final class RetentionCheck: Check {
         }
         // The replica's own batches count too, because an unclean election may have given them up.
         func candidates(at offset: Offset) -> [BatchDigest] {
-            let unrecorded = self.unrecorded[now.name.partition]?.last {
-                $0.baseOffset <= offset && offset < $0.endOffset
-            }
-            return [committed.batch(at: offset) ?? unrecorded, log.batches.batch(at: offset)].compactMap(\.self)
+            let own = log.batches.batch(at: offset).map { [$0] } ?? []
+            if let batch = committed.batch(at: offset) { return [batch] + own }
+            let unrecorded = self.unrecorded[now.name.partition] ?? []
+            return unrecorded.filter { $0.baseOffset <= offset && offset < $0.endOffset } + own
         }
         while let batch = candidates(at: removable).first(where: { self.hasExpired($0, at: self.latestTime) }),
             batch.endOffset <= max(committed.endOffset, now.highWatermark)
