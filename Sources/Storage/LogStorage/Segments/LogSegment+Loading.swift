@@ -181,8 +181,12 @@ extension LogSegment {
         return try self.endOffset(from: 0, atLeast: self.baseOffset)
     }
 
-    /// Reads all batch headers. Throws like `endOffset`.
-    func checkOrder() throws(LogError) { _ = try self.endOffset(from: 0, atLeast: self.baseOffset) }
+    /// Reads all batch headers. Throws like `endOffset`, and also if the last offset is too high for the segment.
+    func checkOrder() throws(LogError) {
+        let end = try self.endOffset(from: 0, atLeast: self.baseOffset)
+        guard end > self.baseOffset, self.relative(end - 1) == nil else { return }
+        throw LogError(.corruptBatch, "\(self.log.path) ends at \(end), too far from its base offset")
+    }
 
     /// The offset after the last of the batches from `position` on.
     private func endOffset(from position: Int, atLeast least: Offset) throws(LogError) -> Offset {

@@ -151,6 +151,22 @@ struct AbortCrashTests {
         #expect(try LogFixture(fileSystem).open(recoveryPoint: 25, isClean: true).logEndOffset == 25)
     }
 
+    @Test("are not rebuilt because a damaged base offset moves their marker beyond its segment")
+    func damagedLastMarker() throws {
+        let fileSystem = SimulatedFileSystem()
+        let fixture = try Self.fixture(fileSystem)
+        let log = try fixture.open()
+        for number in 0..<3 { try Self.transact(commit: number != 1, in: log) }
+        let position = try log.headers(from: 0).prefix(3).reduce(0) { $0 + $1.sizeInBytes }
+        try log.close()
+        // As in a log of Kafka, any gap is then expected.
+        try fixture.cache.fileSystem.removeIfPresent("\(fixture.folder)/gaps-recorded")
+        var bytes = try #require(fileSystem.content(of: fixture.path(0)))
+        bytes[position + 3] ^= 1
+        try fixture.cache.fileSystem.replaceContents(of: fixture.path(0), with: bytes)
+        #expect(try Self.fixture(fileSystem).open(recoveryPoint: 6, isClean: true).logEndOffset == 6)
+    }
+
     @Test("are not those of an index from before a truncation", arguments: [2, 5])
     func staleIndex(commitCount: Int) throws {
         let fileSystem = SimulatedFileSystem()
