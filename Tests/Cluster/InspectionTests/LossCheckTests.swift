@@ -48,22 +48,19 @@ struct LossCheckTests {
         #expect(try self.seen(self.report(.lastLeader, completedAt: 1), at: 1).first == "critical")
     }
 
-    @Test("says that there may be more if recent reports fill the metadata", arguments: ["t", InternalTopic.schemas])
-    func full(harmlessTopic: String) throws {
-        var reports = (0..<1000).map { (index: Int32) in
-            var report = self.report(index == 0 ? .lastLeader : .config)
-            report.partition = TopicIDPartition(topicID: report.partition.topicID, partition: PartitionIndex(index))
-            return report
-        }
-        reports[0].topic = harmlessTopic
+    @Test("says that there may be more if the metadata has no room for reports", arguments: [998, 999] as [Int32])
+    func full(count: Int32) throws {
         var image = MetadataImage()
-        for report in reports {
+        try image.apply(.config(RegistryMark(floorID: 0, endOffset: 3, highestID: 2).record), at: 0, epoch: 1)
+        for index in 0..<count {
+            var report = self.report(.config)
+            report.partition = TopicIDPartition(topicID: report.partition.topicID, partition: PartitionIndex(index))
             try image.apply(.config(try #require(LossReportStore.record(report))), at: image.lastOffset + 1, epoch: 1)
         }
         let pace = Pace(interval: .seconds(60))
         let view = ClusterView(image: image, events: MetadataEvents(pace: pace), time: 1, minInsyncReplicas: 2)
         let seen = try #require(ClusterChecks(view, pace: pace).results.observations.first { $0.check == "data-loss" })
-        #expect(seen.value.contains("at least") == (harmlessTopic == InternalTopic.schemas))
+        #expect(seen.value.contains("at least") == (count == 999))
     }
 
     @Test("speaks of returning replicas only while the partition has them", arguments: [true, false])

@@ -18,11 +18,8 @@ enum LossCheck {
         let recent = all.filter { $0.isAlarming && time - $0.changedAt < pace.minutes(Self.minutes).milliseconds }
         guard !recent.isEmpty else { return nil }
         let certain = recent.filter { $0.verdict == .certain }
-        // A recent report is dropped only if all stored ones are recent too, or of the schema registry.
-        let older =
-            reports.count { $0.topic != InternalTopic.schemas } - recent.count { $0.topic != InternalTopic.schemas }
         let count =
-            (image.lossReports.isFull && older == 0 ? "at least " : "")
+            (image.lossReports.isFull ? "at least " : "")
             + Wording.count(Set((certain.isEmpty ? recent : certain).map(\.partition)).count, "partition")
         let shown = (certain + recent.filter { $0.verdict != .certain }).prefix(Self.consequencesMax)
         let isWaiting = recent.contains { !image.brokers(awaitedBy: $0).isEmpty }

@@ -161,7 +161,7 @@ package struct NodeHealthChecks: Sendable {
                 + (transaction.isHanging ? "hangs" : "is open past its timeout"),
             cause: "It last wrote \(Wording.duration(milliseconds: time - transaction.lastWrittenAt)) ago"
                 + (transaction.isHanging ? ", and no coordinator knows it" : "")
-                + ". Consumers with read_committed cannot pass offset \(transaction.firstOffset).",
+                + ". Tables and consumers with read_committed cannot pass offset \(transaction.firstOffset).",
             remedy: transaction.isHanging ? "Run: \(abort)" : "If its coordinator does not end it, run: \(abort)")
         seen.topics = [partition.topic]
         return seen
