@@ -17,6 +17,14 @@ package struct BatchList: Hashable, Sendable {
         self.endOffset = offset
     }
 
+    /// The first offset of each transaction without a marker.
+    var openTransactions: [ProducerID: Offset] {
+        self.batches.reduce(into: [:]) { starts, batch in
+            guard batch.isTransactional else { return }
+            starts[batch.producer] = batch.isMarker ? nil : starts[batch.producer] ?? batch.baseOffset
+        }
+    }
+
     package mutating func append(_ batch: BatchDigest) {
         precondition(batch.baseOffset >= self.endOffset, "\(batch) does not follow \(self.endOffset)")
         self.batches.append(batch)

@@ -53,6 +53,16 @@ final class LostBatches: Check {
         return self.mayHaveLost(id) { producers.contains($0.digest.producer) }
     }
 
+    /// Whether a producer's marker in a partition, or a coordinator's record with its producer id, may be lost.
+    func concern(transactionOf producer: ProducerID, in partition: TopicIDPartition) -> Bool {
+        if self.mayHaveLost(partition, { $0.digest.producer == producer }) { return true }
+        guard let log = self.memory.metadata.topic(named: InternalTopic.transactions) else { return false }
+        let bytes = withUnsafeBytes(of: producer.rawValue.bigEndian) { Array($0) }
+        return log.partitionIndexes.contains { index in
+            self.mayHaveLost(TopicIDPartition(topicID: log.id, partition: index)) { $0.mayName(bytes) }
+        }
+    }
+
     /// Whether any of `offsets` is in a batch that matches, or in none of `entries`.
     static func mayMatch(_ offsets: Range<Offset>, among entries: [Entry], _ matches: (Entry) -> Bool) -> Bool {
         var next = offsets.lowerBound

@@ -149,10 +149,5 @@ extension BatchList {
         return batch.isTransactional && previous.isTransactional && !previous.isMarker
     }
 
-    var openProducers: Set<ProducerID> {
-        self.batches.reduce(into: []) { open, batch in
-            guard batch.isTransactional else { return }
-            if batch.isMarker { open.remove(batch.producer) } else { open.insert(batch.producer) }
-        }
-    }
+    var openProducers: Set<ProducerID> { Set(self.openTransactions.keys) }
 }

@@ -11,6 +11,7 @@ import Tables
 /// while the table is on, so no row may be missing.
 final class TableCheck {
     private let watch: ClusterWatch
+    private let lostBatches: LostBatches?
     private let topic: String
     private let isKeyed: Bool
     private let store: ObservedStore
@@ -21,9 +22,10 @@ final class TableCheck {
     /// Whether the last comparison left out records that were never observed.
     private(set) var isBlind = false
 
-    init(_ topic: String, isKeyed: Bool, watch: ClusterWatch) {
+    init(_ topic: String, isKeyed: Bool, watch: ClusterWatch, lostBatches: LostBatches? = nil) {
         guard let store = watch.store else { preconditionFailure("a table needs an object store") }
         self.watch = watch
+        self.lostBatches = lostBatches
         self.topic = topic
         self.isKeyed = isKeyed
         self.store = store
@@ -47,9 +49,18 @@ final class TableCheck {
             let position = self.positions[index]
             // A table that is ahead has not noticed a loss yet.
             if let position, position.offset == memory.claimedEnd(id), position.epoch >= last.epoch { continue }
+            if self.mayHang(id, at: position?.offset ?? 0) { continue }
             return "the table of \(memory.name(id)) is at \(position?.offset.rawValue ?? 0) of \(memory.claimedEnd(id))"
         }
         return nil
+    }
+
+    /// Whether the table has reached a transaction whose state or marker an unclean election may have lost. It waits there like
+    /// a `read_committed` consumer, until an operator aborts the transaction.
+    private func mayHang(_ id: TopicIDPartition, at offset: Offset) -> Bool {
+        (self.watch.memory.committed[id]?.openTransactions ?? [:]).contains { producer, start in
+            start <= offset && self.lostBatches?.concern(transactionOf: producer, in: id) == true
+        }
     }
 
     /// Looks at the table until the simulation ends.

@@ -27,7 +27,9 @@ package final class TableWorkload: Workload {
         }
         self.requests = RandomRequests(context, of: "lake-operator", purpose: "tables", pause: .milliseconds(300))
         self.checks = (topics + others).map { topic in
-            TableCheck(topic.name, isKeyed: TableConfig(topic.settings).isKeyed, watch: context.watch)
+            TableCheck(
+                topic.name, isKeyed: TableConfig(topic.settings).isKeyed, watch: context.watch,
+                lostBatches: context.lostBatches)
         }
     }
 
