@@ -16,13 +16,13 @@ extension LogOpener {
 
     /// The index of the segment that ends at the recovery point, if a power loss has shortened its time index. That file may
     /// have been rebuilt since the last flush. Call it after `checkFlushedSegments`, which finds the timestamps at the end.
-    func segmentWithLostTimes() throws(LogError) -> Int? {
+    func segmentsWithLostTimes() throws(LogError) -> [Int] {
         guard !self.origin.isClean,
             let next = self.segments.firstIndex(where: { $0.baseOffset == self.origin.recoveryPoint }), next > 0
-        else { return nil }
+        else { return [] }
         let segment = self.segments[next - 1]
         defer { segment.log.close() }
-        return try segment.hasUnknownTimestamp() ? next - 1 : nil
+        return try segment.hasUnknownTimestamp() ? [next - 1] : []
     }
 
     /// Reads the first and the last batch headers of each closed segment below the recovery point, and reports gaps between

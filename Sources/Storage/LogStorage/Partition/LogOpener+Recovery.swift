@@ -154,7 +154,7 @@ extension LogOpener {
 
     /// Whether the next recovery may trust the rebuilt indexes of a segment before a flush has covered them.
     ///
-    /// The active segment is trusted only if it is rolled before any append, and `segmentWithLostTimes` then checks its time
+    /// The active segment is trusted only if it is rolled before any append, and `segmentsWithLostTimes` then checks its time
     /// index. So an idle partition waits for the disk only if that segment has aborts.
     private func mustSynchronizeIndexes(of segment: LogSegment, endOffset: Offset) -> Bool {
         guard endOffset <= self.origin.recoveryPoint else { return false }

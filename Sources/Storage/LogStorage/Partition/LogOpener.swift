@@ -70,8 +70,7 @@ struct LogOpener {
             return try ListedTransactionIndex.read(folder: self.folder, size: size, self.fileSystem)
         }
         damaged.formUnion(self.segmentsWithLostAborts(listed))
-        damaged.formUnion(try self.segmentsWithRemovedAborts())
-        if let index = try self.segmentWithLostTimes() { damaged.insert(index) }
+        damaged.formUnion(try self.segmentsWithRemovedAborts() + self.segmentsWithLostTimes())
         let stored = try LogError.storage { () throws(FileSystemError) in
             try LeaderEpochCheckpoint.read(folder: self.folder, self.fileSystem)
         }
