@@ -210,6 +210,11 @@ extension RaftNode {
 
     // MARK: Progress
 
+    /// Whether this replica leads and works on a change, which need not be in the log yet.
+    package var isChangingVoters: Bool {
+        if case .leader(let leader) = self.role { leader.change != nil } else { false }
+    }
+
     /// Takes the change as far as it can go now. A removed leader resigns when its removal is committed.
     mutating func advanceVoterChange(_ now: Instant, _ effects: inout [RaftEffect]) {
         guard case .leader(var leader) = self.role else { return }

@@ -25,6 +25,8 @@ package struct QuorumFigures: Equatable, Sendable {
     package var voters = VoterSet(members: [])
     /// The voter sets in its log and latest snapshot.
     package var voterSets: [VoterHistory.Entry] = []
+    /// See `RaftNode.isChangingVoters`.
+    package var isChangingVoters = false
 
     package init(
         id: NodeID, role: RaftRole.Name, election: ElectionState, leader: NodeID?, logStartOffset: Offset,
@@ -56,5 +58,6 @@ package struct QuorumFigures: Equatable, Sendable {
         self.replica = raft.configuration.local
         self.voters = raft.voters
         self.voterSets = raft.voterHistory.entries
+        self.isChangingVoters = raft.isChangingVoters
     }
 }

@@ -56,13 +56,14 @@ package final class VoterWorkload: Workload {
     }
 
     /// A quorum survives the loss of a disk only if it has at least three voters with disks, and all agree on them.
+    /// The leader may still work on a removal whose request has lost its connection.
     private func replaceDisk(of node: SimulatedNode) {
         let controllers = self.context.cluster.nodes.filter(\.shape.isController)
         let states = controllers.compactMap { $0.host?.isHalted == false ? $0.node?.quorum : nil }
         guard !self.isWinding, self.requests.isQuiet, node.shape.hasMetadataDirectory,
             states.count == controllers.count, let voters = states.first?.voters, voters.voters.count >= 3,
             voters.voters.allSatisfy(states.map(\.replica).contains),
-            states.allSatisfy({ $0.voters == voters && $0.areVotersCommitted })
+            states.allSatisfy({ $0.voters == voters && $0.areVotersCommitted && !$0.isChangingVoters })
         else { return }
         node.kill()
         // With the static voters in its configuration, an empty node would take part in their elections.
