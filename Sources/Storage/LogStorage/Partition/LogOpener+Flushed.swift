@@ -14,8 +14,10 @@ extension LogOpener {
         }
     }
 
-    /// The index of the segment that ends at the recovery point, if a power loss has shortened its time index. That file may
-    /// have been rebuilt since the last flush. Call it after `checkFlushedSegments`, which finds the timestamps at the end.
+    /// The indexes of the segments whose time index a power loss has shortened. Only the one that ends at the recovery point is
+    /// checked, because its indexes may have been rebuilt since the last flush.
+    ///
+    /// Call it after `checkFlushedSegments`, which finds the timestamps at the end.
     func segmentsWithLostTimes() throws(LogError) -> [Int] {
         guard !self.origin.isClean,
             let next = self.segments.firstIndex(where: { $0.baseOffset == self.origin.recoveryPoint }), next > 0

@@ -56,7 +56,7 @@ package final class VoterWorkload: Workload {
     }
 
     /// A quorum survives the loss of a disk only if it has at least three voters with disks, and all agree on them.
-    /// The leader may still work on a removal whose request has lost its connection.
+    /// `isQuiet` is not enough: the leader continues a removal whose request has lost its connection.
     private func replaceDisk(of node: SimulatedNode) {
         let controllers = self.context.cluster.nodes.filter(\.shape.isController)
         let states = controllers.compactMap { $0.host?.isHalted == false ? $0.node?.quorum : nil }
