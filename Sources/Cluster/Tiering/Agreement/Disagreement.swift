@@ -68,8 +68,9 @@ package enum Disagreement: Error, Equatable {
         case .notRetrieved(let localStart, let cause):
             "tiering is switched off, but its records before offset "
                 + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, restart this broker "
-                + "while a replica that has them leads, or delete the records before \(localStart), for which a "
-                + "compacted topic needs cleanup.policy=compact,delete"
+                + "while a replica that has them leads and min.insync.replicas other replicas are in sync, or "
+                + "delete the records before \(localStart), for which a compacted topic needs "
+                + "cleanup.policy=compact,delete"
         case .damagedCloudManifest(let damage, let id):
             "\(damage). Restore it, or delete \(ObjectKeys.partition(id)) to give up all its records"
         case .laterOwner(let key, let epoch):

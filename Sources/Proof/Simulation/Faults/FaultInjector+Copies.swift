@@ -95,6 +95,7 @@ extension FaultInjector {
         if reports.allSatisfy({ $0.contains(.contract) }) { store.extendBreach() }
         if self.isHealed, !store.lacksObjects, self.counts[Fault.olderStore.name] != nil {
             for case .partition(let id) in reports.joined() { self.electCompleteReplica(id) }
+            for case .retrieval(let id) in reports.joined() { self.restartIncompleteReplica(id) }
         }
         guard store.lacksObjects, reports.joined().contains(where: Self.asksForNewerObjects) else { return }
         self.cluster.world.note(.fault, "the newer objects are copied back into the store")

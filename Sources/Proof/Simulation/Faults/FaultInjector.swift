@@ -17,6 +17,8 @@ package final class FaultInjector {
     package var unregister: (NodeID) -> Void = { _ in }
     /// Answers the report that the store lacks records of a partition, after the newer objects were copied back.
     var electCompleteReplica: (TopicIDPartition) -> Void = { _ in }
+    /// Answers the report that a replica cannot get its records back from the store.
+    var restartIncompleteReplica: (TopicIDPartition) -> Void = { _ in }
     /// Functions that undo the current faults, by number of the fault.
     private var undoing: [Int: () -> Void] = [:]
     private var nextNumber = 0

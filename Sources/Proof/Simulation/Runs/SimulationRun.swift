@@ -112,7 +112,9 @@ package final class SimulationRun {
         if self.scenario.plan.steps.contains(where: \.fault.unregisters) {
             self.injector.unregister = BrokerRemoval(self.context).unregister
         }
-        self.injector.electCompleteReplica = StoreRepair(self.context).electCompleteReplica
+        let repair = StoreRepair(self.context)
+        self.injector.electCompleteReplica = repair.electCompleteReplica
+        self.injector.restartIncompleteReplica = repair.restartIncompleteReplica
         if let sink { self.world.trace.sink = { sink($0.line) } }
         self.world.afterEvent = { [unowned self] in
             self.watch.lookAfterEvent()

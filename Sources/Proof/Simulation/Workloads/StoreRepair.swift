@@ -4,7 +4,7 @@ import KafkaClient
 import Replicas
 import StoredObjects
 
-/// An operator who elects a replica that has the records which both a tiered leader and the store lack.
+/// An operator who follows the manual when both a replica and the store lack records that another replica has.
 ///
 /// Copying the newer objects back does not help once another leader has continued the older store's manifest.
 final class StoreRepair: @unchecked Sendable {
@@ -14,6 +14,7 @@ final class StoreRepair: @unchecked Sendable {
     /// Lazy, because creating a client early would change every seed's run.
     private lazy var client = self.context.makeClient("store-repair")
     private lazy var admin = AdminClient(cluster: self.client.makeCluster())
+    private var restarted: [TopicIDPartition: Set<NodeID>] = [:]
 
     init(_ context: WorkloadContext) { self.context = context }
 
@@ -36,5 +37,20 @@ final class StoreRepair: @unchecked Sendable {
                 self.admin.electPreferred(in: [leader.name]) { _ in }
             }
         }
+    }
+
+    /// Makes one attempt after tiering was switched off. Restarts a follower once, while all replicas are in sync.
+    func restartIncompleteReplica(of id: TopicIDPartition) {
+        let memory = self.context.watch.memory
+        guard let state = memory.metadata.partition(id), state.isr.count == state.replicas.count,
+            case .success(let manifest?) = Result(catching: { try self.context.watch.store?.manifest(of: id) })
+        else { return }
+        let incomplete = state.replicas.filter { node in
+            memory.replicas[node]?[id].map { $0.localStartOffset > max($0.logStartOffset, manifest.endOffset) } == true
+        }
+        guard !incomplete.contains(state.leader) else { return self.electCompleteReplica(of: id) }
+        guard let first = incomplete.first, self.restarted[id, default: []].insert(first).inserted else { return }
+        self.context.world.note(.client, "restarting \(first), which lacks records of \(memory.name(id))")
+        self.context.cluster.running.first { $0.id == first }?.shutDown()
     }
 }
