@@ -29,7 +29,9 @@ enum LossCheck {
                 ? "acknowledged records may be lost in \(count)"
                 : "acknowledged records are lost in \(count)",
             cause: "No replica with all records was available, so another one became the leader.",
-            remedy: "`apus leaders losses` shows the offsets, and the groups and transactions that are affected."
+            remedy: "`apus leaders losses` shows the offsets, and the groups and transactions that are affected. "
+                + "In a compacted topic, write each key that lost a record again, because replicas may have "
+                + "different values for it."
                 + (isWaiting ? " Replicas that return set the lost records aside and complete the reports." : ""))
         seen.consequences = shown.map { "\(Wording.partition($0.name)): \(Self.loss(of: $0))" }
         seen.topics = Set(shown.map(\.topic)).sorted()

@@ -212,7 +212,9 @@ extension Partition.State {
         let work: LogTruncation?
         switch truncation {
         case .none: work = nil
-        case .truncate(let offset): work = self.log.prepareTruncation(.end(offset), keeping: tail(offset))
+        case .truncate(let offset):
+            let target: LogTruncation.Target = self.mayHaveGap(from: 0) ? .lastBatch(before: offset) : .end(offset)
+            work = self.log.prepareTruncation(target, keeping: tail(offset))
         case .restart(let offset):
             let mark = tail(offset) ?? self.tailMarkAfterLeap(divergence: nil)
             work = self.log.prepareTruncation(.restart(offset), keeping: mark)

@@ -10,6 +10,8 @@ package struct LogTruncation: Sendable {
     package enum Target: Hashable, Sendable {
         /// See `PartitionLog.truncate(to:)`.
         case end(Offset)
+        /// Like `end`, followed by `PartitionLog.removeFinalGap`.
+        case lastBatch(before: Offset)
         /// See `PartitionLog.restart(atLeaderStart:)`.
         case restart(Offset)
         /// See `PartitionLog.restart(at:)`.
@@ -42,7 +44,11 @@ package struct LogTruncation: Sendable {
     private func perform(on log: PartitionLog) -> Outcome {
         do throws(LogError) {
             if let tail = self.tail {
-                let offset: Offset? = if case .end(let offset) = self.target { offset } else { nil }
+                let offset: Offset? =
+                    switch self.target {
+                    case .end(let offset), .lastBatch(let offset): offset
+                    case .restart, .beginning: nil
+                    }
                 try log.keepTail(from: offset, as: tail)
             }
         } catch {
@@ -53,6 +59,7 @@ package struct LogTruncation: Sendable {
         do throws(LogError) {
             switch self.target {
             case .end(let offset): _ = try log.truncate(to: offset)
+            case .lastBatch(let offset): if try log.truncate(to: offset) { try log.removeFinalGap() }
             case .restart(let offset):
                 // In place of uncommitted records, the leader may have had batches of other producers.
                 let mayHaveDiverged = offset == log.logEndOffset && self.highWatermark < offset

@@ -51,6 +51,21 @@ extension PartitionLog {
         return true
     }
 
+    /// Lets the log end with its last batch, after a truncation into a gap that compaction has left. Otherwise a consumer
+    /// would not reach the end before the next write. Removes no record, and is as durable as `truncate`.
+    func removeFinalGap() throws(LogError) {
+        let last = self.segments.last { $0.size > 0 } ?? self.segments[0]
+        let end: Offset
+        do throws(LogError) {
+            end = try last.endOffset()
+        } catch {
+            // Damage must not fail a truncation that is done. Whoever reads the segment reports it.
+            guard error.code == .corruptBatch else { throw error }
+            return
+        }
+        if end < self.logEndOffset { _ = try self.truncate(to: end) }
+    }
+
     /// Retires the segments, the newest first. They stay in `segments` until the caller has begun a new one.
     func retireAllSegments() throws(LogError) {
         self.truncations += 1

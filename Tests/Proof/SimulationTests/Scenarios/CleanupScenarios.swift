@@ -6,7 +6,7 @@ import Testing
 
 /// Compaction, retention and DeleteRecords remove only what they may. A segment holds four or five records.
 struct CleanupScenarios {
-    private static let table = [
+    static let table = [
         "cleanup.policy": "compact", "internal.segment.bytes": "1000", "min.cleanable.dirty.ratio": "0.01",
     ]
 

@@ -84,6 +84,29 @@ struct UncleanRecoveryScenarios {
         }
     }
 
+    @Test("A replica that has compacted the leader's last records in favour of lost ones copies them again")
+    func compactedForLostRecords() throws {
+        try Scenario.run(Self.shape) { s in
+            let table = try s.topic("table", on: [1, 2], Self.lossy.merging(CleanupScenarios.table) { $1 })
+            try s.write(key: "a", to: table)
+            try s.write(6, key: "b", to: table)
+            try s.inflict(.kill(2))
+            try s.write(12, key: "b", to: table)
+            try s.wait(until: "the log is compacted") { s.replica(of: table, on: 1)?.compactedEnd ?? 0 > 7 }
+            // The leader writes the checkpoint of its high watermark.
+            try s.pass(.milliseconds(300))
+            try s.inflict(.kill(1))
+            try s.undo(.kill(2))
+            try s.wait(forISR: [2], of: table)
+            try s.heal()
+            try s.wait(forISR: [1, 2], of: table)
+            let replica = try #require(s.node(1).node?.replicas.first { $0.topicPartition == table })
+            let records = try KeyedLog.records(in: replica.storedBatches(from: 6, to: 7, bytesMax: 1 << 20))
+            #expect(records.map(\.offset) == [6])
+            try s.wait(until: "the report is complete") { s.lossReports(of: table).map(\.certain) == [7..<19] }
+        }
+    }
+
     @Test("If an elected broker dies before it leads, the report of that election names the loss")
     func electedButNeverLed() throws {
         try Scenario.run(Self.shape) { s in

@@ -50,13 +50,31 @@ struct LogTruncationTests {
     }
 
     @Test(
+        "into a gap ends with the last batch, also below the log start offset, which may be within a batch of the leader",
+        arguments: [0, 3] as [Offset], [5, 8] as [Offset])
+    func intoGap(start: Offset, target: Offset) throws {
+        var fixture = try LogFixture(SimulatedFileSystem())
+        fixture.configuration.segmentBytes = 300
+        fixture.configuration.cleanupPolicy = .compact
+        let log = try fixture.open()
+        try log.put(["a": "0"])
+        for number in 1..<9 { try log.put(["b": "\(number)"]) }
+        try log.endSegment()
+        try log.compact()
+        _ = try log.advanceLogStart(to: start)
+        try log.completeTruncation(log.prepareTruncation(.lastBatch(before: target)).perform())
+        #expect(log.logEndOffset == 1)
+        #expect(log.logStartOffset == min(1, start))
+    }
+
+    @Test(
         "uses files only in between, and leaves the same log as one with the lock",
-        arguments: [.end(9), .end(8), .end(2), .end(0), .restart(20)] as [LogTruncation.Target])
+        arguments: [.end(9), .end(8), .end(2), .lastBatch(before: 2), .end(0), .restart(20)] as [LogTruncation.Target])
     func same(target: LogTruncation.Target) throws {
         let (disk, otherDisk) = (SimulatedFileSystem(), SimulatedFileSystem())
         let (log, other) = (try self.filled(disk).1, try self.filled(otherDisk).1)
         switch target {
-        case .end(let offset): _ = try other.truncate(to: offset)
+        case .end(let offset), .lastBatch(let offset): _ = try other.truncate(to: offset)
         case .restart(let offset): try other.restart(atLeaderStart: offset)
         case .beginning: preconditionFailure("these tests have no object store")
         }
