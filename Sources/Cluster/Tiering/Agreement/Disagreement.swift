@@ -67,10 +67,10 @@ package enum Disagreement: Error, Equatable {
                 + "unclean.leader.election.enable=true on the topic"
         case .notRetrieved(let localStart, let cause):
             "tiering is switched off, but its records before offset "
-                + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, restart this broker "
-                + "while a replica that has them leads and min.insync.replicas other replicas are in sync, or "
-                + "delete the records before \(localStart), for which a compacted topic needs "
-                + "cleanup.policy=compact,delete"
+                + "\(localStart) cannot be brought back to this broker: \(cause). Mend that, or delete the records "
+                + "before \(localStart), for which a compacted topic needs cleanup.policy=compact,delete. If the store "
+                + "lacks offsets, you can also restart this broker while a replica that has them leads and "
+                + "min.insync.replicas other replicas are in sync"
         case .damagedCloudManifest(let damage, let id):
             "\(damage). Restore it, or delete \(ObjectKeys.partition(id)) to give up all its records"
         case .laterOwner(let key, let epoch):

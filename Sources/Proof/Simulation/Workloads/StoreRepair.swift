@@ -43,10 +43,11 @@ final class StoreRepair: @unchecked Sendable {
     func restartIncompleteReplica(of id: TopicIDPartition) {
         let memory = self.context.watch.memory
         guard let state = memory.metadata.partition(id), state.isr.count == state.replicas.count,
-            case .success(let manifest?) = Result(catching: { try self.context.watch.store?.manifest(of: id) })
+            case .success(let manifest) = Result(catching: { try self.context.watch.store?.manifest(of: id) })
         else { return }
+        let storedEnd: Offset = manifest?.endOffset ?? 0
         let incomplete = state.replicas.filter { node in
-            memory.replicas[node]?[id].map { $0.localStartOffset > max($0.logStartOffset, manifest.endOffset) } == true
+            memory.replicas[node]?[id].map { $0.localStartOffset > max($0.logStartOffset, storedEnd) } == true
         }
         guard !incomplete.contains(state.leader) else { return self.electCompleteReplica(of: id) }
         guard let first = incomplete.first, self.restarted[id, default: []].insert(first).inserted else { return }

@@ -63,6 +63,8 @@ extension PartitionLog {
             guard error.code == .corruptBatch else { throw error }
             return
         }
+        // Deleted batches have no epochs, so a log that ended with them could diverge unnoticed.
+        guard last.size > 0 ? end > self.logStartOffset : end >= self.logStartOffset else { return }
         if end < self.logEndOffset { _ = try self.truncate(to: end) }
     }
 

@@ -50,8 +50,8 @@ struct LogTruncationTests {
     }
 
     @Test(
-        "into a gap ends with the last batch, also below the log start offset, which may be within a batch of the leader",
-        arguments: [0, 3] as [Offset], [5, 8] as [Offset])
+        "into a gap ends with the last batch, unless that is deleted",
+        arguments: [0, 1, 3] as [Offset], [5, 8] as [Offset])
     func intoGap(start: Offset, target: Offset) throws {
         var fixture = try LogFixture(SimulatedFileSystem())
         fixture.configuration.segmentBytes = 300
@@ -63,8 +63,9 @@ struct LogTruncationTests {
         try log.compact()
         _ = try log.advanceLogStart(to: start)
         try log.completeTruncation(log.prepareTruncation(.lastBatch(before: target)).perform())
-        #expect(log.logEndOffset == 1)
-        #expect(log.logStartOffset == min(1, start))
+        #expect(log.logEndOffset == (start == 0 ? 1 : target))
+        #expect(log.logStartOffset == start)
+        #expect(log.epochs.latest != nil)
     }
 
     @Test(
