@@ -63,6 +63,7 @@ package final class BalancingWorkload: Workload, @unchecked Sendable {
             for (index, state) in topic.partitions.enumerated() {
                 let name = "\(topic.name)-\(index) with replicas \(state.replicas)"
                 if state.replicas.count - state.addingReplicas.count > living.count { continue }
+                if state.isMoveInterrupted(absent: state.replicas.filter { !cluster.node($0).isRunning }) { continue }
                 if state.isReassigning { return "\(name) is still being reassigned" }
                 if let left = state.replicas.first(where: { replica in !living.contains { $0.id == replica } }) {
                     return "\(name) is still on broker \(left), which is decommissioned or dead"

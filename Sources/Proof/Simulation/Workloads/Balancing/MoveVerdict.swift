@@ -60,11 +60,7 @@ struct MoveVerdict {
             return true
         }
         let absent = state.replicas.filter { !self.isRunning($0) || $0 == self.offlineBroker }
-        if state.leaderRecoveryState == .recovering, Set(absent + [state.leader]) == Set(state.replicas),
-            state.awaitedReplicas.allSatisfy(state.isr.contains)
-        {
-            return true
-        }
+        if state.isMoveInterrupted(absent: absent) { return true }
         guard shrinks else { return false }
         return absent.contains { !state.removingReplicas.contains($0) && !state.addingReplicas.contains($0) }
     }
@@ -85,5 +81,15 @@ struct MoveVerdict {
             self.isRunning(broker.id) && occupancy(broker) == least
                 && self.image.brokers[broker.id]?.isCordoned == false
         }?.id
+    }
+}
+
+extension PartitionState {
+    /// Whether a move waits for an operator, because an unclean election has left the new leader without a follower. Its end
+    /// would delete the replicas that may have the lost records.
+    func isMoveInterrupted(absent: [NodeID]) -> Bool {
+        self.isReassigning && self.leaderRecoveryState == .recovering
+            && Set(absent + [self.leader]) == Set(self.replicas)
+            && self.awaitedReplicas.allSatisfy(self.isr.contains)
     }
 }
