@@ -16,6 +16,19 @@ struct LogTruncationTests {
         return (fixture, log)
     }
 
+    /// Nine records, of which the last eight had the key "b".
+    private func compacted(firstKey: String) throws -> PartitionLog {
+        var fixture = try LogFixture(SimulatedFileSystem())
+        fixture.configuration.segmentBytes = 300
+        fixture.configuration.cleanupPolicy = .compact
+        let log = try fixture.open()
+        try log.put([firstKey: "0"])
+        for number in 1..<9 { try log.put(["b": "\(number)"]) }
+        try log.endSegment()
+        try log.compact()
+        return log
+    }
+
     @Test(
         "that skips records leaves no epoch of the old ones, in a crash at any disk operation or after the last",
         arguments: CrashTests.Ending.allCases)
@@ -53,19 +66,19 @@ struct LogTruncationTests {
         "into a gap ends with the last batch, unless that is deleted",
         arguments: [0, 1, 3] as [Offset], [5, 8] as [Offset])
     func intoGap(start: Offset, target: Offset) throws {
-        var fixture = try LogFixture(SimulatedFileSystem())
-        fixture.configuration.segmentBytes = 300
-        fixture.configuration.cleanupPolicy = .compact
-        let log = try fixture.open()
-        try log.put(["a": "0"])
-        for number in 1..<9 { try log.put(["b": "\(number)"]) }
-        try log.endSegment()
-        try log.compact()
+        let log = try self.compacted(firstKey: "a")
         _ = try log.advanceLogStart(to: start)
         try log.completeTruncation(log.prepareTruncation(.lastBatch(before: target)).perform())
         #expect(log.logEndOffset == (start == 0 ? 1 : target))
         #expect(log.logStartOffset == start)
         #expect(log.epochs.latest != nil)
+    }
+
+    @Test("into a gap before the first batch ends at the log start offset")
+    func beforeFirstBatch() throws {
+        let log = try self.compacted(firstKey: "b")
+        try log.completeTruncation(log.prepareTruncation(.lastBatch(before: 5)).perform())
+        #expect(log.logEndOffset == 0)
     }
 
     @Test(

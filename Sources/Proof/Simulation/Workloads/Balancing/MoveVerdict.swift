@@ -85,8 +85,8 @@ struct MoveVerdict {
 }
 
 extension PartitionState {
-    /// Whether a move waits for an operator, because an unclean election has left the new leader without a follower. Its end
-    /// would delete the replicas that may have the lost records.
+    /// Whether a move waits for an operator, because an unclean election has left the new leader without a follower.
+    /// Finishing the move would delete the replicas that may have the lost records.
     func isMoveInterrupted(absent: [NodeID]) -> Bool {
         self.isReassigning && self.leaderRecoveryState == .recovering
             && Set(absent + [self.leader]) == Set(self.replicas)
