@@ -227,8 +227,12 @@ final class SharingGroup {
         // A restart can set the log start back, but not a group that has passed the deleted records.
         var from = max(self.handled[partition]?.end ?? 0, self.memory.claimedStarts[id] ?? 0)
         if self.memory.mayCompact(id) {
-            // Only the last record is sure to be there.
-            guard !self.memory.mayDeleteTombstones(of: id) else { return nil }
+            // Only the last record is sure to be there, unless it was compacted in favour of a lost one.
+            let isLastBeforeLoss = (self.memory.forks[id] ?? []).contains { fork in
+                !fork.isCut && !fork.lost.isEmpty && fork.lost.upperBound > log.endOffset
+                    && log.batches.last.map { $0.epoch < fork.epoch } == true
+            }
+            guard !self.memory.mayDeleteTombstones(of: id), !isLastBeforeLoss else { return nil }
             from = max(from, log.endOffset - 1)
         }
         for batch in log.batches[log.index(after: from)...] {
