@@ -63,7 +63,13 @@ def current_sources() -> str:
 
 
 def chaos(scenarios: list[str], options: str) -> Part:
-    return Part({name: f"{PROGRAM} chaos run chaos/{name}.yaml {options} --report .local/chaos" for name in scenarios})
+    """A scenario that fails leaves the logs and data of its nodes in .local/chaos-failed."""
+    steps = {}
+    for name in scenarios:
+        folder = f".local/chaos-failed/{name}{options.replace('--', '-').replace(' ', '-')}"
+        run = f"{PROGRAM} chaos run chaos/{name}.yaml {options} --report .local/chaos --dir {folder}"
+        steps[name] = f"rm -rf {folder} && {run} && rm -rf {folder}"
+    return Part(steps)
 
 
 def stores(scenarios: list[str], clients: str) -> Part:
