@@ -60,7 +60,7 @@ extension PartitionLog {
         do throws(LogError) {
             end = try last.endOffset()
         } catch {
-            // Damage must not fail a truncation that is done. Whoever reads the segment reports it.
+            // Damage must not fail a truncation that is done. A later read of the segment reports it.
             guard error.code == .corruptBatch else { throw error }
             return
         }
