@@ -63,7 +63,7 @@ def current_sources() -> str:
 
 
 def chaos(scenarios: list[str], options: str) -> Part:
-    """A scenario that fails leaves the logs and data of its nodes in .local/chaos-failed."""
+    """A scenario that fails leaves the logs and data of its nodes in .local/chaos-failed, until its next run."""
     steps = {}
     for name in scenarios:
         folder = f".local/chaos-failed/{name}{options.replace('--', '-').replace(' ', '-')}"

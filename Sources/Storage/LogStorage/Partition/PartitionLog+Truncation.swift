@@ -52,8 +52,8 @@ extension PartitionLog {
     }
 
     /// Lets the log end with its last batch, after a truncation into a gap that compaction has left. Otherwise a consumer
-    /// would not reach the end before the next write. A log without batches ends at its start, and a gap after a deleted
-    /// batch stays. Removes no record, and is as durable as `truncate`.
+    /// would not reach the end before the next write. A log without batches ends where its first segment begins. A gap that
+    /// begins below the log start offset stays. Removes no record, and is as durable as `truncate`.
     func removeFinalGap() throws(LogError) {
         let last = self.segments.last { $0.size > 0 } ?? self.segments[0]
         let end: Offset
@@ -64,7 +64,7 @@ extension PartitionLog {
             guard error.code == .corruptBatch else { throw error }
             return
         }
-        // Ending at a deleted batch would erase all epochs, so the log could diverge unnoticed.
+        // Ending with a batch below the log start would erase all epochs, so the log could diverge unnoticed.
         guard last.size > 0 ? end > self.logStartOffset : end >= self.logStartOffset else { return }
         if end < self.logEndOffset { _ = try self.truncate(to: end) }
     }
