@@ -17,7 +17,8 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import KAFKA, Cluster, create_topic, free_port, kafka_tool, wait_until
-from single_node import Node
+from messages import Connection
+from single_node import Node, serving
 from wire import MetadataRequest, Wire, batch, lead_or_none
 
 KILLS = 50
@@ -221,3 +222,13 @@ def test_a_node_that_stops_past_its_session_and_comes_back_changes_nothing(quick
     assert b"of a zombie" not in values
     assert values == sorted(values) and len(set(values)) == len(values), "a record is there twice, or out of order"
     assert set(acknowledged) <= set(values), "an acknowledged record is lost"
+
+
+def test_the_last_broker_lists_itself_until_it_has_stopped(apus, tmp_path):
+    """After a response without brokers, librdkafka never connects again."""
+    with serving(Node(apus, tmp_path, free_port(), [])) as node, Connection(node.port) as connection:
+        connection.ask("Metadata", 12, Topics=[])
+        node.process.terminate()
+        with pytest.raises(ConnectionError):
+            while True:
+                assert [broker["NodeId"] for broker in connection.ask("Metadata", 12, Topics=[])["Brokers"]] == [1]

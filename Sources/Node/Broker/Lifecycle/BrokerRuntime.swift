@@ -179,8 +179,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             self.housekeeping.start()
             self.perform(self.lifecycle.logsLoaded(now: self.control.now))
         }
-        // Metadata responses of a fenced broker would contain no brokers, which some clients treat as a fatal error.
-        // Until then, connections wait in the backlog of the listeners.
+        // Connections wait in the backlog of the listeners until the broker is first unfenced, and can name leaders.
         if !self.isServing, !registration.isFenced {
             self.isServing = true
             for component in self.components.all { component.brokerServes() }

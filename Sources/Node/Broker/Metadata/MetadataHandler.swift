@@ -127,6 +127,8 @@ struct MetadataHandler: Sendable {
         // Most clients give up their requests to a silent broker only when it is no longer listed.
         if !fenced.isEmpty { fenced.subtract(listing.view.image.suspectedBrokers) }
         var listed = listing.view.listedBrokers(with: fenced)
+        // The last broker is fenced while it stops. After a response without brokers, librdkafka never connects again.
+        if listed.isEmpty { listed = listing.view.listedBrokers(with: [self.replication.configuration.nodeID]) }
         // A client goes on asking a broker that answers, unless that is no longer listed.
         if let aside = listing.view.aside, listed.count > 1,
             !topics.contains(where: { $0.partitions.contains { $0.leaderId == aside } })
