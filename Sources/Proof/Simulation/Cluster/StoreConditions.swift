@@ -1,6 +1,7 @@
 import ApusCore
 import KafkaPrimitives
 import SimulatedStorage
+import StoredObjects
 import Tiering
 
 /// The object store of a cluster with its current faults, which may overlap.
@@ -11,6 +12,8 @@ final class StoreConditions {
     /// The objects that the store had when an older copy replaced it.
     private(set) var newer: [String: ByteSlice] = [:]
     private(set) var lacksObjects = false
+    /// Whether the older copy was taken before the brokers had written their identities.
+    private(set) var lacksIdentity = false
     private var brokenPromise: SimulatedObjectStore.Promise?
 
     init(in world: World) {
@@ -70,11 +73,12 @@ final class StoreConditions {
     func revert(to copy: [String: ByteSlice]) {
         self.newer = self.copy()
         self.lacksObjects = true
+        self.lacksIdentity = self.newer.keys.contains { $0.hasPrefix(ObjectKeys.identities) && copy[$0] == nil }
         for key in Set(self.newer.keys).union(copy.keys) { self.objects.set(key, to: copy[key]) }
     }
 
     func copyBack() {
-        self.lacksObjects = false
+        (self.lacksObjects, self.lacksIdentity) = (false, false)
         for (key, bytes) in self.newer { self.objects.set(key, to: bytes) }
     }
 

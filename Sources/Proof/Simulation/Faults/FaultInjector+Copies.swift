@@ -97,15 +97,18 @@ extension FaultInjector {
             for case .partition(let id) in reports.joined() { self.electCompleteReplica(id) }
             for case .retrieval(let id) in reports.joined() { self.restartIncompleteReplica(id) }
         }
-        guard store.lacksObjects, reports.joined().contains(where: Self.asksForNewerObjects) else { return }
+        guard store.lacksObjects, reports.joined().contains(where: { Self.asksForNewerObjects($0, in: store) }) else {
+            return
+        }
         self.cluster.world.note(.fault, "the newer objects are copied back into the store")
         store.copyBack()
     }
 
-    private static func asksForNewerObjects(_ subject: TierProblems.Subject) -> Bool {
+    private static func asksForNewerObjects(_ subject: TierProblems.Subject, in store: StoreConditions) -> Bool {
         switch subject {
         case .missingLog, .partition, .takeover, .retrieval, .cache: true
-        case .identity, .contract, .olderStore, .notices, .compaction, .segment: false
+        case .identity: store.lacksIdentity
+        case .contract, .olderStore, .notices, .compaction, .segment: false
         }
     }
 }
