@@ -399,7 +399,9 @@ def test_the_throttle_holds_the_copy_back_and_metrics_show_the_lag(source, targe
     source.write(topic, records)
 
     def metric(name, labels=""):
-        return target.node.metric(f'apus_mirror_{name}{{mirror="{mirror.name}"{labels}}}')
+        """None until the broker has collected the figures of the new mirror."""
+        with contextlib.suppress(ValueError):
+            return target.node.metric(f'apus_mirror_{name}{{mirror="{mirror.name}"{labels}}}')
 
     mirror.create("--throttle", 1024)
 
