@@ -11,7 +11,11 @@ package struct Registration: Sendable {
     package var owner = ""
     /// Why no new id may be handed out, unless an operator has forced that.
     package var obstacle: String?
+    /// The id for the schema if it is new. The record that reserves it must already be committed.
+    package var reservedID: Int32?
     fileprivate let basis: Basis
+
+    var fingerprint: Registry.Fingerprint { .init(context: self.subject.context, hash: self.schema.fingerprint) }
 
     /// What the checks have depended on.
     fileprivate struct Basis: Equatable {
@@ -47,8 +51,26 @@ extension Registry {
     /// Of an id that is imported, so that new schemas always find a higher one.
     package static let givenIDMax: Int32 = 1 << 30
 
-    /// - Returns: nil as the value if the registry has changed since the checks, which must then be repeated.
+    /// - Returns: nil as the value if the registry has changed since the checks or the reservation. Both must then be repeated.
     package func register(_ registration: Registration) throws(RegistryError) -> Change<SubjectVersion?> {
+        let change = try self.draft(registration)
+        guard let id = self.newID(of: change.value, registration) else { return change }
+        return id == registration.reservedID ? change : ([], nil)
+    }
+
+    /// Reserves a new id for a registration, or returns its `reservedID` if that is still valid. Nil if it needs no new id.
+    func reserveID(for registration: Registration) throws(RegistryError) -> Change<Int32?> {
+        guard let id = self.newID(of: try self.draft(registration).value, registration) else { return ([], nil) }
+        let record = self.reservation(of: SchemaKey(id, in: registration.subject.context), owner: registration.owner)
+        return (id == registration.reservedID ? [] : [record], id)
+    }
+
+    private func newID(of version: SubjectVersion?, _ registration: Registration) -> Int32? {
+        guard let id = version?.id, registration.id == nil else { return nil }
+        return self[SchemaKey(id, in: registration.subject.context)] == nil ? id : nil
+    }
+
+    private func draft(_ registration: Registration) throws(RegistryError) -> Change<SubjectVersion?> {
         let subject = registration.subject
         if let known = self.version(withFingerprint: registration.schema.fingerprint, of: subject),
             registration.id ?? known.id == known.id, registration.version ?? known.number == known.number
@@ -63,6 +85,7 @@ extension Registry {
         precondition(!isNewID || key.id >= self.floorID, "a new id is among the ids that may have been lost")
         let knownID = self[VersionKey(subject, version.number)]?.id
         precondition(knownID == nil || knownID == key.id, "a version would get another schema")
+        // A reservation is written again, so that the mark moves past the schema and reveals its loss.
         var records =
             self[key] == nil
             ? [
@@ -108,6 +131,10 @@ extension Registry {
         if let known = self.ids(withFingerprint: registration.schema.fingerprint, in: context).first { return known }
         if let obstacle = registration.obstacle, self.mayCollide(registration.subject) {
             throw RegistryError(.notPermitted, obstacle)
+        }
+        if let id = registration.reservedID, id >= self.floorID {
+            precondition(self[SchemaKey(id, in: context)] == nil, "a reserved id has another schema")
+            return id
         }
         guard self.nextID(in: context) < .max else { throw RegistryError(.tooLarge, "The context has used all ids.") }
         return self.nextID(in: context)

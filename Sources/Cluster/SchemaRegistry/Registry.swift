@@ -9,7 +9,7 @@ package struct Registry: Sendable {
         var revision = Offset.unknown
     }
 
-    private struct Fingerprint: Hashable {
+    struct Fingerprint: Hashable {
         let context: ExactText
         let hash: KafkaUUID
     }

@@ -7,6 +7,9 @@ package import StateMachine
 /// A response waits until its records and all earlier ones are committed, and each is flushed before that. So an id that a
 /// client has seen survives a power loss of all brokers. If records may be lost all the same, new ids leap over theirs.
 ///
+/// An unclean election can also bring back records that were never committed. So an id that the registry chooses is
+/// reserved in one commit, and gets its schema in the next. No later leader then gives it to another schema.
+///
 /// The records of a mirror have ids that its source hands out unseen. So from the creation of a mirror on, new ids stay more than a
 /// million above all imported ones. They begin at this registry's lane within a million, because the source leaps by whole millions.
 package struct RegistryCoordinator: CoordinatorMachine {
@@ -18,6 +21,10 @@ package struct RegistryCoordinator: CoordinatorMachine {
 
         package var answer: (call: CallID, answer: NoResponse)? { (self.call, NoResponse()) }
     }
+
+    package typealias Outcome<Value> = CommandResult<RegistryRecord, Result<Value, RegistryError>>
+    /// A version, and the registry before its registration.
+    package typealias Registered = (version: SubjectVersion, before: Registry)
 
     /// With uncommitted records.
     package private(set) var registry = Registry()
@@ -35,10 +42,15 @@ package struct RegistryCoordinator: CoordinatorMachine {
     /// Nil unless the cluster has had a mirror.
     private var lane: Int64?
     private var retryAt = Instant(nanoseconds: 0)
+    /// The ids that this leader has reserved and not used. Calls for the same schema share one. Forgetting one leaves a gap.
+    private var reservations: [Registry.Fingerprint: (id: Int32, sharedUntil: Instant)] = [:]
 
     /// Ten times the versions that a registry can hold.
     private static let leap: Int64 = 1_000_000
     private static let leapsMax: Int64 = 200
+    private static let reservationsMax = 10_000
+    /// A much later call must not get an old id, because an import may have declared it as used without writing a record.
+    private static let sharingTime = Interval.seconds(5)
     /// Far from the ids of a registry without mirrors.
     private static let lanes: Range<Int64> = 200_000..<900_000
     private static let startOf2026 = Timestamp(1_767_225_600_000)
@@ -70,9 +82,9 @@ package struct RegistryCoordinator: CoordinatorMachine {
         exchange(&self.isLossReported, with: true) ? nil : self.missedMark
     }
 
-    /// The mark for the metadata once `records` are committed; nil unless they use up ids.
+    /// The mark for the metadata once `records` are committed; nil unless one of them sets a next id.
     package func mark(after records: [RegistryRecord], _ context: MachineContext) -> RegistryMark? {
-        guard records.contains(where: { if case .nextID = $0 { true } else { false } }) else { return nil }
+        guard records.contains(where: { $0.contextOfNextID != nil }) else { return nil }
         var mark = self.registry.applying(records).mark
         // Compaction may remove the others, but keeps a record of the next id from here on.
         mark.endOffset = context.appendOffset + 1
@@ -118,8 +130,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
             self.lane != nil
             && records.contains { record in
                 switch record {
-                case .schema(let key, _?, _):
-                    key.id != before.nextID(in: key.context) && Int64(key.id) > Int64(before.floorID) - Self.leap
+                case .schema(let key, _?, _): Int64(key.id) > Int64(before.floorID) - Self.leap
                 case .nextID(let context, let id, _): id > before.nextID(in: context).addingClamped(1)
                 case .schema, .version, .settings, .floor: false
                 }
@@ -150,10 +161,39 @@ package struct RegistryCoordinator: CoordinatorMachine {
         return [.floor(Int32(clamping: highest + leaps + (isBackup ? clock % Self.leap : 0)), epoch: epoch)]
     }
 
+    /// The first step of a registration. The response is its `reservedID`.
+    package mutating func reserveID(for registration: Registration, _ context: MachineContext) -> Outcome<Int32?> {
+        var registration = registration
+        let known = self.reservations[registration.fingerprint]
+        registration.reservedID = known.flatMap { context.now < $0.sharedUntil ? $0.id : nil }
+        let result = self.run(context, mayImport: false) { registry throws(RegistryError) in
+            try registry.reserveID(for: registration)
+        }
+        if case .success(let id?) = result.response, id != registration.reservedID {
+            if self.reservations.count >= Self.reservationsMax { self.reservations = [:] }
+            self.reservations[registration.fingerprint] = (id, context.now + Self.sharingTime)
+        }
+        return result
+    }
+
+    /// The second step. The response is nil if both steps must be repeated, with new checks.
+    package mutating func register(_ registration: Registration, _ context: MachineContext) -> Outcome<Registered?> {
+        var registration = registration
+        if registration.reservedID != self.reservations[registration.fingerprint]?.id { registration.reservedID = nil }
+        return self.run(context, mayImport: registration.id != nil) { registry throws(RegistryError) in
+            let (records, version) = try registry.register(registration)
+            return (records, version.map { ($0, registry) })
+        }
+    }
+
     /// Decides a change. Its records are one batch.
-    package func run<Value>(
-        _ context: MachineContext, _ decide: (Registry) throws(RegistryError) -> Registry.Change<Value>
-    ) -> CommandResult<RegistryRecord, Result<Value, RegistryError>> {
+    ///
+    /// - Parameter mayImport: ids in its records come from another registry. They end the reservations of their contexts,
+    ///   and can cause a leap.
+    package mutating func run<Value>(
+        _ context: MachineContext, mayImport: Bool = true,
+        _ decide: (Registry) throws(RegistryError) -> Registry.Change<Value>
+    ) -> Outcome<Value> {
         // The records of the activation may have been refused.
         let leap = self.leap(context)
         do {
@@ -162,10 +202,14 @@ package struct RegistryCoordinator: CoordinatorMachine {
             let change = try decide(registry)
             // Reads go on while the log takes no records.
             guard !change.records.isEmpty else {
-                return .answer(.success(leap.isEmpty ? change.value : try decide(self.registry).value))
+                // The leap is not written, so answer without it, unless that answer needs records.
+                let unleapt = leap.isEmpty ? change : try decide(self.registry)
+                return .answer(.success(unleapt.records.isEmpty ? unleapt.value : change.value))
             }
+            let imported = Set(mayImport ? change.records.compactMap(\.contextOfNextID) : [])
+            if !imported.isEmpty { self.reservations = self.reservations.filter { !imported.contains($0.key.context) } }
             return CommandResult(
-                records: leap + change.records + self.leap(after: change.records, registry),
+                records: leap + change.records + (mayImport ? self.leap(after: change.records, registry) : []),
                 response: .success(change.value))
         } catch {
             return .answer(.failure(error))
@@ -176,6 +220,17 @@ package struct RegistryCoordinator: CoordinatorMachine {
         self.registry.apply(record, at: offset)
         self.lastEpoch = epoch
         if case .nextID = record { self.usedEndOffset = offset + 1 }
+        if case .schema(let key, let schema?, _) = record {
+            self.reservations[Registry.Fingerprint(context: key.context, hash: schema.fingerprint)] = nil
+        }
+    }
+
+    /// A refused reservation must not be used, so all are forgotten.
+    package mutating func refused(_ records: [RegistryRecord], _ error: ErrorCode, _ context: MachineContext)
+        -> [Effect]
+    {
+        self.reservations = [:]
+        return []
     }
 
     /// The leap for a mirror does not wait for a change, because the mirror may be deleted before one.
@@ -185,6 +240,10 @@ package struct RegistryCoordinator: CoordinatorMachine {
         self.retryAt = context.now + .seconds(1)
         return CommandResult(records: self.leap(context), response: [])
     }
+}
+
+extension RegistryRecord {
+    fileprivate var contextOfNextID: ExactText? { if case .nextID(let context, _, _) = self { context } else { nil } }
 }
 
 extension Registry {

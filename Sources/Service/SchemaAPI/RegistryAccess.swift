@@ -148,8 +148,14 @@ package struct RegistryAccess: Sendable {
         _ scope: Subject, _ call: Call,
         _ decide: @escaping @Sendable (Registry) throws(RegistryError) -> Registry.Change<Value>
     ) async throws -> Value {
+        try await self.audited(scope, call) { self.service.change(decide, completion: $0) }
+    }
+
+    private func audited<Value: Sendable>(
+        _ scope: Subject, _ call: Call, _ attempt: (@escaping RegistryService.Completion<Value>) -> Void
+    ) async throws -> Value {
         try await call.audit(scope.isWholeContext ? "schema registry \(scope)".trimmed : "subject \(scope)") {
-            try await self.patiently(call, isChange: true) { self.service.change(decide, completion: $0) }
+            try await self.patiently(call, isChange: true, attempt)
         }
     }
 
@@ -176,12 +182,12 @@ package struct RegistryAccess: Sendable {
             if registry.mayCollide(subject) {
                 registration.obstacle = await self.foreign.obstacle(to: registry, in: subject.context, call.node.image)
             }
-            let document = try await self.change(subject, call) { [registration] registry throws(RegistryError) in
-                let (records, version) = try registry.register(registration)
-                let known = version.flatMap { registry.document($0, of: subject) }
-                return (records, known ?? version.map { VersionDocument(subject, $0, registration.schema) })
+            let registered = try await self.audited(subject, call) {
+                self.service.register(registration, completion: $0)
             }
-            if let document { return document }
+            if let (version, before) = registered {
+                return before.document(version, of: subject) ?? VersionDocument(subject, version, registration.schema)
+            }
         } while call.admin.cluster.now < deadline
         throw RegistryError(.timeout, "Subject '\(subject)' keeps changing while the schema is checked. Try again.")
     }

@@ -28,29 +28,117 @@ struct RegistryCoordinatorTests {
         return image
     }
 
+    /// The leader of an epoch. It appends the records of each command to its log.
+    private struct Leader {
+        var machine = RegistryCoordinator()
+        private(set) var log: Log = []
+        var context: MachineContext
+
+        init(_ image: MetadataImage, log: Log = [], epoch: Int32 = 0, minutes: Int64 = 0) {
+            self.context = MachineContext(
+                now: Instant(nanoseconds: 0), time: Timestamp(1_800_000_000_000 + minutes * 60_000), appendOffset: 0,
+                leaderEpoch: LeaderEpoch(epoch))
+            for (record, epoch) in log { self.append([record], epoch: epoch) }
+            self.machine.metadataChanged(image)
+            self.append(self.machine.activated(self.context).records, epoch: epoch)
+        }
+
+        private mutating func append(_ records: [RegistryRecord], epoch: Int32) {
+            for record in records {
+                self.machine.apply(record, at: self.machine.registry.endOffset, epoch: LeaderEpoch(epoch))
+                self.log.append((record, epoch))
+            }
+        }
+
+        mutating func take<Value>(_ outcome: RegistryCoordinator.Outcome<Value>) throws -> Value {
+            self.append(outcome.records, epoch: self.context.leaderEpoch.rawValue)
+            return try outcome.response.get()
+        }
+
+        func registration(_ number: UInt64) -> Registration {
+            Registration(
+                RegistryHarness.schema(number), under: Subject("s\(number)"), checkedAgainst: self.machine.registry)
+        }
+
+        mutating func reserve(_ number: UInt64) throws -> Registration {
+            var registration = self.registration(number)
+            registration.reservedID = try self.take(self.machine.reserveID(for: registration, self.context))
+            return registration
+        }
+
+        mutating func register(_ registration: Registration) throws -> Int32? {
+            try self.take(self.machine.register(registration, self.context))?.version.id
+        }
+    }
+
     /// Loads a log as the leader of an epoch, and registers a schema.
     private func newID(after log: inout Log, epoch: Int32, _ image: MetadataImage, minutes: Int64 = 0)
         throws -> Int32?
     {
-        var machine = RegistryCoordinator()
-        func add(_ records: Log) {
-            for (record, epoch) in records {
-                machine.apply(record, at: machine.registry.endOffset, epoch: LeaderEpoch(epoch))
-            }
+        var leader = Leader(image, log: log, epoch: epoch, minutes: minutes)
+        let id = try leader.register(leader.reserve(UInt64(log.count)))
+        log = leader.log
+        return id
+    }
+
+    private func imageWithMirror() throws -> MetadataImage {
+        var (image, link) = (try self.image(), ConfigRecord())
+        (link.resourceType, link.resourceName, link.name, link.value) = (4, "-2", "apus.mirror.link.old", "")
+        try image.apply(.config(link), at: 1, epoch: 0)
+        return image
+    }
+
+    @Test("The id of a schema that was never committed is not handed out again")
+    func uncommittedSchema() throws {
+        var old = Leader(try self.image())
+        #expect(try old.register(old.registration(70)) == nil)
+        let registration = try old.reserve(70)
+        var committed = old.log
+        #expect(try old.register(registration) == 1)
+        #expect(try self.newID(after: &committed, epoch: 1, self.image()) == 2)
+    }
+
+    @Test("Calls for one schema share a reservation, unless the log has refused it or it is old")
+    func sharedReservation() throws {
+        var leader = Leader(try self.image())
+        let refused = leader.machine.reserveID(for: leader.registration(7), leader.context)
+        _ = leader.machine.refused(refused.records, .notEnoughReplicas, leader.context)
+        let calls = try [8, 7, 8, 9].map { try leader.reserve($0) }
+        #expect(calls.map(\.reservedID) == [1, 2, 1, 3])
+        #expect(try calls.reversed().map { try leader.register($0) } == [3, 1, 2, 1])
+        #expect(try leader.reserve(10).reservedID == 4)
+        leader.context.now = leader.context.now + .seconds(60)
+        #expect(try leader.reserve(10).reservedID == 5)
+    }
+
+    @Test("A reserved id is given up after an import, and when a leap is due")
+    func overtakenReservation() throws {
+        var leader = Leader(try self.image())
+        let first = try leader.reserve(7)
+        let outcome = leader.machine.run(leader.context) { registry throws(RegistryError) in
+            try registry.take([], highestIDs: [Subject.defaultContext: 50])
         }
-        add(log)
-        machine.metadataChanged(image)
-        let context = MachineContext(
-            now: Instant(nanoseconds: 0), time: Timestamp(1_800_000_000_000 + minutes * 60_000), appendOffset: 0,
-            leaderEpoch: LeaderEpoch(epoch))
-        let first = machine.activated(context).records.map { ($0, epoch) }
-        add(first)
-        let schema = RegistryHarness.schema(UInt64(log.count))
-        let result = machine.run(context) { registry throws(RegistryError) in
-            try registry.register(Registration(schema, under: Subject("a"), checkedAgainst: registry))
+        _ = try leader.take(outcome)
+        #expect(try leader.register(first) == nil)
+        #expect(try leader.register(leader.reserve(7)) == 51)
+        let second = try leader.reserve(8)
+        leader.machine.metadataChanged(try self.imageWithMirror())
+        #expect(try leader.register(second) == nil)
+        #expect(try leader.register(leader.reserve(8)) ?? 0 > 2_000_000)
+    }
+
+    @Test("With a mirror, ids also leap after the next id was imported in the mode IMPORT")
+    func importedNextID() throws {
+        var leader = Leader(try self.imageWithMirror())
+        let (subject, next) = (Subject("s7"), leader.machine.registry.floorID)
+        let outcome = leader.machine.run(leader.context) { registry throws(RegistryError) in
+            (try registry.setMode(.importing, of: subject, force: true, owner: ""), ())
         }
-        log += first + result.records.map { ($0, epoch) }
-        return try result.response.get()?.id
+        try leader.take(outcome)
+        var registration = leader.registration(7)
+        registration.id = next
+        #expect(try leader.register(registration) == next)
+        #expect(try leader.register(leader.reserve(8)) == next + 2_000_000)
     }
 
     @Test("Ids go on after a clean election, and leap once after an unclean one")
@@ -64,9 +152,8 @@ struct RegistryCoordinatorTests {
 
     @Test("Ids leap once for a mirror, and again over imported ones that come near")
     func mirror() throws {
-        var (image, link, log) = (try self.image(), ConfigRecord(), Log())
-        (link.resourceType, link.resourceName, link.name, link.value) = (4, "-2", "apus.mirror.link.old", "")
-        try image.apply(.config(link), at: 1, epoch: 0)
+        let image = try self.imageWithMirror()
+        var log: Log = []
         let first = try #require(try self.newID(after: &log, epoch: 0, image))
         #expect(try first > 2_000_000 && self.newID(after: &log, epoch: 1, image) == first + 1)
         var machine = RegistryCoordinator()

@@ -60,6 +60,7 @@ struct RegistryHarness {
         _ schema: StoredSchema, under subject: String, _ adjust: (inout Registration) -> Void = { _ in }
     ) throws -> [Int32] {
         var registration = Registration(schema, under: Subject(subject), checkedAgainst: self.registry)
+        registration.reservedID = self.registry.nextID(in: registration.subject.context)
         adjust(&registration)
         return try self.make { try $0.register(registration) }.map { [$0.number, $0.id] } ?? []
     }

@@ -155,7 +155,8 @@ struct RegistryTests {
             var harness = RegistryHarness()
             try harness.register(7, under: "part")
             let schema = RegistryHarness.schema(8, refersTo: ("part", 1))
-            let registration = Registration(schema, under: Subject("a"), checkedAgainst: harness.registry)
+            var registration = Registration(schema, under: Subject("a"), checkedAgainst: harness.registry)
+            registration.reservedID = 3
             try change(&harness)
             let (records, version) = try harness.registry.register(registration)
             #expect(records.isEmpty && version == nil)

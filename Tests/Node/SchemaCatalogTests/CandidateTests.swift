@@ -23,9 +23,9 @@ struct CandidateTests {
 
         mutating func register(_ schema: StoredSchema, _ subject: String = "s", normalizes: Bool = false) throws {
             let stored = try self.candidate(schema, subject, normalizes: normalizes).stored
-            self.apply(
-                try self.registry.register(Registration(stored, under: Subject(subject), checkedAgainst: self.registry))
-                    .records)
+            var registration = Registration(stored, under: Subject(subject), checkedAgainst: self.registry)
+            registration.reservedID = self.registry.nextID(in: registration.subject.context)
+            self.apply(try self.registry.register(registration).records)
         }
     }
 

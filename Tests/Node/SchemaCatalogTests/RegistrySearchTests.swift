@@ -12,7 +12,9 @@ struct RegistrySearchTests {
         var registry = Registry()
         func register(_ subject: String) throws {
             let stored = StoredSchema(format: .avro, text: #""string""#)
-            let change = try registry.register(Registration(stored, under: Subject(subject), checkedAgainst: registry))
+            var registration = Registration(stored, under: Subject(subject), checkedAgainst: registry)
+            registration.reservedID = registry.nextID(in: registration.subject.context)
+            let change = try registry.register(registration)
             for record in change.records { registry.apply(record, at: registry.endOffset) }
         }
         func trustedContexts() -> [String?] {

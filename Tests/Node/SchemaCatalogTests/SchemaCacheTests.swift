@@ -59,6 +59,7 @@ struct SchemaCacheTests {
             let stored = StoredSchema(format: .avro, text: "\"\(type)\"")
             let candidate = try Candidate(stored, for: Subject(type), normalizes: false, registry, catalog)
             var registration = Registration(candidate.stored, under: Subject(type), checkedAgainst: registry)
+            registration.reservedID = Int32(keys.count + 1)
             registration.owner = keys.isEmpty ? "bob" : "acme"
             for record in try registry.register(registration).records { registry.apply(record, at: registry.endOffset) }
             let key = SchemaKey(Int32(keys.count + 1))

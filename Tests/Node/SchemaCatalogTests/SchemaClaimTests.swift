@@ -13,7 +13,9 @@ struct SchemaClaimTests {
         let catalog = SchemaCatalog(claimedBytesMax: 1400)
         var registry = Registry()
         let stored = StoredSchema(format: .avro, text: #""string""#)
-        let change = try registry.register(Registration(stored, under: Subject("s"), checkedAgainst: registry))
+        var registration = Registration(stored, under: Subject("s"), checkedAgainst: registry)
+        registration.reservedID = 1
+        let change = try registry.register(registration)
         for record in change.records { registry.apply(record, at: registry.endOffset) }
         let key = SchemaKey(1, in: Subject.defaultContext)
         _ = try catalog.schema(key, in: registry)

@@ -22,6 +22,7 @@ import Testing
             stored.fingerprint = KafkaUUID(high: 0, low: name == rival ? 2 : 1)
             var registration = Registration(stored, under: Subject(name), checkedAgainst: registry)
             registration.owner = owner
+            registration.reservedID = registry.nextID(in: registration.subject.context)
             let change = try registry.register(registration)
             for record in change.records { registry.apply(record, at: registry.endOffset) }
         }

@@ -85,17 +85,43 @@ package final class RegistryService: NodeComponent {
     }
 
     private func committed(isConfirmed: Bool, repeatsMark: Bool = false, _ completion: @escaping Completion<Registry>) {
-        self.change(repeatsMark: repeatsMark, { (isConfirmed ? $0.confirmation : [], $0) }, completion: completion)
+        self.run(
+            repeatsMark: repeatsMark, { $0.run($1) { (isConfirmed ? $0.confirmation : [], $0) } },
+            completion: completion)
     }
 
     /// Makes a change on the leader, and completes when it is committed. `decide` runs on a data loop.
     ///
     /// After `noLeader` nothing has changed. After `timeout` the change may still take effect.
-    ///
-    /// - Parameter repeatsMark: also sends the mark of earlier changes, if the metadata lacks it.
     package func change<Value: Sendable>(
-        repeatsMark: Bool = false,
         _ decide: @escaping @Sendable (Registry) throws(RegistryError) -> Registry.Change<Value>,
+        completion: @escaping Completion<Value>
+    ) {
+        self.run({ $0.run($1, decide) }, completion: completion)
+    }
+
+    /// Like `change`, but a new id takes two commits. Nil if the caller must check and register again.
+    package func register(
+        _ registration: SchemaRegistry.Registration, completion: @escaping Completion<RegistryCoordinator.Registered?>
+    ) {
+        self.run {
+            $0.reserveID(for: registration, $1)
+        } completion: { result in
+            switch result {
+            case .success(let id):
+                var reserved = registration
+                reserved.reservedID = id
+                self.run({ [reserved] in $0.register(reserved, $1) }, completion: completion)
+            case .failure(let error): completion(.failure(error))
+            }
+        }
+    }
+
+    /// - Parameter repeatsMark: also sends the mark of earlier changes, if the metadata lacks it.
+    private func run<Value: Sendable>(
+        repeatsMark: Bool = false,
+        _ command:
+            @escaping @Sendable (inout RegistryCoordinator, MachineContext) -> RegistryCoordinator.Outcome<Value>,
         completion: @escaping Completion<Value>
     ) {
         let decision = Decision<Value>()
@@ -105,7 +131,7 @@ package final class RegistryService: NodeComponent {
                     "the schema registry has lost changes, so new ids leap; restart the producers of the newest schemas",
                     ["ids_below": LogValue("\(loss.highestID)")])
             }
-            let result = machine.run(context, decide)
+            let result = command(&machine, context)
             let mark = machine.mark(after: result.records, context) ?? (repeatsMark ? machine.unstoredMark : nil)
             decision.outcome.withLock { $0 = (result.response, !result.records.isEmpty, mark) }
             return result.replacing(response: [RegistryCoordinator.Effect(call)])

@@ -83,16 +83,28 @@ package final class SchemaWorkload: Workload, @unchecked Sendable {
         var schema = StoredSchema(format: .avro, text: "schema \(self.schemaCount)")
         schema.fingerprint = KafkaUUID(high: 1, low: UInt64(self.schemaCount))
         schema.guid = schema.fingerprint
-        service.change { [schema] registry throws(RegistryError) in
-            try registry.register(Registration(schema, under: subject, checkedAgainst: registry))
-        } completion: { [schema] result in
-            guard case .success(let version?) = result else { return }
-            self.context.world.note(.client, "\(schema.text) has id \(version.id)")
-            self.saw(version.id, schema.text)
-            guard subject == Self.keptSubject else { return }
-            self.kept.append(version.id)
-            let replicas = self.context.cluster.node(broker).node?.replicas
-            self.witnesses[version.id] = replicas?.first { $0.topicPartition.topic == InternalTopic.schemas }?.figures
+        // Producers that start together send the same schema.
+        for _ in 0..<(self.schemaCount.isMultiple(of: 4) ? 2 : 1) {
+            self.register(schema, under: subject, on: broker, service)
+        }
+    }
+
+    private func register(_ schema: StoredSchema, under subject: Subject, on broker: NodeID, _ service: RegistryService)
+    {
+        service.current { current in
+            guard case .success(let registry) = current else { return }
+            service.register(Registration(schema, under: subject, checkedAgainst: registry)) { result in
+                guard case .success(let registered) = result else { return }
+                guard let id = registered?.version.id else {
+                    return self.register(schema, under: subject, on: broker, service)
+                }
+                self.context.world.note(.client, "\(schema.text) has id \(id)")
+                self.saw(id, schema.text)
+                guard subject == Self.keptSubject else { return }
+                self.kept.append(id)
+                let replicas = self.context.cluster.node(broker).node?.replicas
+                self.witnesses[id] = replicas?.first { $0.topicPartition.topic == InternalTopic.schemas }?.figures
+            }
         }
     }
 
