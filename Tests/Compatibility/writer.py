@@ -63,4 +63,6 @@ class Writer(threading.Thread):
         self.finishing.set()
         self.join()
         assert (self.producer.flush(20 * PATIENCE), self.errors) == (0, [])
+        # The logger keeps this object. Its producer would create the topic in a later cluster on the same port.
+        del self.producer
         return self.acknowledged
