@@ -1,6 +1,6 @@
 package import ApusCore
 package import EventLoop
-import KafkaProtocol
+package import KafkaProtocol
 package import Networking
 package import RequestChannels
 
@@ -212,6 +212,15 @@ package final class ClusterClient: @unchecked Sendable {
         }
     }
 
+    /// Updates the metadata, and switches to another broker if this one stands aside. On the loop.
+    package func learn(_ response: MetadataResponse) {
+        self.metadata.apply(response)
+        self.dropMovedBrokers()
+        if response.topics.contains(where: { $0.partitions.contains { $0.leaderId < 0 } }) {
+            self.anyBroker.lacksLeader()
+        }
+    }
+
     private func refreshed(_ result: Result<MetadataResponse, ClientError>) {
         guard !self.isClosed else { return }
         self.refresh.isUnderWay = false
@@ -219,14 +228,8 @@ package final class ClusterClient: @unchecked Sendable {
         if let timer = self.refresh.ageTimer { self.loop.cancel(timer) }
         self.refreshAtRest(after: self.configuration.metadataMaxAge)
         switch result {
-        case .success(let response):
-            self.metadata.apply(response)
-            self.dropMovedBrokers()
-            if response.topics.contains(where: { $0.partitions.contains { $0.leaderId < 0 } }) {
-                self.anyBroker.lacksLeader()
-            }
-        case .failure:
-            self.refresh.isWantedAgain = true
+        case .success(let response): self.learn(response)
+        case .failure: self.refresh.isWantedAgain = true
         }
         let isWantedAgain = self.refresh.isWantedAgain
         self.observer?.clusterChanged()

@@ -103,6 +103,7 @@ final class ClusterSampler: @unchecked Sendable {
     }
 
     private func take(_ response: MetadataResponse) {
+        self.cluster.learn(response)
         var view = ClusterView(
             at: self.loop.now, controller: self.knownController,
             leaders: Array(repeating: -1, count: self.record.partitions.count),
