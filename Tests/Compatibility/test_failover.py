@@ -47,8 +47,12 @@ def test_default_clients_leave_a_frozen_leader(apus, tmp_path):
     ("hung-disk: active-controller", "blocked"),
     ("cut: leader-of-most, clients: false, controllers: false", "cut_off")], ids=["disk", "controller", "peers"])
 def test_a_grey_leader_is_replaced(apus, tmp_path, fault, cause):
-    _, logs = run(apus, tmp_path, fault)
+    result, logs = run(apus, tmp_path, fault)
     assert any(f"cause={found}" in logs for found in (cause, "blocked", "silent")), logs
+    # A follower of the quorum cannot read its demotion from a log that hangs.
+    controllers = {sample.get("controller") for sample in result["samples"]} - {None}
+    if "cause=hung_disk" in logs and len(controllers) == 1 and controllers.isdisjoint(result["faults"][0]["nodes"]):
+        assert "a disk hangs, and other brokers have taken over" in logs, logs
 
 
 def test_the_demo_freezes_a_node(apus, tmp_path):

@@ -109,6 +109,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
 
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
         let (image, delta) = (publication.image, publication.delta)
+        self.watch.appliedOffset = image.lastOffset
         guard !delta.changedBrokers.isEmpty || delta.changedConfigurations.contains(.defaultBroker) else { return }
         self.configuration = FailoverConfiguration(
             self.replication.configuration.layers, cluster: image.configuration(of: .defaultBroker))
@@ -125,7 +126,9 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
 
     private func tick() {
         self.timer = nil
-        guard self.isRunning, let silence = self.configuration.brokerSilence else { return self.standAside(false) }
+        guard self.isRunning, let silence = self.configuration.brokerSilence else {
+            return self.standAside(because: nil)
+        }
         let now = self.loop.now
         self.watch.threshold = Threshold(silence)
         for index in self.store.directories.indices where self.store.isFailed(directory: index) {
@@ -137,7 +140,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         let vouched: Interval = self.watch.isFlushLate ? .zero : self.watch.threshold.times(1, over: 4)
         self.vouchedUntil.store((now + vouched).nanoseconds, ordering: .relaxed)
         self.report()
-        self.standAside(self.isConvicted || self.watch.isIsolated)
+        self.standAside(because: self.reasonToStandAside)
         self.timer = self.loop.schedule(after: self.watch.threshold.beat) { [weak self] in self?.tick() }
     }
 
@@ -185,11 +188,16 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
         }
     }
 
-    private func standAside(_ standsAside: Bool) {
-        guard self.steering.standsAside != standsAside else { return }
-        self.steering.standsAside = standsAside
-        guard standsAside else { return self.log.info("serving clients again", [:]) }
-        let reason = self.isConvicted ? "this broker was fenced" : "neither the controller nor a broker answers"
+    private var reasonToStandAside: String? {
+        if self.isConvicted { return "this broker was fenced" }
+        if self.watch.isIsolated { return "neither the controller nor a broker answers" }
+        return self.watch.missesReplacement ? "a disk hangs, and other brokers have taken over" : nil
+    }
+
+    private func standAside(because reason: String?) {
+        guard self.steering.standsAside != (reason != nil) else { return }
+        self.steering.standsAside = reason != nil
+        guard let reason else { return self.log.info("serving clients again", [:]) }
         self.log.warn("sending clients to other brokers", ["reason": LogValue(reason)])
         self.platform.largeRequests.execute { [replicas = self.replication.replicas] in
             // A coordinator would resign, and not load its partition again without an election.

@@ -122,6 +122,25 @@ struct BrokerWatchTests {
         #expect(!self.watch.isIsolated)
     }
 
+    @Test("A broker that is replaced during a hang misses that until its metadata has caught up")
+    mutating func replacement() throws {
+        self.watch.appliedOffset = 10
+        self.tick()
+        let answer = try LivenessAnswer(payload: LivenessAnswer(asksAboutStore: false, replacedAsOf: 20).payload)
+        self.watch.controllerAnswered(answer)
+        #expect(!self.watch.missesReplacement)
+        self.tick(5)
+        self.watch.controllerAnswered(answer)
+        self.watch.controllerAnswered(nil)
+        self.watch.flushed(directory: 0, now: self.now)
+        self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: false, replacedAsOf: 30))
+        #expect(self.watch.missesReplacement)
+        var acquitted = self.watch
+        acquitted.controllerAnswered(LivenessAnswer(asksAboutStore: false))
+        self.watch.appliedOffset = 20
+        #expect(!acquitted.missesReplacement && !self.watch.missesReplacement)
+    }
+
     @Test("A report survives its encoding, and none is accepted that lacks an untagged field")
     mutating func encoding() throws {
         self.tick()

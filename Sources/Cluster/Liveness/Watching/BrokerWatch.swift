@@ -25,6 +25,8 @@ package struct BrokerWatch: Sendable {
 
     package var threshold: Threshold
     package var peers = PeerWatch()
+    /// The last offset of this broker's metadata.
+    package var appliedOffset = Offset.unknown
 
     private var lastTick: Instant
     private var tickCount = 0
@@ -36,6 +38,8 @@ package struct BrokerWatch: Sendable {
     private var store = StoreWatch()
     /// The time since the controller has answered a report; nil if it takes none.
     private var controllerSilence: Interval?
+    /// The offset of metadata that shows the replacement of this broker. Only a flush that hangs raises it.
+    private var replacedAsOf = Offset.unknown
 
     private static let ticksPerProbe = 3
     private static let ticksPerPeriod = 50
@@ -99,7 +103,12 @@ package struct BrokerWatch: Sendable {
     package mutating func controllerAnswered(_ answer: LivenessAnswer?) {
         self.controllerSilence = answer == nil ? nil : .zero
         self.store.isAskedAbout = answer?.asksAboutStore == true
+        guard let offset = answer?.replacedAsOf else { return }
+        self.replacedAsOf = self.flushWait >= self.threshold.interval ? offset : min(self.replacedAsOf, offset)
     }
+
+    /// Whether the broker was replaced while a disk hung, and its own metadata has not caught up since.
+    package var missesReplacement: Bool { self.appliedOffset < self.replacedAsOf }
 
     /// Whether the broker has heard neither the controller nor a peer for so long that it has probably been replaced.
     package var isIsolated: Bool {

@@ -88,7 +88,7 @@ package struct NodeStatus: Sendable {
         guard let registration = self.image.brokers[self.nodeID], registration.epoch == broker.epoch,
             !registration.isFenced
         else { return self.healthProblem }
-        guard !broker.standsAside else { return "the broker is fenced or cut off; its log has the reason" }
+        guard !broker.standsAside else { return "the broker is fenced, demoted or cut off; its log has the reason" }
         return self.votingProblem ?? self.replicaProblem
     }
 

@@ -122,6 +122,10 @@ struct FailoverScenarios {
             #expect(try self.failover(s, of: events, from: node) < .seconds(3))
             try s.pass(.seconds(12))
             #expect(s.committedMetadata.partition(events)?.isr.contains(node) == false)
+            guard !isActive else { return }
+            #expect(s.node(node).node?.status.broker?.standsAside == true)
+            try s.heal()
+            try s.wait(until: "it serves again") { s.node(node).node?.status.broker?.standsAside == false }
         }
     }
 
