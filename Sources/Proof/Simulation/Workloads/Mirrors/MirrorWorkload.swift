@@ -140,6 +140,8 @@ final class MirrorWorkload: Workload, @unchecked Sendable {
         try await self.call("POST", Self.path + "/sync")
         await self.application.jump(toEnd: false)
         while self.link?.state != .ended {
+            // The client may have sent a pause twice, and the earlier attempt can take effect after the resume.
+            try await self.release()
             let stuck: [JSONValue] = self.topics.compactMap { topic, mirror in
                 let isStuck = mirror.isFollowing && self.check.isStuck(topic.name, mirror, refusal: self.refusal)
                 return mirror.state == .failed || isStuck ? JSONValue.string(topic.name) : nil
