@@ -161,9 +161,12 @@ class StoreNode:
         """The first reason why /health fails; None if it does not."""
         return next(iter(self.problems()), None)
 
-    def metric(self, name):
+    def metric_values(self, name):
         lines = call(f"http://127.0.0.1:{self.port + 250}/metrics")[1].decode().splitlines()
-        [value] = [float(line.split()[-1]) for line in lines if line.startswith(name + " ")]
+        return [float(line.split()[-1]) for line in lines if line.startswith(name + " ")]
+
+    def metric(self, name):
+        [value] = self.metric_values(name)
         return value
 
     def local_start(self, topic):

@@ -399,9 +399,7 @@ def test_the_throttle_holds_the_copy_back_and_metrics_show_the_lag(source, targe
     source.write(topic, records)
 
     def metric(name, labels=""):
-        """None until the broker has collected the figures of the new mirror."""
-        with contextlib.suppress(ValueError):
-            return target.node.metric(f'apus_mirror_{name}{{mirror="{mirror.name}"{labels}}}')
+        return target.node.metric(f'apus_mirror_{name}{{mirror="{mirror.name}"{labels}}}')
 
     mirror.create("--throttle", 1024)
 
@@ -409,6 +407,7 @@ def test_the_throttle_holds_the_copy_back_and_metrics_show_the_lag(source, targe
     copy_through_another_link(mirror, records)
     [copied] = target.offsets(topic)
     assert copied < 80
+    wait_until(lambda: target.node.metric_values(f'apus_mirror_lag_records{{mirror="{mirror.name}"}}'), 10, "the metrics appear")
     wait_until(lambda: metric("lag_records") == 80 - copied, 10, "the lag is shown", pause=0.2)
     assert metric("lag_seconds") > 0
 
