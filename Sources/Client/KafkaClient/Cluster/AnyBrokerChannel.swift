@@ -21,6 +21,8 @@ final class AnyBrokerChannel: RequestChannelObserver {
     private var channel: RequestChannel?
     private var waiting: [Job] = []
     private var candidates: [BrokerEndpoint] = []
+    /// A broker that was left because it stands aside. It is tried last, until a connection is open.
+    private var avoided: BrokerEndpoint?
     private var current: BrokerEndpoint?
     private var order = BrokerPreference()
     private var nextCandidate = 0
@@ -71,6 +73,7 @@ final class AnyBrokerChannel: RequestChannelObserver {
                 switch result {
                 case .success(let response):
                     self?.answered()
+                    if let metadata = response as? MetadataResponse { self?.leaveIfStandingAside(metadata) }
                     completion(.success(response))
                 case .failure(.disconnected):
                     guard let self else { return completion(.failure(ClientError(.closed, "the client was closed"))) }
@@ -180,7 +183,9 @@ final class AnyBrokerChannel: RequestChannelObserver {
             BrokerEndpoint(node: NodeID(Int32(-2 - index)), host: server.host, port: Int32(server.port))
         }
         let known = self.order.sorted(brokers)
-        return self.cluster.configuration.prefersBootstrapServers ? bootstrap + known : known + bootstrap
+        let all = self.cluster.configuration.prefersBootstrapServers ? bootstrap + known : known + bootstrap
+        guard let avoided = self.avoided else { return all }
+        return all.filter { !$0.hasAddress(of: avoided) } + [avoided]
     }
 
     /// Called when requests to these brokers are late. Switches to another broker if the current one is among them.
@@ -193,15 +198,17 @@ final class AnyBrokerChannel: RequestChannelObserver {
         channel.reset("other requests to this broker are late")
     }
 
-    /// Called when the current broker has named no leader for a partition. Switches to another one if it stands aside.
+    /// Switches to another broker if the current one names no leader for a partition, and does not list itself.
     ///
-    /// A healthy broker behind a load balancer looks the same, so requests in flight are not interrupted; the next refresh
+    /// A healthy broker behind a load balancer looks the same, so requests in flight are not interrupted; the next response
     /// tries again. A client that prefers its bootstrap servers would only return to them.
-    func lacksLeader() {
+    private func leaveIfStandingAside(_ response: MetadataResponse) {
         guard let channel = self.channel, channel.pendingCount == 0, let current = self.current,
             !self.cluster.configuration.prefersBootstrapServers,
-            self.order.lacksLeader(asking: current, among: self.cluster.metadata.brokers, now: self.cluster.loop.now)
+            response.topics.contains(where: { $0.partitions.contains { $0.leaderId < 0 } }),
+            self.order.lacksLeader(asking: current, among: response.endpoints, now: self.cluster.loop.now)
         else { return }
+        self.avoided = current
         self.candidates = []
         channel.reset("this broker does not list itself")
     }
@@ -231,6 +238,7 @@ final class AnyBrokerChannel: RequestChannelObserver {
     func channelOpened(_ channel: RequestChannel) {
         guard channel === self.channel else { return }
         self.candidates = []
+        self.avoided = nil
         self.nextCandidate = 0
         self.round = ConnectionRound()
         self.wasOpened = true

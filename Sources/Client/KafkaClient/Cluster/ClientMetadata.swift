@@ -84,11 +84,7 @@ package struct ClientMetadata: Equatable, Sendable {
     package mutating func apply(_ response: MetadataResponse) {
         self.clusterID = response.clusterId
         self.controllerID = response.controllerId
-        self.brokers = [:]
-        for broker in response.brokers {
-            self.brokers[broker.nodeId] = BrokerEndpoint(
-                node: broker.nodeId, host: broker.host, port: broker.port, rack: broker.rack)
-        }
+        self.brokers = response.endpoints
         for topic in response.topics {
             guard let name = topic.name else { continue }
             if topic.errorCode == .noError {
@@ -157,6 +153,14 @@ extension MetadataRequest {
             var topic = MetadataRequestTopic()
             topic.name = name
             return topic
+        }
+    }
+}
+
+extension MetadataResponse {
+    var endpoints: [NodeID: BrokerEndpoint] {
+        self.brokers.reduce(into: [:]) {
+            $0[$1.nodeId] = BrokerEndpoint(node: $1.nodeId, host: $1.host, port: $1.port, rack: $1.rack)
         }
     }
 }

@@ -212,13 +212,10 @@ package final class ClusterClient: @unchecked Sendable {
         }
     }
 
-    /// Updates the metadata, and switches to another broker if this one stands aside. On the loop.
+    /// Updates the metadata. On the loop.
     package func learn(_ response: MetadataResponse) {
         self.metadata.apply(response)
         self.dropMovedBrokers()
-        if response.topics.contains(where: { $0.partitions.contains { $0.leaderId < 0 } }) {
-            self.anyBroker.lacksLeader()
-        }
     }
 
     private func refreshed(_ result: Result<MetadataResponse, ClientError>) {

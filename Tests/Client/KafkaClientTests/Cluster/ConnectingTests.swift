@@ -102,6 +102,13 @@ struct ConnectingTests {
             return isReached.withLock { $0 }
         }
         #expect(hasLeft)
+
+        // Like `Admin`, this client keeps no metadata.
+        let servers = aside.configuration.bootstrapServers + healthy.configuration.bootstrapServers
+        let asking = ClusterClient(ClientConfiguration(bootstrapServers: servers), runtime: runtime)
+        defer { asking.close() }
+        #expect(try await asking.request(MetadataRequest()).topics[0].partitions[0].leaderId == .none)
+        #expect(try await asking.request(MetadataRequest()).topics[0].partitions[0].leaderId != .none)
     }
 
     @Test("is not repeated for a slow request during which the metadata gets old")
