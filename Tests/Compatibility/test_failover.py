@@ -51,7 +51,7 @@ def test_a_grey_leader_is_replaced(apus, tmp_path, fault, cause):
     assert any(f"cause={found}" in logs for found in (cause, "blocked", "silent")), logs
     # A follower of the quorum cannot read its demotion from a log that hangs.
     controllers = {sample.get("controller") for sample in result["samples"]} - {None}
-    if "cause=hung_disk" in logs and len(controllers) == 1 and controllers.isdisjoint(result["faults"][0]["nodes"]):
+    if "cause=hung_disk" in logs and controllers.isdisjoint(result["faults"][0]["nodes"]):
         assert "a disk hangs, and other brokers have taken over" in logs, logs
 
 

@@ -54,7 +54,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     package init(
         replication: ReplicaServices, steering: ClientSteering, store: LogStore, disks: DiskWatch,
         platform: NodePlatform,
-        peers: PeerAccess, calls: NodeCalls, controller: ControllerChannel, log: Logger
+        peers: PeerAccess, calls: NodeCalls, metadata: PublishedMetadata, controller: ControllerChannel, log: Logger
     ) {
         self.replication = replication
         self.steering = steering
@@ -88,6 +88,10 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
                 reply(.success(self.watch.isFlushLate ? self.currentReport.payload : .empty))
             }
         }
+        calls.serve(.replacement) { question, reply in
+            guard let broker: NodeID = Self.decoded(question) else { return reply(.failure(.refused(.invalidRequest))) }
+            reply(.success(BrokerWatch.replacement(of: broker, in: metadata.current.image).payload))
+        }
     }
 
     package func start() {
@@ -115,7 +119,8 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             self.replication.configuration.layers, cluster: image.configuration(of: .defaultBroker))
         self.registrations = image.brokers
         self.watch.peers.follow(image, as: self.localID)
-        self.links.keep(only: self.configuration.brokerSilence == nil ? [] : self.watch.peers.brokers)
+        let called = self.watch.peers.brokers.union(self.watch.peers.witnesses)
+        self.links.keep(only: self.configuration.brokerSilence == nil ? [] : called)
         self.isConvicted =
             image.brokers[self.localID]?.epoch == self.replication.brokerEpoch.value
             && image.fencedSuspects.contains(self.localID)
@@ -153,6 +158,14 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
                 self.update { $0.peers.answered(Self.answer(result), by: broker, epoch: epoch) }
                 guard case .success(let response) = result, !response.payload.isEmpty else { return }
                 self.loop.execute { self.relay(response.payload, calledAt: calledAt) }
+            }
+        case .askWitness(let witness):
+            let request = NodeCallRequest(.replacement, payload: self.localID.payload)
+            self.links.send(request, to: self.registrations[witness], timeout: self.callTimeout) { result in
+                guard case .success(let answer) = result, let offset: Offset = Self.decoded(answer.payload) else {
+                    return
+                }
+                self.update { $0.witnessAnswered(replacedAsOf: offset) }
             }
         case .flush(let index):
             self.platform.diskProbes.submit {
@@ -238,15 +251,15 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             case (.unsupported, _): self.watch.controllerAnswered(nil)
             case (_, .success(let response)):
                 self.idleChannel = channel
-                self.watch.controllerAnswered(Self.answer(in: response))
+                self.watch.controllerAnswered(Self.decoded(response.payload))
             case (_, .failure): break
             }
         }
     }
 
-    private static func answer(in response: NodeCallResponse) -> LivenessAnswer? {
+    private static func decoded<Part: ReportPart>(_ payload: ByteSlice) -> Part? {
         do throws(DecodeError) {
-            return try LivenessAnswer(payload: response.payload)
+            return try Part(payload: payload)
         } catch {
             return nil
         }

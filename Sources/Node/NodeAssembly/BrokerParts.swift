@@ -179,7 +179,7 @@ package struct BrokerParts: Sendable {
                 storage: node.platform.storage),
             LivenessReporter(
                 replication: records.replication, steering: records.steering, store: store, disks: disks,
-                platform: node.platform, peers: peers, calls: calls, controller: channel,
+                platform: node.platform, peers: peers, calls: calls, metadata: node.metadata, controller: channel,
                 log: node.logs.logger("broker")),
         ]
     }

@@ -125,20 +125,16 @@ struct BrokerWatchTests {
     @Test("A broker that is replaced during a hang misses that until its metadata has caught up")
     mutating func replacement() throws {
         self.watch.appliedOffset = 10
-        self.tick()
-        let answer = try LivenessAnswer(payload: LivenessAnswer(asksAboutStore: false, replacedAsOf: 20).payload)
-        self.watch.controllerAnswered(answer)
+        #expect(!self.tick(5).contains(.askWitness(2)))
+        self.watch.witnessAnswered(replacedAsOf: 20)
         #expect(!self.watch.missesReplacement)
-        self.tick(5)
-        self.watch.controllerAnswered(answer)
-        self.watch.controllerAnswered(nil)
+        #expect(Array(self.tick().prefix(2)) == [.askWitness(2), .askWitness(3)])
+        // A witness can be behind the others.
+        for offset: Offset in [.unknown, 20, .unknown, 30] { self.watch.witnessAnswered(replacedAsOf: offset) }
         self.watch.flushed(directory: 0, now: self.now)
-        self.watch.controllerAnswered(LivenessAnswer(asksAboutStore: false, replacedAsOf: 30))
         #expect(self.watch.missesReplacement)
-        var acquitted = self.watch
-        acquitted.controllerAnswered(LivenessAnswer(asksAboutStore: false))
         self.watch.appliedOffset = 20
-        #expect(!acquitted.missesReplacement && !self.watch.missesReplacement)
+        #expect(!self.watch.missesReplacement)
     }
 
     @Test("A report survives its encoding, and none is accepted that lacks an untagged field")

@@ -75,11 +75,8 @@ struct FailoverJudgeTests {
         var cluster = try TestCluster()
         cluster.edit = { if $0.broker == 3 { $0.flushWait = .seconds(2) } }
         #expect(try cluster.run(for: 1000) == ["200 3 hung_disk"])
-        for (id, offset): (NodeID, Offset) in [(2, .unknown), (3, cluster.metadata.lastOffset)] {
-            var judge = cluster.judge
-            let report = LivenessReport(broker: id, epoch: 7, threshold: second)
-            #expect(judge.receive(report, image: cluster.metadata, now: cluster.now)?.replacedAsOf == offset)
-        }
+        #expect(BrokerWatch.replacement(of: 2, in: cluster.metadata) == .unknown)
+        #expect(BrokerWatch.replacement(of: 3, in: cluster.metadata) == cluster.metadata.lastOffset)
         cluster.edit = { if $0.broker == 3 { ($0.flushWait, $0.loopStall) = (.seconds(3), .seconds(1)) } }
         #expect(try cluster.run(for: 20_000) == ["200 3 blocked"])
         #expect(cluster.judge.holds(try #require(cluster.metadata.brokers[3]), now: cluster.now) { true })

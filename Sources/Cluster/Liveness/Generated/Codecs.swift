@@ -59,10 +59,8 @@ extension Threshold: ReportPart {
 extension LivenessAnswer: ReportPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.asksAboutStore = try Bool(from: &reader)
-        self.replacedAsOf = try reader.tagged("LivenessAnswer.0", or: .unknown as Offset)
     }
     package func encode(into writer: inout PartWriter) {
         (self.asksAboutStore as Bool).encode(into: &writer)
-        writer.put(self.replacedAsOf as Offset, tagged: "LivenessAnswer.0")
     }
 }

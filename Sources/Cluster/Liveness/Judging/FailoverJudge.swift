@@ -74,10 +74,7 @@ package struct FailoverJudge: Sendable {
             }
             if report.storeOutage >= threshold.half { self.storeInquiryEnd = now + threshold.interval }
         }
-        let isReplaced =
-            image.brokers[report.broker]?.isFenced == true || image.brokers(in: .demoted).contains(report.broker)
-        return LivenessAnswer(
-            asksAboutStore: now < self.storeInquiryEnd, replacedAsOf: isReplaced ? image.lastOffset : .unknown)
+        return LivenessAnswer(asksAboutStore: now < self.storeInquiryEnd)
     }
 
     /// Returns the next verdict, if there is one. Call it at `nextReview`.

@@ -48,11 +48,8 @@ package struct LivenessReport: Equatable, Sendable {
 package struct LivenessAnswer: Equatable, Sendable {
     /// Another broker cannot use the object store, and the controller wants to know whether this one can.
     package var asksAboutStore: Bool
-    /// The last offset of the controller's metadata, if the broker is fenced or demoted there. Release 0.3.0 lacks the field.
-    package var replacedAsOf: Offset
 
-    package init(asksAboutStore: Bool, replacedAsOf: Offset = .unknown) {
+    package init(asksAboutStore: Bool) {
         self.asksAboutStore = asksAboutStore
-        self.replacedAsOf = replacedAsOf
     }
 }

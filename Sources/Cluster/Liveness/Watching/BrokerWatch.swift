@@ -1,4 +1,5 @@
 package import ApusCore
+package import ClusterMetadata
 
 /// A broker's part of the failure detection: it calls its peers, probes its own disks, loops and store, and reports.
 ///
@@ -8,6 +9,8 @@ package struct BrokerWatch: Sendable {
     package enum Effect: Equatable, Sendable {
         /// Call a broker, and pass the outcome to `peers.answered`.
         case call(NodeID, BrokerEpoch)
+        /// Ask a witness whether this broker was replaced, and pass its answer to `witnessAnswered`.
+        case askWitness(NodeID)
         /// Write to a log directory and flush, then call `flushed`.
         case flush(directory: Int)
         /// Run a task on an event loop, then call `turned`.
@@ -38,7 +41,7 @@ package struct BrokerWatch: Sendable {
     private var store = StoreWatch()
     /// The time since the controller has answered a report; nil if it takes none.
     private var controllerSilence: Interval?
-    /// The offset of metadata that shows the replacement of this broker. Only a flush that hangs raises it.
+    /// The offset of a witness's metadata that shows the replacement of this broker.
     private var replacedAsOf = Offset.unknown
 
     private static let ticksPerProbe = 3
@@ -70,6 +73,7 @@ package struct BrokerWatch: Sendable {
                 effects.append(.flush(directory: index))
             }
         }
+        if self.mayBeReplaced { effects += self.peers.witnesses.map(Effect.askWitness) }
         let isLate = self.isFlushLate
         for index in self.pings.indices {
             if let age = self.pings[index] {
@@ -103,9 +107,20 @@ package struct BrokerWatch: Sendable {
     package mutating func controllerAnswered(_ answer: LivenessAnswer?) {
         self.controllerSilence = answer == nil ? nil : .zero
         self.store.isAskedAbout = answer?.asksAboutStore == true
-        guard let offset = answer?.replacedAsOf else { return }
-        self.replacedAsOf = self.flushWait >= self.threshold.interval ? offset : min(self.replacedAsOf, offset)
     }
+
+    /// The answer to a broker that asks whether it was replaced: the last offset of `image`, or unknown if it was not.
+    package static func replacement(of broker: NodeID, in image: MetadataImage) -> Offset {
+        let isReplaced = image.brokers[broker]?.isFenced == true || image.brokers(in: .demoted).contains(broker)
+        return isReplaced ? image.lastOffset : .unknown
+    }
+
+    /// Only the first answer counts until the metadata has caught up, so that the broker does not chase a moving offset.
+    package mutating func witnessAnswered(replacedAsOf offset: Offset) {
+        if self.mayBeReplaced { self.replacedAsOf = offset }
+    }
+
+    private var mayBeReplaced: Bool { self.flushWait >= self.threshold.interval && !self.missesReplacement }
 
     /// Whether the broker was replaced while a disk hung, and its own metadata has not caught up since.
     package var missesReplacement: Bool { self.appliedOffset < self.replacedAsOf }

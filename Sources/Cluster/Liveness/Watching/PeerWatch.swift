@@ -25,6 +25,8 @@ package struct PeerWatch: Sendable {
     }
 
     private var subjects: [NodeID: Subject] = [:]
+    /// The brokers that watch this one.
+    package private(set) var witnesses: [NodeID] = []
 
     private static let witnessesMax = 5
 
@@ -60,6 +62,7 @@ package struct PeerWatch: Sendable {
         }
         precondition(subjects[local] == nil, "a broker is its own witness")
         self.subjects = subjects
+        self.witnesses = ring.firstIndex { $0.id == local }.map { Self.witnesses(ofPlace: $0, in: ring) } ?? []
     }
 
     /// Counts `step` as silence, and returns the brokers to call now.

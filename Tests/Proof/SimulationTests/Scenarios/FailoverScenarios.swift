@@ -122,8 +122,10 @@ struct FailoverScenarios {
             #expect(try self.failover(s, of: events, from: node) < .seconds(3))
             try s.pass(.seconds(12))
             #expect(s.committedMetadata.partition(events)?.isr.contains(node) == false)
-            guard !isActive else { return }
-            #expect(s.node(node).node?.status.broker?.standsAside == true)
+            // An active controller whose writes work has read its own demotion.
+            let status = try #require(s.node(node).node?.status)
+            #expect((status.image.partition(events)?.leader == node) == (hangsWrites || !isActive))
+            #expect(status.broker?.standsAside == (hangsWrites || !isActive))
             try s.heal()
             try s.wait(until: "it serves again") { s.node(node).node?.status.broker?.standsAside == false }
         }
