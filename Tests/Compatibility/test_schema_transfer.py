@@ -5,7 +5,6 @@ import http.server
 import json
 import shutil
 import threading
-import time
 
 import pytest
 from cluster import wait_until
@@ -300,8 +299,5 @@ def test_a_restored_registry_has_its_schemas_and_repeats_no_id(apus, tmp_path, r
             assert content(node) == before
             assert registry.code("GET", f"/schemas/ids/{lost[0]}") == 40403
             new = [registry.register(subject, avro(f"New{attempt}")) for subject in ("new", ":.eu:new", ":.us:new")]
-            assert all(one > old for one, old in zip(new, lost)), (attempt, new, lost)
+            assert all(one > old + 100_000 for one, old in zip(new, lost)), (attempt, new, lost)
             lost = new
-        # Only the clock tells two restores of one backup apart. It moves the first id on by 100 a minute.
-        tick = time.time_ns() // 600_000_000
-        wait_until(lambda tick=tick: time.time_ns() // 600_000_000 > tick, 10, "the clock allows one more id")

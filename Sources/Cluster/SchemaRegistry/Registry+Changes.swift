@@ -58,10 +58,13 @@ extension Registry {
         return id == registration.reservedID ? change : ([], nil)
     }
 
-    /// Reserves a new id for a registration, or returns its `reservedID` if that is still valid. Nil if it needs no new id.
+    /// Reserves a new id for a registration, or returns its `reservedID` if that is still valid. Nil if it needs no new id,
+    /// or brings its own, which is reserved too.
     func reserveID(for registration: Registration) throws(RegistryError) -> Change<Int32?> {
-        guard let id = self.newID(of: try self.draft(registration).value, registration) else { return ([], nil) }
-        let record = self.reservation(of: SchemaKey(id, in: registration.subject.context), owner: registration.owner)
+        guard let version = try self.draft(registration).value else { return ([], nil) }
+        let key = SchemaKey(version.id, in: registration.subject.context)
+        let record = self.reservation(of: key, owner: registration.owner)
+        guard let id = self.newID(of: version, registration) else { return (self.isReserved(key) ? [] : [record], nil) }
         return (id == registration.reservedID ? [] : [record], id)
     }
 
@@ -174,6 +177,8 @@ extension Registry {
         throw RegistryError(
             .notPermitted, "Version \(key.number) of subject '\(key.subject)' has id \(known.id), and not \(id).")
     }
+
+    private func isReserved(_ key: SchemaKey) -> Bool { key.id <= self.highestID(in: key.context) }
 
     /// The record that keeps an id and all lower ones from new schemas.
     private func reservation(of key: SchemaKey, owner: String = "") -> RegistryRecord {
@@ -308,6 +313,12 @@ extension Registry {
     }
 
     // MARK: - Importing
+
+    /// By context, the highest id of `versions` that is not reserved yet. Commit these before `take`.
+    package func unreservedIDs(of versions: [Imported]) -> [ExactText: Int32] {
+        let keys = versions.map { SchemaKey($0.version.id, in: $0.key.subject.context) }.filter { !self.isReserved($0) }
+        return Dictionary(keys.map { ($0.context, $0.id) }, uniquingKeysWith: max)
+    }
 
     /// Takes over parts of another registry as they are, whatever the modes and levels are. All are taken, or none.
     ///

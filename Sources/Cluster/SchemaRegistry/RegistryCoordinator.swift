@@ -7,7 +7,7 @@ package import StateMachine
 /// A response waits until its records and all earlier ones are committed, and each is flushed before that. So an id that a
 /// client has seen survives a power loss of all brokers. If records may be lost all the same, new ids leap over theirs.
 ///
-/// An unclean election can also bring back records that were never committed. So an id that the registry chooses is
+/// An unclean election can also bring back records that were never committed. So an id, chosen or imported, is
 /// reserved in one commit, and gets its schema in the next. No later leader then gives it to another schema.
 ///
 /// The records of a mirror have ids that its source hands out unseen. So from the creation of a mirror on, new ids stay more than a
@@ -141,12 +141,14 @@ package struct RegistryCoordinator: CoordinatorMachine {
     /// The record that moves new ids beyond those that the log may have lost; none if it has lost nothing since the last one.
     ///
     /// What is lost may include earlier leaps from the same state. So there is one leap for each leader epoch that the log does not
-    /// know. After a restore the epochs begin anew, and only the time tells two restores apart.
+    /// know. Each restore from a store raises the epochs further. If the store is an older copy, only the time tells two restores apart.
     private func leapOverLoss(_ context: MachineContext) -> [RegistryRecord] {
         // A log without a leap of its own does not know its first epoch either.
         let known = self.registry.floor?.epoch ?? .unknown == .unknown ? LeaderEpoch.unknown : self.lastEpoch
         let missed = Int64(context.leaderEpoch.rawValue) - Int64(known.rawValue)
-        let leaps = Self.leap * min(max(missed, 1), Self.leapsMax)
+        let restores = max(missed / Int64(MetadataLeap.epochs), 0)
+        // Each restore adds two more leaps, because the clock can take back one.
+        let leaps = Self.leap * (min(max(missed, 1), Self.leapsMax) + 2 * restores)
         // It grows by 100 a minute.
         let clock = min(max(0, context.time - Self.startOf2026) / 600, 1_000_000_000)
         let epoch = max(context.leaderEpoch, self.lossEpoch)
@@ -166,7 +168,7 @@ package struct RegistryCoordinator: CoordinatorMachine {
         var registration = registration
         let known = self.reservations[registration.fingerprint]
         registration.reservedID = known.flatMap { context.now < $0.sharedUntil ? $0.id : nil }
-        let result = self.run(context, mayImport: false) { registry throws(RegistryError) in
+        let result = self.run(context, mayImport: registration.id != nil) { registry throws(RegistryError) in
             try registry.reserveID(for: registration)
         }
         if case .success(let id?) = result.response, id != registration.reservedID {

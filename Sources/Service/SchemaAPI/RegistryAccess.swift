@@ -151,6 +151,25 @@ package struct RegistryAccess: Sendable {
         try await self.audited(scope, call) { self.service.change(decide, completion: $0) }
     }
 
+    /// Like `change`, for an import of `versions`. Their ids are reserved in a commit of their own, unless `decide` refuses.
+    func take<Value: Sendable>(
+        _ versions: [Registry.Imported], _ call: Call,
+        _ decide: @escaping @Sendable (Registry) throws(RegistryError) -> Registry.Change<Value>
+    ) async throws -> Value {
+        try await self.audited(Subject(name: ""), call) { completion in
+            self.service.change { registry throws(RegistryError) in
+                let ids = registry.unreservedIDs(of: versions)
+                if !ids.isEmpty { _ = try decide(registry) }
+                return try registry.take([], highestIDs: ids)
+            } completion: { [service = self.service] result in
+                switch result {
+                case .success: service.change(decide, completion: completion)
+                case .failure(let error): completion(.failure(error))
+                }
+            }
+        }
+    }
+
     private func audited<Value: Sendable>(
         _ scope: Subject, _ call: Call, _ attempt: (@escaping RegistryService.Completion<Value>) -> Void
     ) async throws -> Value {

@@ -145,7 +145,8 @@ struct TransferRoutes: Sendable {
             o.field("versions", .int, "Those that are new, or whose deletion has changed.") { $0.versions }
             o.field("configs", .int, "Those that have changed.") { $0.configs }
             o.field(
-                "reused_ids", .int32.list, "Ids that may have had another schema here, which was deleted permanently."
+                "reused_ids", .int32.list,
+                "Ids that may have had a permanently deleted schema here, or that an interrupted import has reserved."
             ) { $0.reused }
             o.field("unusable", .string.list, "Versions that are stored, but cannot be parsed.") { $0.faults.unusable }
             o.field("invalid", .string.list, "Versions that would be refused as new schemas.") { $0.faults.invalid }
@@ -184,7 +185,7 @@ struct TransferRoutes: Sendable {
                 }
                 let counts =
                     call[isDryRun]
-                    ? try decide(registry).value : try await self.access.change(Subject(name: ""), call, decide)
+                    ? try decide(registry).value : try await self.access.take(imported, call, decide)
                 return (
                     counts.versions, counts.configs, Set(reused.map(\.id)).sorted(), faults, foreign.omissions.sorted()
                 )

@@ -98,6 +98,27 @@ struct RegistryCoordinatorTests {
         #expect(try self.newID(after: &committed, epoch: 1, self.image()) == 2)
     }
 
+    @Test("Nor is the id of an import that was never committed")
+    func uncommittedImport() throws {
+        var old = Leader(try self.image())
+        let mode = old.machine.run(old.context) { registry throws(RegistryError) in
+            (try registry.setMode(.importing, of: Subject("s70"), force: true, owner: ""), ())
+        }
+        try old.take(mode)
+        var registration = old.registration(70)
+        registration.id = 5
+        #expect(try old.take(old.machine.reserveID(for: registration, old.context)) == nil)
+        var committed = old.log
+        #expect(try old.register(registration) == 5)
+        #expect(try self.newID(after: &committed, epoch: 1, self.image()) == 6)
+
+        let versions: [Registry.Imported] = [("a", 9), ("b", 7), (":.eu:a", 2)].map { name, id in
+            (VersionKey(Subject(name), 1), SubjectVersion(1, id: id), RegistryHarness.schema(UInt64(id)))
+        }
+        let unreserved = old.machine.registry.unreservedIDs(of: versions)
+        #expect(unreserved == [Subject.defaultContext: 9, Subject(":.eu:a").context: 2])
+    }
+
     @Test("Calls for one schema share a reservation, unless the log has refused it or it is old")
     func sharedReservation() throws {
         var leader = Leader(try self.image())
@@ -215,6 +236,17 @@ struct RegistryCoordinatorTests {
         #expect(try self.newID(after: &lagging, epoch: 1, self.image(uncleanlyElectedIn: 1)) == early + 1_000_000)
         #expect(
             try early > 1_000_000 && self.newID(after: &second, epoch: 0, self.image(), minutes: 10) == early + 1000)
+    }
+
+    @Test("Two restores from one store are a million ids apart at any time", arguments: [0, 2500, 5000, 7500, 9999])
+    func repeatedRestore(minutes: Int64) throws {
+        var harness = RegistryHarness()
+        try harness.register(700, under: "a")
+        var first: Log = harness.registry.backupRecords().map { ($0, 0) }
+        var second = first
+        let early = try #require(try self.newID(after: &first, epoch: MetadataLeap.epochs + 3, self.image()))
+        let late = try self.newID(after: &second, epoch: 2 * MetadataLeap.epochs + 1, self.image(), minutes: minutes)
+        #expect(late ?? 0 > early + 1_000_000)
     }
 
     @Test("If the whole log is lost, ids follow the time")

@@ -64,7 +64,8 @@ enum SchemaTransfer {
         if let first = changes.reusedIDs.min() {
             terminal.complain(
                 "\(AdminOutput.counted(Set(changes.reusedIDs).count, "id")) from \(first) on may have had other schemas here, which were "
-                    + "deleted permanently. Records that still have such an id are decoded with the imported schema.")
+                    + "deleted permanently. Records that still have such an id are decoded with the imported schema. "
+                    + "After an interrupted import, this warning also names the ids that it has reserved.")
         }
         let counts =
             "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
