@@ -94,6 +94,20 @@ struct AbortCrashTests {
         #expect(fileSystem.content(of: Self.indexPath) ?? [] == [])
     }
 
+    /// The index file stays, so no flush of its folder makes the removal durable.
+    @Test("are gone from the disk also if earlier ones remain", arguments: 0..<16 as Range<UInt64>)
+    func truncatedLastAbort(seed: UInt64) throws {
+        let fileSystem = SimulatedFileSystem()
+        let log = try Self.fixture(fileSystem).open()
+        try Self.transact(commit: false, in: log)
+        let first = try #require(fileSystem.content(of: Self.indexPath))
+        try Self.transact(commit: false, in: log)
+        try log.flush()
+        #expect(try log.truncate(to: 2))
+        fileSystem.restartAfterPowerLoss(seed: seed)
+        #expect(fileSystem.content(of: Self.indexPath) == first)
+    }
+
     @Test("are kept if their rebuilt segment is rolled at the recovery point")
     func rolledAfterRebuilding() throws {
         for seed in 0..<200 as Range<UInt64> {
