@@ -4,11 +4,12 @@ import base64
 import contextlib
 import json
 import pathlib
+import re
 import shutil
 import tempfile
 import urllib.parse
 
-from cluster import PATIENCE, free_port
+from cluster import PATIENCE, free_port, wait_until
 from proxy import connection_to, url_of
 from secured import AUTHORIZER, SECRETS, SecuredCluster
 
@@ -25,6 +26,15 @@ class ManagedCluster(SecuredCluster):
             AUTHORIZER, "super.users=User:admin", "delegation.token.secret.key=t0ken-s3cret",
             "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
             "group.initial.rebalance.delay.ms=0", *extra(node)])
+
+    def await_metadata(self):
+        """Waits until each running node has applied the metadata that any of them has now."""
+        def offsets():
+            return [float(re.search(r"^apus_metadata_applied_offset (\S+)", self.scrape(node), re.MULTILINE)[1])
+                    for node, process in self.processes.items() if process.poll() is None]
+
+        newest = max(offsets())
+        wait_until(lambda: min(offsets()) >= newest, 20, "all nodes have the same metadata")
 
 
 @contextlib.contextmanager
@@ -44,13 +54,16 @@ class Client:
     """Sends requests as one user to one node. A path without a leading slash is below /apus/v1."""
 
     def __init__(self, cluster, user="admin", node=0, password=None):
+        self.cluster = cluster
         self.port = cluster.port + MANAGEMENT + node
         self.url = url_of(self.port)
         self.credentials = base64.b64encode(f"{user}:{password or SECRETS[user]}".encode()).decode()
         self.scheme = "Basic"
 
     def request(self, method, path, body=None, **query):
-        """The status and the JSON or the text of the response. A body of bytes is sent as it is."""
+        """The status and the JSON or the text of the response. A body of bytes is sent as it is.
+
+        A change of ACLs holds on all nodes of a `ManagedCluster` when this returns."""
         target = (path if path.startswith("/") else f"/apus/v1/{path}")
         target += f"?{urllib.parse.urlencode(query, doseq=True)}" if query else ""
         headers = {"Authorization": f"{self.scheme} {self.credentials}", "Content-Type": "application/json"}
@@ -58,6 +71,8 @@ class Client:
             connection.request(method, target, body if isinstance(body, bytes | None) else json.dumps(body), headers)
             response = connection.getresponse()
             content = response.read()
+        if "/acls" in target and method != "GET" and response.status < 300 and isinstance(self.cluster, ManagedCluster):
+            self.cluster.await_metadata()
         is_json = response.getheader("Content-Type") == "application/json"
         return response.status, json.loads(content) if is_json else content.decode() or None
 

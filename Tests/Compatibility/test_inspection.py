@@ -250,9 +250,7 @@ def test_an_account_sees_only_its_own_usage(cluster, api):
 
     fill(cluster, api, "metered", 1)
     writing = allow(api, "WRITE", "TOPIC", "metered")
-    producer = Producer(cluster.settings("alice"))
-    producer.produce("metered", b"x")
-    assert producer.flush(20 * PATIENCE) == 0
+    produce(cluster.settings("alice"), "metered", [{"value": b"x"}])
 
     def accounts():
         return {row["account"] for row in api.request("GET", "usage", topic="metered")[1].get("data", [])}
