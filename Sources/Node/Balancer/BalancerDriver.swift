@@ -242,7 +242,7 @@ package final class BalancerDriver: NodeComponent, @unchecked Sendable {
         case .stalled(let partition):
             self.log.warn(
                 "a move is stalled; check that its brokers are up, and that apus.balancer.bytes.per.second is above the "
-                    + "write rate",
+                    + "write rate. `apus balancer status` shows the moves",
                 ["partition": LogValue(partition)])
         case .cancelling(let partition):
             self.log.warn(
