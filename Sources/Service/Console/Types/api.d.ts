@@ -1573,7 +1573,7 @@ declare namespace API {
     versions: number;
     /** Those that have changed. */
     configs: number;
-    /** Ids that may have had another schema here, which was deleted permanently. */
+    /** Ids that may have had a permanently deleted schema here, or that an interrupted import has reserved. */
     reused_ids: number[];
     /** Versions that are stored, but cannot be parsed. */
     unusable: string[];
