@@ -82,13 +82,11 @@ package struct NodeProcess: Equatable, Sendable {
 
     /// The resource usage from `/proc`, or nil after the process has ended.
     package var usage: ProcessUsage? {
+        guard let usage = ProcessUsage.read(pid: self.pid), usage.startTicks == self.startTicks else { return nil }
+        guard usage.isZombie else { return usage }
         // An ended child remains a zombie until it is waited for. Other processes cannot be waited for.
-        var status: Int32 = 0
-        waitpid(self.pid, &status, WNOHANG)
-        guard let usage = ProcessUsage.read(pid: self.pid), usage.startTicks == self.startTicks, !usage.isZombie else {
-            return nil
-        }
-        return usage
+        waitpid(self.pid, nil, WNOHANG)
+        return nil
     }
 
     /// Blocks until this child process has ended. Returns the status of `waitpid`, which is 0 after a success.

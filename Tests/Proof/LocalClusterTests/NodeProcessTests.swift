@@ -16,6 +16,19 @@ struct NodeProcessTests {
         #expect(process.waitUntilEnded(seconds: 5))
     }
 
+    /// Swift Testing's exit tests never end while the process has another child that is a zombie.
+    @Test("a child that was seen to end leaves no zombie")
+    func reaped() throws {
+        for _ in 0..<50 {
+            let process = try NodeProcess.start(program: "/bin/sleep", arguments: ["60"], logFile: "/dev/null")
+            process.send(signal: SIGKILL)
+            // Without a pause, the child most likely ends in the middle of a check.
+            while process.isRunning {}
+            #expect(ProcessUsage.read(pid: process.pid)?.startTicks != process.startTicks)
+            waitpid(process.pid, nil, WNOHANG)
+        }
+    }
+
     @Test("a bound process ends with the thread that started it")
     func bound() throws {
         let started = Mutex<NodeProcess?>(nil)
