@@ -55,6 +55,9 @@ swift_tests() { # swift_tests OPTION...
         .build/debug/apusPackageTests.xctest --testing-library swift-testing "$@" >"$output" 2>&1 &&
         grep -E 'Test run with [1-9][0-9]* tests' "$output" && return
     grep -vE '(◇|✔) (Test|Suite) ' "$output"
+    sed -nE '/^◇ Test (case|run) /d; s/^◇ Test (.*) started\.$/\1/p' "$output" | sort >"$output-started"
+    sed -nE 's/ with [0-9]+ test cases? / /; s/^(✔|✘) Test (.*) (passed|failed) after .*/\2/p' "$output" | sort |
+        comm -23 "$output-started" - | sed 's/^/did not finish: /'
     return 1
 }
 

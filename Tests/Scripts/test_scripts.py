@@ -105,6 +105,21 @@ def test_the_swift_tests_must_run_and_pass(repository, option, part, result):
     assert gate(repository)[:2] == (1, dict.fromkeys(PARTS, "passed") | {part: "failed"})
 
 
+def test_swift_tests_that_hang_are_named(repository):
+    repository.write("output", """◇ Test run started.
+◇ Test "twin" started.
+◇ Test "twin" started.
+◇ Test wrong() started.
+◇ Test "table" started.
+◇ Test case passing 1 argument row → 1 to "table" started.
+✔ Test "table" with 1 test case passed after 0.1 seconds.
+✔ Test "twin" passed after 0.1 seconds.
+✘ Test wrong() failed after 0.1 seconds with 1 issue.
+""")
+    repository.stand_in(SWIFT_TESTS, "if [ $3 = --skip ]; then cat output; exit 124; else echo Test run with 20 tests passed; fi")
+    assert [line for line in gate(repository)[2] if line.startswith("did not finish")] == ['did not finish: "twin"']
+
+
 def test_the_last_lines_say_what_was_skipped(repository):
     repository.stand_in("scripts/compatibility.sh", 'echo "skipped: 3 client tests" >>"$SKIPPED_LOG"')
     status, _, lines = gate(repository, KAFKA_HOME="")
