@@ -1,6 +1,7 @@
 """Tenants that come and go, each with new names for everything."""
 
 import multiprocessing
+from types import SimpleNamespace
 
 from cluster import wait_until
 from managed import Client
@@ -31,7 +32,8 @@ class Tenants:
         tenant = Tenant(f"tenant{number:05}", list(KINDS)[number % 3], PROTOCOLS[number % 4], number % 5 < 3)
         node = number // 3 % 3
         operator = Client(self._cluster, node=node)
-        own = Client(self._cluster, tenant.name, node, tenant.name)
+        # The process of the visit gets a copy of this client, and a cluster cannot be copied.
+        own = Client(SimpleNamespace(port=self._cluster.port), tenant.name, node, tenant.name)
         registry = Registry(self._cluster, tenant.name, node, tenant.name)
         self._admit(tenant, operator)
         self._furnish(tenant, own, registry)
