@@ -84,9 +84,9 @@ package struct NodeProcess: Equatable, Sendable {
     package var usage: ProcessUsage? {
         guard let usage = ProcessUsage.read(pid: self.pid), usage.startTicks == self.startTicks else { return nil }
         guard usage.isZombie else { return usage }
-        // An ended child remains a zombie until it is waited for. Other processes cannot be waited for.
-        waitpid(self.pid, nil, WNOHANG)
-        return nil
+        // A child is a zombie from the end of its main thread until it is waited for, which succeeds after the end of
+        // its last thread. Other processes cannot be waited for.
+        return waitpid(self.pid, nil, WNOHANG) == 0 ? usage : nil
     }
 
     /// Blocks until this child process has ended. Returns the status of `waitpid`, which is 0 after a success.

@@ -29,6 +29,22 @@ struct NodeProcessTests {
         }
     }
 
+    @Test("a child is running until its last thread has ended")
+    func lastThread() throws {
+        let script = """
+            import ctypes, threading, time
+            threading.Thread(target=time.sleep, args=(600,)).start()
+            ctypes.CDLL(None).pthread_exit(0)
+            """
+        let process = try NodeProcess.start(
+            program: "/usr/bin/env", arguments: ["python3", "-c", script], logFile: "/dev/null")
+        #expect(pollUntil(seconds: 60) { ProcessUsage.read(pid: process.pid)?.isZombie == true })
+        #expect(process.isRunning)
+        kill(process.pid, SIGKILL)
+        #expect(process.waitUntilEnded(seconds: 60))
+        #expect(ProcessUsage.read(pid: process.pid)?.startTicks != process.startTicks)
+    }
+
     @Test("a bound process ends with the thread that started it")
     func bound() throws {
         let started = Mutex<NodeProcess?>(nil)
