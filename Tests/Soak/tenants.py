@@ -32,7 +32,7 @@ class Tenants:
         tenant = Tenant(f"tenant{number:05}", list(KINDS)[number % 3], PROTOCOLS[number % 4], number % 5 < 3)
         node = number // 3 % 3
         operator = Client(self._cluster, node=node)
-        # The process of the visit gets a copy of this client, and a cluster cannot be copied.
+        # The process of the visit gets a copy of this client, and a cluster cannot be pickled.
         own = Client(SimpleNamespace(port=self._cluster.port), tenant.name, node, tenant.name)
         registry = Registry(self._cluster, tenant.name, node, tenant.name)
         self._admit(tenant, operator)

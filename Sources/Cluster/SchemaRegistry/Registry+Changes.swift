@@ -58,8 +58,8 @@ extension Registry {
         return id == registration.reservedID ? change : ([], nil)
     }
 
-    /// Reserves a new id for a registration, or returns its `reservedID` if that is still valid. Nil if it needs no new id,
-    /// or brings its own, which is reserved too.
+    /// Reserves a new id for a registration, or returns its `reservedID` if that is still valid. Returns nil if no new id
+    /// is needed. An imported id is reserved, but not returned.
     func reserveID(for registration: Registration) throws(RegistryError) -> Change<Int32?> {
         guard let version = try self.draft(registration).value else { return ([], nil) }
         let key = SchemaKey(version.id, in: registration.subject.context)

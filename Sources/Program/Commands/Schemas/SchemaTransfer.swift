@@ -65,7 +65,7 @@ enum SchemaTransfer {
             terminal.complain(
                 "\(AdminOutput.counted(Set(changes.reusedIDs).count, "id")) from \(first) on may have had other schemas here, which were "
                     + "deleted permanently. Records that still have such an id are decoded with the imported schema. "
-                    + "After an interrupted import, this warning also names the ids that it has reserved.")
+                    + "Ids that an interrupted import has reserved are counted too.")
         }
         let counts =
             "\(changes.versions) of \(AdminOutput.counted(log.versions.count, "version")) and \(changes.configs) of \(AdminOutput.counted(log.configs.count, "config"))"
