@@ -1,12 +1,18 @@
-"""What /proc says about a running process."""
+"""What Linux says about a running process."""
 
 import contextlib
+import time
 from pathlib import Path
 
 
 def memory_bytes(pid, field="VmRSS"):
     """The resident memory, or with `VmHWM` the most so far."""
     return 1024 * int(Path(f"/proc/{pid}/status").read_text().split(f"{field}:")[1].split()[0])
+
+
+def cpu_seconds(pid):
+    """User and system time from the clock of `clock_getcpuclockid`. /proc rounds them to 10 ms."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def thread_names(pid):

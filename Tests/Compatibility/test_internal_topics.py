@@ -1,7 +1,6 @@
 """Coordinators and producers keep their state while the topics and brokers under them change."""
 
 import os
-import pathlib
 import time
 import types
 
@@ -13,6 +12,7 @@ from group_requests import join_fields, sync_fields
 from kafka import KafkaAdminClient, TopicPartition
 from kafka.protocol.consumer import HeartbeatRequest, JoinGroupRequest, OffsetFetchRequest, SyncGroupRequest
 from kafka.protocol.metadata import FindCoordinatorRequest
+from proc_files import cpu_seconds
 from single_node import Node
 from transactional import Transactional
 from wire import MetadataRequest, Wire, batch, lead_or_none
@@ -225,13 +225,10 @@ def test_a_transaction_in_compressed_logs_survives_a_restart(single):
 def test_many_producers_are_remembered_at_a_linear_cost(single):
     node = single()
 
-    def ticks():
-        return sum(map(int, pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split()[13:15]))
-
     def add_producers(topic, ids):
-        start = ticks()
+        start = cpu_seconds(node.process.pid)
         assert all(send_sequence(wire, topic, producer, 0).base_offset == producer for producer in ids)
-        return ticks() - start
+        return cpu_seconds(node.process.pid) - start
 
     for topic in ("few", "many"):
         create_topic(admin_of(node.port), NewTopic(topic, 1, 1))
@@ -243,5 +240,5 @@ def test_many_producers_are_remembered_at_a_linear_cost(single):
             few += add_producers("few", range(first, first + 150))
             many += add_producers("many", range(30_000 + first, 30_150 + first))
         assert [send_sequence(wire, topic, 0, 0).base_offset for topic in ("few", "many")] == [0, 0]
-    print(f"clock ticks for the first 3,000 producers: {few}; for 3,000 more beside 30,000: {many}")
+    print(f"CPU for the first 3,000 producers: {few:.3f} s; for 3,000 more beside 30,000: {many:.3f} s")
     assert many <= 1.5 * few
