@@ -25,6 +25,7 @@ from verdict import Allowance
 
 SAMPLE_SECONDS = 5
 TENANT_SECONDS = 5
+DRILL_SECONDS = 40
 PUSHED_METRICS = "org.apache.kafka.producer.,org.apache.kafka.consumer."
 # The rules of about the last six minutes.
 LATE_RULES = 30
@@ -50,8 +51,13 @@ RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
 #   20  at most: the entries in the offset index (8) and the time index (12) that a batch gets beside a gap
 # The names, such as tenant00000-topic-value, tenant00000-json and tenant00000-protobuf, have 23, 16 and 20 bytes.
 TOMBSTONE_BYTES_PER_TENANT = 3 * (61 + 20 + 7 + 8 + 20) + 23 + 16 + 20
-# There are three replicas. A tenth more covers the noise of the uncompacted end, but not one more batch per tenant.
-TOMBSTONE_BYTES_PER_HOUR = 3 * 1.1 * TOMBSTONE_BYTES_PER_TENANT * 3600 / TENANT_SECONDS
+# A drill deletes a table, which leaves such a batch in __apus_tables. Its one record has a key of 17 bytes.
+TOMBSTONE_BYTES_PER_DRILL = 61 + 10 + 17 + 20
+# There are three replicas. The second factor covers the noise of the uncompacted end. It does not cover one more batch
+# per tenant, or one commit of 300 bytes per drill.
+TOMBSTONE_BYTES_PER_HOUR = {
+    "bytes of __apus_schemas": 3 * 1.1 * TOMBSTONE_BYTES_PER_TENANT * 3600 / TENANT_SECONDS,
+    "bytes of __apus_tables": 3 * 2 * TOMBSTONE_BYTES_PER_DRILL * 3600 / DRILL_SECONDS}
 # These threads start when a pool is busier than ever before, and stay: 112 for the store, and 16 for probes of disks.
 THREADS_ON_DEMAND_MAX = 128
 
@@ -96,8 +102,8 @@ def judge_growth(series, seconds, full_hour):
         elif measure in GROWING_WITH_CHURN_AND_HOURS:
             what = "per hour, middle third"
             result = verdict.compare_rates_within_hours(points, RATE_ALLOWANCE, full_hour)
-        elif measure == "bytes of __apus_schemas":
-            what, result = "per hour, middle third", verdict.compare_with_budget(points, TOMBSTONE_BYTES_PER_HOUR)
+        elif measure in TOMBSTONE_BYTES_PER_HOUR:
+            what, result = "per hour, middle third", verdict.compare_with_budget(points, TOMBSTONE_BYTES_PER_HOUR[measure])
         elif measure == "threads on demand":
             what, result = "peak, middle third", verdict.compare_with_limit(points, THREADS_ON_DEMAND_MAX)
         else:
@@ -150,7 +156,7 @@ def run(folder, seconds, file):
             writers.count("drills")
 
         def begin_churn():
-            writers.launch("drill", 40, drill)
+            writers.launch("drill", DRILL_SECONDS, drill)
             writers.launch("tenant", TENANT_SECONDS, tenants.live)
             writers.launch("mirrored topic", 20, mirrors.pass_topic)
             writers.launch("mirror", 30, mirrors.pass_mirror)
