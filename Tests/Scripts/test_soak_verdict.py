@@ -65,6 +65,11 @@ def test_the_old_segments_of_a_compaction_do_not_count_against_the_budget():
     assert verdict.compare_with_budget(points, 26_000) == pytest.approx((25_200, 25_200, 26_000))
 
 
+def test_the_old_segments_of_a_compaction_do_not_count_as_churn():
+    points = hour(lambda second: 7 * second * (2 if second % 60 < 20 else 1))
+    assert verdict.compare_with_calm(points, NOISE, 360).after == pytest.approx(25_200)
+
+
 def test_a_log_that_grows_with_time_may_not_grow_faster_with_the_churn():
     assert verdict.compare_with_calm(hour(lambda second: 7 * second), NOISE, 360).passes
     assert not verdict.compare_with_calm(hour(lambda second: 7 * second + max(0, second - 360)), NOISE, 360).passes

@@ -51,9 +51,9 @@ RATE_ALLOWANCE = Allowance(64 << 10, 0.25)
 #   20  at most: the entries in the offset index (8) and the time index (12) that a batch gets beside a gap
 # The names, such as tenant00000-topic-value, tenant00000-json and tenant00000-protobuf, have 23, 16 and 20 bytes.
 TOMBSTONE_BYTES_PER_TENANT = 3 * (61 + 20 + 7 + 8 + 20) + 23 + 16 + 20
-# A drill deletes a table, which leaves such a batch in __apus_tables. Its one record has a key of 17 bytes.
+# A drill deletes a table. For a day, that leaves one tombstone in __apus_tables: header, record, key and index entries.
 TOMBSTONE_BYTES_PER_DRILL = 61 + 10 + 17 + 20
-# There are three replicas. The second factor covers the noise of the uncompacted end. It does not cover one more batch
+# There are three replicas. The factors 1.1 and 2 cover the noise of the uncompacted end, but not one more batch
 # per tenant, or one commit of 300 bytes per drill.
 TOMBSTONE_BYTES_PER_HOUR = {
     "bytes of __apus_schemas": 3 * 1.1 * TOMBSTONE_BYTES_PER_TENANT * 3600 / TENANT_SECONDS,

@@ -43,7 +43,7 @@ def lower_quartile(points):
 
 
 def troughs(points):
-    """The lowest point in each tenth of the points."""
+    """The lowest point in each tenth of the points. It omits the old segments, which outlast each compaction by seconds."""
     count = max(1, len(points) // 10)
     parts = (points[start:start + count] for start in range(0, len(points) - count + 1, count))
     return [min(part, key=lambda point: point[1]) for part in parts]
@@ -106,17 +106,14 @@ def compare_rates_within_hours(points, allowance, full_hour):
 
 
 def compare_with_budget(points, budget):
-    """For a compacted log that may grow by `budget` in an hour.
-
-    Only the troughs count, because after each compaction the old segments stay on the disk for some seconds.
-    """
+    """For a compacted log that may grow by `budget` in an hour."""
     return Comparison(rate(troughs(third(points, 1))), rate(troughs(third(points, 2))), budget)
 
 
 def compare_with_calm(points, allowance, calm):
     """For a series that may grow, but not because of the churn: the last third against the first `calm` seconds."""
-    before = rate([point for point in points if point[0] <= calm])
-    return Comparison(before, rate(third(points, 2)), allowance.above(before))
+    before = rate(troughs([point for point in points if point[0] <= calm]))
+    return Comparison(before, rate(troughs(third(points, 2))), allowance.above(before))
 
 
 def is_caused_by_run(finding, breached_rules, deleted_topics):
