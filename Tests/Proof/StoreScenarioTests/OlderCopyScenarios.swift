@@ -50,6 +50,21 @@ struct OlderCopyScenarios {
         }
     }
 
+    @Test("A new owner marks its log before it takes a record")
+    func earlyMark() throws {
+        try Scenario.run(self.lone) { s in
+            let events = try s.topic("events", on: [1], self.cached)
+            try s.write(5, to: events)
+            try s.inflict(.kill(1))
+            try s.heal()
+            func leader() -> Partition? {
+                s.node(1).node?.replicas.first { $0.topicPartition == events && $0.figures.role == .leader }
+            }
+            try s.wait(until: "it leads again") { leader() != nil }
+            #expect(leader()?.hasStoreMark == true)
+        }
+    }
+
     @Test("A log that has lost its mark is kept beside an older store, also if the stamps are read late")
     func lostMark() throws {
         try Scenario.run(self.lone) { s in

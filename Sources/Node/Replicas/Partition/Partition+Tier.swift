@@ -101,14 +101,20 @@ extension Partition {
 
     /// Makes a held replica the leader. Returns false if it is not held in this epoch, or if its log is being replaced.
     ///
-    /// - Parameter isVerified: false if the log was not compared with the store. Its mark says so before the first append,
-    ///   and that survives kill -9.
+    /// No append survives kill -9 without the mark. That of a cloud log says that this broker has served it.
+    ///
+    /// - Parameter isVerified: false if the log was not compared with the store, which its mark then says.
     package func release(_ epoch: LeaderEpoch, isVerified: Bool = true, now: Instant) -> Bool {
         self.change { state, effects in
             guard state.isHeld(in: epoch), !state.log.isBeingTruncated else { return false }
             do throws(LogError) {
                 let end = state.log.logEndOffset
                 if !isVerified { try state.log.changeStoreMark { $0.unverifiedOffset = $0.unverifiedOffset ?? end } }
+                if state.policy.log.storage == .cloud, let manifest = state.agreement.manifest,
+                    manifest.id.epoch == epoch
+                {
+                    try state.log.noteStored(manifest, in: state.agreement.storeID)
+                }
             } catch {
                 _ = state.fail(error, effects: &effects)
                 return false

@@ -1,5 +1,6 @@
 import ApusCore
 import KafkaPrimitives
+import LogStorage
 import NodeAssembly
 import RemoteTier
 import Replicas
@@ -76,9 +77,13 @@ extension FaultInjector {
         }
     }
 
-    /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had.
+    /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had. It ends
+    /// when the mark of the new log is on the disk.
     private func servesAll(in store: StoreConditions) -> Bool {
-        let replicas = self.cluster.running.flatMap { $0.node?.replicas ?? [] }
+        let replicas = self.cluster.running.flatMap { (machine: SimulatedNode) -> [Partition] in
+            let all: [Partition] = machine.node?.replicas ?? []
+            return all.filter { $0.storage != .cloud || machine.disk.content(of: "\($0.folder)/store-mark") != nil }
+        }
         let served = Set(replicas.filter { $0.figures.role == .leader }.map(\.id))
         return store.objects.keys(prefix: ObjectKeys.topics).allSatisfy { key in
             guard case .partition(let id, _, _) = ObjectKeys.parse(key) else { return true }
