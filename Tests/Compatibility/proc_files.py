@@ -11,7 +11,7 @@ def memory_bytes(pid, field="VmRSS"):
 
 
 def cpu_seconds(pid):
-    """User and system time. /proc rounds it to 10 ms, so this computes the id of the process's clock, as glibc does."""
+    """User and system time from the process's CPU clock, since /proc rounds to 10 ms. Its id is computed as in glibc."""
     return time.clock_gettime(~pid << 3 | 2)
 
 

@@ -67,7 +67,7 @@ def test_the_old_segments_of_a_compaction_do_not_count_against_the_budget():
 
 def test_the_old_segments_of_a_compaction_do_not_count_as_churn():
     points = hour(lambda second: 7 * second * (2 if second % 60 < 20 else 1))
-    assert verdict.compare_with_calm(points, NOISE, 360).after == pytest.approx(25_200)
+    assert verdict.compare_with_calm(points, NOISE, 1200)[:2] == pytest.approx((25_200, 25_200))
 
 
 def test_a_log_that_grows_with_time_may_not_grow_faster_with_the_churn():

@@ -43,7 +43,7 @@ def lower_quartile(points):
 
 
 def troughs(points):
-    """The lowest point in each tenth of the points. It omits the old segments, which outlast each compaction by seconds."""
+    """The lowest point in each tenth of the points. This leaves out the segments that a compaction has just replaced."""
     count = max(1, len(points) // 10)
     parts = (points[start:start + count] for start in range(0, len(points) - count + 1, count))
     return [min(part, key=lambda point: point[1]) for part in parts]

@@ -62,6 +62,10 @@ struct OlderCopyScenarios {
             }
             try s.wait(until: "it leads again") { leader() != nil }
             #expect(leader()?.hasStoreMark == true)
+            try s.wait(until: "the mark is written") { !s.hasQueuedWrites(of: events, on: 1) }
+            let bytes: [UInt8] = s.node(1).disk.content(of: "/logs/events-0/store-mark") ?? []
+            let epoch: LeaderEpoch = s.replica(of: events, on: 1)?.leaderEpoch ?? .unknown
+            #expect(String(decoding: bytes, as: UTF8.self).contains("epoch \(epoch)\nend 5\n"))
         }
     }
 

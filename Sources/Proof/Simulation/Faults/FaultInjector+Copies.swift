@@ -57,8 +57,10 @@ extension FaultInjector {
     private func disksShow(whatIsMissingIn copy: [String: ByteSlice], of store: StoreConditions) -> Bool {
         let brokers = self.cluster.shape.brokers
         let hasLostDisks = self.counts[Fault.olderDisk(.none).name] != nil
-        guard !hasLostDisks || self.cluster.faultModel.damaged.isEmpty && self.servesAll(in: store) else {
-            return false
+        if hasLostDisks {
+            guard self.cluster.faultModel.damaged.isEmpty, self.servesAll(in: store), self.hasWrittenMarks else {
+                return false
+            }
         }
         let hasCloudRecords = !store.objects.keys(prefix: ObjectKeys.writeAheadLogs).isEmpty
         // The marks of tiered logs show an older store without stamps.
@@ -77,17 +79,22 @@ extension FaultInjector {
         }
     }
 
-    /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had. It ends
-    /// when the mark of the new log is on the disk.
+    /// Whether each partition in the store has a leader. During a takeover, no log may show what the store has had.
     private func servesAll(in store: StoreConditions) -> Bool {
-        let replicas = self.cluster.running.flatMap { (machine: SimulatedNode) -> [Partition] in
-            let all: [Partition] = machine.node?.replicas ?? []
-            return all.filter { $0.storage != .cloud || machine.disk.content(of: "\($0.folder)/store-mark") != nil }
-        }
+        let replicas = self.cluster.running.flatMap { $0.node?.replicas ?? [] }
         let served = Set(replicas.filter { $0.figures.role == .leader }.map(\.id))
         return store.objects.keys(prefix: ObjectKeys.topics).allSatisfy { key in
             guard case .partition(let id, _, _) = ObjectKeys.parse(key) else { return true }
             return served.contains(id)
+        }
+    }
+
+    /// Whether each owner of a cloud partition has the mark of its log on the disk. Until then, it has acknowledged nothing.
+    private var hasWrittenMarks: Bool {
+        self.cluster.running.allSatisfy { machine in
+            let replicas: [Partition] = machine.node?.replicas ?? []
+            let owned = replicas.filter { $0.storage == .cloud && $0.figures.role == .leader }
+            return owned.allSatisfy { machine.disk.content(of: "\($0.folder)/store-mark") != nil }
         }
     }
 
