@@ -101,8 +101,8 @@ extension Partition {
 
     /// Makes a held replica the leader. Returns false if it is not held in this epoch, or if its log is being replaced.
     ///
-    /// A cloud log first notes its manifest in its mark, which shows that this broker has served it. A change of the mark
-    /// reaches the disk before any later append.
+    /// A cloud log first notes this epoch's manifest in its mark, to show that this broker has served the partition. A change
+    /// of the mark reaches the disk before any later append.
     ///
     /// - Parameter isVerified: false if the log was not compared with the store, which its mark then says.
     package func release(_ epoch: LeaderEpoch, isVerified: Bool = true, now: Instant) -> Bool {
@@ -159,7 +159,7 @@ extension Partition {
     }
 
     /// Takes a manifest that is confirmed or trusted. The leader that has written it also takes its log start offset. The
-    /// next `release` or `retain` notes it in the log's mark.
+    /// next `retain`, or the `release` of a cloud log, notes it in the log's mark.
     ///
     /// - Parameter store: the identity of the store.
     package func adopt(_ manifest: Manifest, store: KafkaUUID) {

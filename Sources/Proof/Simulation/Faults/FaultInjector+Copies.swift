@@ -89,7 +89,7 @@ extension FaultInjector {
         }
     }
 
-    /// Whether each owner of a cloud partition has the mark of its log on the disk. Until then, it has acknowledged nothing.
+    /// Whether each owner of a cloud partition has a mark on the disk. Until then, it has acknowledged nothing.
     private var hasWrittenMarks: Bool {
         self.cluster.running.allSatisfy { machine in
             let replicas: [Partition] = machine.node?.replicas ?? []
