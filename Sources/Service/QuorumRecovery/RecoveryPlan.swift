@@ -272,7 +272,9 @@ package struct RecoveryPlan: Sendable {
         let complete = old.isr + old.eligibleLeaders
         var eligible = complete.isEmpty ? old.lastKnownEligibleLeaders : complete
         var lastKnown = old.hasLeader ? [old.leader] : old.lastKnownEligibleLeaders
-        let isKnown = eligible.allSatisfy(self.hasReport) || replicas.contains { eligible.contains($0.node) }
+        let isOneEnough = !complete.isEmpty || !old.hasLostLastLog
+        let isKnown =
+            eligible.allSatisfy(self.hasReport) || isOneEnough && replicas.contains { eligible.contains($0.node) }
         if let best = Self.best(of: replicas, in: old), isKnown || best.log.end.epoch > old.leaderEpoch {
             if !eligible.contains(best.node) { self.corrected.append(name) }
             Self.place(best, in: &state)

@@ -114,6 +114,14 @@ struct RecoveryPlanTests {
         #expect(wiped.waiting.isEmpty && electedLater.waiting.isEmpty)
     }
 
+    @Test("After the last leader has lost its log, a partition waits for the reports of all replicas")
+    func lostLastLog() throws {
+        let state = Sample.state(isr: [], leader: .none, lastKnown: [1, 2, 3])
+        #expect(try self.plan(state, logs: [1: (-1, 0), 2: (5, 3)]).waiting == [Sample.orders])
+        let whole = try self.plan(state, logs: [1: (-1, 0), 2: (5, 3), 3: (5, 9)])
+        #expect(whole.image.partition(Sample.orders) == self.led(by: 3, after: 5))
+    }
+
     @Test("A broker that a lost reassignment has given the best log becomes a replica; a leftover does not")
     func lostReassignment() throws {
         let state = Sample.state(replicas: [1], isr: [1], leader: 1)

@@ -11,7 +11,7 @@ package struct PartitionState: Hashable, Sendable {
     package var isr: [NodeID]
     /// Replicas outside of the ISR that have all committed records (ELR, KIP-966), ascending.
     package var eligibleLeaders: [NodeID]
-    /// The last replicas that left the ISR and ELR, for the recovery of a partition without a leader (KIP-966).
+    /// The last leader of a partition that has none (KIP-966). If it has lost its log, the other replicas are listed after it.
     package var lastKnownEligibleLeaders: [NodeID]
     /// Replicas that are removed by the current reassignment.
     package var removingReplicas: [NodeID]
@@ -45,6 +45,9 @@ package struct PartitionState: Hashable, Sendable {
     }
 
     package var hasLeader: Bool { self.leader != .none }
+
+    /// Whether the partition has no leader, and the last one has returned without its log.
+    package var hasLostLastLog: Bool { self.lastKnownEligibleLeaders.count > 1 }
 
     /// The preferred leader, or -1 for a partition without replicas.
     package var preferredLeader: NodeID { self.replicas.first ?? .none }

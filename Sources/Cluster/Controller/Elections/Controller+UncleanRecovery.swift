@@ -75,7 +75,10 @@ extension Controller {
             let choice = change.uncleanChoice
             // The time of the replicas also runs while no election is allowed, so that a request need not wait for it.
             let deadline = self.answers.deadline(for: choice?.candidates ?? [], change.id, self.image, now: now)
-            guard change.election == .unclean || choice?.lastLeader != nil else { continue }
+            guard change.election == .unclean || self.needsNoPermission(change, choice) else {
+                if let last = self.lastLeaderWithoutLog(of: change) { draft.noteLostLog(of: partition, on: last) }
+                continue
+            }
             if let deadline {
                 next = min(next ?? deadline, deadline)
             } else {
@@ -83,6 +86,25 @@ extension Controller {
             }
         }
         return next
+    }
+
+    /// Whether the last leader is back. If it has lost its log, all other replicas must have stated theirs too.
+    private func needsNoPermission(_ change: PartitionChange, _ choice: PartitionChange.UncleanChoice?) -> Bool {
+        guard let choice, choice.lastLeader != nil else { return false }
+        let state = change.before
+        // A restored partition has no logs, and no directories until its brokers have started.
+        let isRestored = state.leaderRecoveryState == .recovering && state.directories.contains(DirectoryID.migrating)
+        guard !isRestored, self.lastLeaderWithoutLog(of: change) != nil else { return true }
+        return state.replicas.allSatisfy {
+            choice.candidates.contains($0) && self.answers.log(of: $0, change.id, self.image) != nil
+        }
+    }
+
+    /// The last leader, if it has returned without its log.
+    private func lastLeaderWithoutLog(of change: PartitionChange) -> NodeID? {
+        guard let last = change.before.lastKnownEligibleLeaders.first else { return nil }
+        let isBlank = self.answers.log(of: last, change.id, self.image)?.isBlank == true
+        return isBlank || change.before.hasLostLastLog ? last : nil
     }
 
     // MARK: - Elections on request
@@ -195,13 +217,13 @@ extension Controller {
     func report(_ change: PartitionChange, trigger: LossReport.Trigger, time: Timestamp, in draft: inout RecordDraft) {
         guard let topic = draft.image.topic(id: change.topic), let after = topic[change.partition] else { return }
         let before = change.before
-        let inSync = before.isr + before.eligibleLeaders + before.lastKnownEligibleLeaders
+        let inSync = before.isr + before.eligibleLeaders + before.lastKnownEligibleLeaders.prefix(1)
         let leaderLog = self.answers.log(of: after.leader, change.id, self.image)
         let replicas = before.replicas.map { id in
             let log = self.answers.log(of: id, change.id, self.image)
             var replica = LossReport.Replica(
                 id: id, wasInSync: inSync.contains(id), answer: log.map { LossReport.Answer($0, leader: leaderLog) })
-            replica.hasLostLog = log?.isBlank == true && before.lastKnownEligibleLeaders.contains(id)
+            replica.hasLostLog = id == self.lastLeaderWithoutLog(of: change)
             if id == after.leader, let log {
                 // If it has missed an earlier unclean election, what that has given up is no longer committed.
                 let missed = self.image.recentLossReports(of: change.id, after: log.lastEpoch)
@@ -221,6 +243,7 @@ extension Controller {
     ///
     /// The last leader needs no permission to lead again, so it only gives way if that cannot lose more.
     private func bestReplica(of choice: PartitionChange.UncleanChoice, _ change: PartitionChange) -> NodeID? {
+        let choice = self.withoutLostLog(choice, change)
         var answered = choice.candidates.compactMap { id in
             self.answers.log(of: id, change.id, self.image).map { (id: id, log: $0) }
         }
@@ -239,9 +262,34 @@ extension Controller {
         }
         return best.id
     }
+
+    /// A last leader that has come back empty is not preferred. Even a replica without an answer is a better choice.
+    private func withoutLostLog(
+        _ choice: PartitionChange.UncleanChoice, _ change: PartitionChange
+    ) -> PartitionChange.UncleanChoice {
+        func log(of id: NodeID) -> ReplicaLog? { self.answers.log(of: id, change.id, self.image) }
+        guard let last = choice.lastLeader, last == self.lastLeaderWithoutLog(of: change),
+            log(of: last)?.endOffset ?? 0 == 0
+        else { return choice }
+        let others = choice.candidates.filter { $0 != last }
+        let hasSilent = others.contains { log(of: $0) == nil }
+        return PartitionChange.UncleanChoice(candidates: hasSilent ? others : choice.candidates, lastLeader: nil)
+    }
 }
 
 extension RecordDraft {
+    /// Records the loss if the broker is the last leader, because it does not know of it after its next start.
+    mutating func noteLostLog(of partition: TopicIDPartition, on broker: NodeID) {
+        guard let state = self.image.partition(partition), state.lastKnownEligibleLeaders == [broker],
+            state.replicas.count > 1, !state.eligibleLeaders.contains(broker)
+        else { return }
+        var record = PartitionChangeRecord()
+        record.topicId = partition.topicID
+        record.partitionId = partition.partition
+        record.lastKnownElr = [broker] + state.replicas.filter { $0 != broker }
+        self.append(.partitionChange(record))
+    }
+
     /// Adds a report if the replica that has lost its log, or the end of it, is the only one of the partition.
     mutating func reportLostLog(of partition: TopicIDPartition, time: Timestamp) {
         guard let topic = self.image.topic(id: partition.topicID), let state = topic[partition.partition],

@@ -199,12 +199,12 @@ struct PartitionChange {
         return UncleanChoice(candidates: live, lastLeader: self.lastKnownLeader())
     }
 
-    /// The last known leader, if it is the only one and the ISR and ELR are empty. It has the most records.
+    /// The last known leader, if it is live and the ISR and ELR are empty.
     private func lastKnownLeader() -> NodeID? {
         guard self.isELREnabled, self.targetELR.isEmpty, self.targetISR.isEmpty else { return nil }
-        guard self.before.lastKnownEligibleLeaders.count == 1 else { return nil }
-        let last = self.before.lastKnownEligibleLeaders[0]
-        guard self.targetReplicas.contains(last) else { return nil }
+        guard let last = self.before.lastKnownEligibleLeaders.first, self.targetReplicas.contains(last) else {
+            return nil
+        }
         return self.eligibility.accepts(last, in: self.before) ? last : nil
     }
 

@@ -70,7 +70,10 @@ extension Controller {
             hasLostLog = previous != DirectoryID.lost && registration.hasOnlineDirectory(directory)
         }
         if let record = change.record() { draft.append(.partitionChange(record)) }
-        if hasLostLog { draft.reportLostLog(of: partition, time: time) }
+        if hasLostLog {
+            draft.reportLostLog(of: partition, time: time)
+            draft.noteLostLog(of: partition, on: broker)
+        }
         return .noError
     }
 }

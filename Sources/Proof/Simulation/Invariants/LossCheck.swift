@@ -37,9 +37,16 @@ final class LossCheck: Check {
             if let offset = missing.first(where: { offset in !reports.contains { $0.names(offset) } }) {
                 throw Violation(.reportedLoss, "\(loss), but no report names offset \(offset): \(reports)")
             }
-            guard !missing.isEmpty, !fork.isAllowed, !reports.contains(where: { $0.trigger == .request }),
-                self.faults.everDamaged.isDisjoint(with: reports.flatMap { $0.replicas.map(\.id) })
-            else { continue }
+            guard !missing.isEmpty, !fork.isAllowed, !reports.contains(where: { $0.trigger == .request }) else {
+                continue
+            }
+            let replicas = reports.first { $0.leaderEpoch == fork.epoch }?.replicas ?? []
+            if replicas.contains(where: \.hasLostLog),
+                let absent = replicas.first(where: { $0.answer == nil && !$0.hasLostLog })
+            {
+                throw Violation(.completeLeader, "\(loss), because it has not waited for the log of \(absent.id)")
+            }
+            guard self.faults.everDamaged.isDisjoint(with: reports.flatMap { $0.replicas.map(\.id) }) else { continue }
             throw Violation(.completeLeader, "\(loss), although it was not allowed and no disk has lost records")
         }
     }

@@ -58,7 +58,7 @@ struct Convergence {
         let alive = state.replicas.filter { brokers.contains($0) }
         let mayLead = (state.isr + state.eligibleLeaders).filter { brokers.contains($0) }
         // No running replica may become leader.
-        if mayLead.isEmpty { return nil }
+        if mayLead.isEmpty, !state.hasLostLastLog || alive != state.replicas { return nil }
         guard state.hasLeader else { return "\(name) has no leader" }
         let isr = state.isr.filter { brokers.contains($0) }
         guard isr.sorted() == alive.sorted() else {

@@ -189,6 +189,34 @@ struct UncleanRecoveryTests {
         #expect(outage.reports.map(\.trigger) == [.lastLeader])
     }
 
+    @Test(
+        "A last leader without its log waits for silent replicas, unless an unclean election is allowed or asked for",
+        arguments: [false, true])
+    func blankLastLeader(isAllowed: Bool) throws {
+        var outage = try Outage(isAllowed: isAllowed)
+        try outage.restart(0)
+        try outage.state(.log(ReplicaLog(epochs: [], endOffset: 0, highWatermark: 0, isNew: true)), from: 0)
+        try outage.state(self.log(end: 9), from: 2)
+        for _ in 0..<2 { _ = try outage.test.tick(after: .seconds(10)) }
+        #expect(try outage.leader == (isAllowed ? 2 : .none))
+        if !isAllowed { _ = try outage.recover() }
+        #expect(outage.reports.map(\.leader) == [2])
+        #expect(outage.reports.first?.replicas.map(\.hasLostLog) == [true, false, false])
+        #expect(outage.reports.first?.replicas.map(\.wasInSync) == [true, false, false])
+    }
+
+    @Test("The lost log of the last leader is recorded once, and an operator's election avoids it")
+    func lostLastLog() throws {
+        var outage = try Outage(isAllowed: false)
+        try outage.restart(0)
+        try outage.state(.log(ReplicaLog(epochs: [], endOffset: 0, highWatermark: 0, isNew: true)), from: 0)
+        #expect(try outage.test.tick().count == 1)
+        #expect(try outage.test.partition(outage.topic).lastKnownEligibleLeaders == [0, 1, 2])
+        #expect(try outage.test.tick(after: .seconds(10)) == [])
+        _ = try outage.recover()
+        #expect(try outage.leader == 1)
+    }
+
     @Test("A returning replica completes the stored report")
     func completion() throws {
         var outage = try Outage(isAllowed: true)

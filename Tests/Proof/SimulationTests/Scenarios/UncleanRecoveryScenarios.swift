@@ -191,10 +191,12 @@ struct UncleanRecoveryScenarios {
     func emptyLogs(isReplaced: Bool) throws {
         try Scenario.run(Self.shape) { s in
             let events = try s.topic("events", on: [1, 2], ["min.insync.replicas": "1"])
-            if isReplaced { try s.write(to: events) } else { try s.pass(.milliseconds(100)) }
+            try s.pass(.milliseconds(100))
             try s.inflict(.kill(2))
             try s.wait(forISR: [1], of: events)
+            if isReplaced { try s.write(to: events) }
             try s.strike(isReplaced ? .replaceDisk(1) : .kill(1))
+            if isReplaced { try s.undo(.kill(2)) }
             try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
             #expect(s.lossReports(of: events).map(\.isAlarming) == [isReplaced])
         }
@@ -254,6 +256,57 @@ struct UncleanRecoveryScenarios {
             try s.wait(until: "there is a report") { !s.lossReports(of: events).isEmpty }
             #expect(s.lossReports(of: events).map(\.leader) == [3])
             #expect(s.lossReports(of: events).map(\.verdict) == [.possible])
+        }
+    }
+
+    @Test("A last leader with an empty disk waits for all other replicas, also after another start")
+    func emptyLastLeaderFirst() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2, 3])
+            try s.write(2, to: events)
+            try s.inflict(.kill(2))
+            try s.wait(forISR: [1, 3], of: events)
+            try s.write(3, to: events)
+            try s.inflict(.kill(3))
+            try s.wait(forISR: [1], of: events)
+            // Broker 3 leaves the ELR when it registers after its crash.
+            try s.inflict(.kill(1))
+            try s.undo(.kill(3))
+            try s.wait(until: "broker 3 serves") { s.node(3).node?.health.isServing == true }
+            try s.inflict(.kill(3))
+            try s.undo(.kill(1))
+            try s.strike(.replaceDisk(1))
+            try s.pass(.seconds(10))
+            try s.strike(.kill(1))
+            try s.undo(.kill(2))
+            try s.pass(.seconds(10))
+            #expect(s.lossReports(of: events).isEmpty)
+            try s.undo(.kill(3))
+            try s.wait(forISR: [1, 2, 3], of: events)
+            #expect(s.lossReports(of: events).map(\.leader) == [3])
+            #expect(s.lossReports(of: events).map(\.endOffset) == [5])
+            #expect(s.lossReports(of: events).first?.replicas.map(\.hasLostLog) == [true, false, false])
+        }
+    }
+
+    @Test("A last leader's empty disk is remembered while another replica is still eligible")
+    func emptyLastLeaderBesideEligible() throws {
+        try Scenario.run(Self.shape) { s in
+            let events = try s.topic("events", on: [1, 2])
+            try s.write(2, to: events)
+            try s.inflict(.kill(2))
+            try s.wait(forISR: [1], of: events)
+            try s.strike(.replaceDisk(1))
+            try s.pass(.seconds(10))
+            try s.inflict(.kill(1))
+            try s.undo(.kill(2))
+            try s.wait(until: "broker 2 serves") { s.node(2).node?.health.isServing == true }
+            try s.inflict(.kill(2))
+            try s.undo(.kill(1))
+            try s.pass(.seconds(10))
+            try s.undo(.kill(2))
+            try s.wait(forISR: [1, 2], of: events)
+            #expect(s.lossReports(of: events).map(\.endOffset) == [2])
         }
     }
 }
