@@ -276,7 +276,7 @@ package struct RecoveryPlan: Sendable {
         let isKnown =
             eligible.allSatisfy(self.hasReport) || isOneEnough && replicas.contains { eligible.contains($0.node) }
         if let best = Self.best(of: replicas, in: old), isKnown || best.log.end.epoch > old.leaderEpoch {
-            if !eligible.contains(best.node) { self.corrected.append(name) }
+            if isOneEnough ? !eligible.contains(best.node) : eligible.first != best.node { self.corrected.append(name) }
             Self.place(best, in: &state)
             eligible = [best.node]
             lastKnown = [best.node]

@@ -120,6 +120,7 @@ struct RecoveryPlanTests {
         #expect(try self.plan(state, logs: [1: (-1, 0), 2: (5, 3)]).waiting == [Sample.orders])
         let whole = try self.plan(state, logs: [1: (-1, 0), 2: (5, 3), 3: (5, 9)])
         #expect(whole.image.partition(Sample.orders) == self.led(by: 3, after: 5))
+        #expect(whole.corrected == [Sample.orders])
     }
 
     @Test("A broker that a lost reassignment has given the best log becomes a replica; a leftover does not")

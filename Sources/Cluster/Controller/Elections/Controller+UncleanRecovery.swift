@@ -91,12 +91,13 @@ extension Controller {
     /// Whether the last leader is back. If it has lost its log, all other replicas must have stated theirs too.
     private func needsNoPermission(_ change: PartitionChange, _ choice: PartitionChange.UncleanChoice?) -> Bool {
         guard let choice, choice.lastLeader != nil else { return false }
+        guard self.lastLeaderWithoutLog(of: change) != nil else { return true }
         let state = change.before
-        // A restored partition has no logs, and no directories until its brokers have started.
-        let isRestored = state.leaderRecoveryState == .recovering && state.directories.contains(DirectoryID.migrating)
-        guard !isRestored, self.lastLeaderWithoutLog(of: change) != nil else { return true }
+        let isRecovering = state.leaderRecoveryState == .recovering
         return state.replicas.allSatisfy {
-            choice.candidates.contains($0) && self.answers.log(of: $0, change.id, self.image) != nil
+            // A replica of a restored partition has no directory until its broker has started.
+            if isRecovering, state.directory(of: $0) == DirectoryID.migrating { return true }
+            return choice.candidates.contains($0) && self.answers.log(of: $0, change.id, self.image) != nil
         }
     }
 
@@ -268,9 +269,9 @@ extension Controller {
         _ choice: PartitionChange.UncleanChoice, _ change: PartitionChange
     ) -> PartitionChange.UncleanChoice {
         func log(of id: NodeID) -> ReplicaLog? { self.answers.log(of: id, change.id, self.image) }
-        guard let last = choice.lastLeader, last == self.lastLeaderWithoutLog(of: change),
-            log(of: last)?.endOffset ?? 0 == 0
-        else { return choice }
+        guard let last = self.lastLeaderWithoutLog(of: change), log(of: last)?.endOffset ?? 0 == 0 else {
+            return choice
+        }
         let others = choice.candidates.filter { $0 != last }
         let hasSilent = others.contains { log(of: $0) == nil }
         return PartitionChange.UncleanChoice(candidates: hasSilent ? others : choice.candidates, lastLeader: nil)
@@ -278,7 +279,9 @@ extension Controller {
 }
 
 extension RecordDraft {
-    /// Records the loss if the broker is the last leader, because it does not know of it after its next start.
+    /// Records that the last leader has lost its log, because the broker forgets this at its next start.
+    ///
+    /// A broker in the ELR has lost nothing: its log is blank because the topic is new.
     mutating func noteLostLog(of partition: TopicIDPartition, on broker: NodeID) {
         guard let state = self.image.partition(partition), state.lastKnownEligibleLeaders == [broker],
             state.replicas.count > 1, !state.eligibleLeaders.contains(broker)

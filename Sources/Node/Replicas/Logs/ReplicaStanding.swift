@@ -12,7 +12,7 @@ package enum ReplicaStanding: Sendable {
 
     package init(of broker: NodeID, in state: PartitionState) {
         if state.isr.contains(broker) || state.eligibleLeaders.contains(broker)
-            || state.lastKnownEligibleLeaders.first == broker
+            || state.lastKnownEligibleLeaders.contains(broker)
         {
             self = .eligible
         } else {

@@ -49,7 +49,10 @@ package final class RecoveryCheck: Check {
         }
         guard report.trigger == .config else { return }
         func rank(_ id: NodeID) -> (LeaderEpoch, Offset) {
-            report.replicas.first { $0.id == id }?.answer.map { ($0.lastEpoch, $0.endOffset) } ?? (-1, -1)
+            guard let replica = report.replicas.first(where: { $0.id == id }), let answer = replica.answer,
+                !replica.hasLostLog || answer.endOffset > 0
+            else { return (-1, -1) }
+            return (answer.lastEpoch, answer.endOffset)
         }
         // A log that has skipped all records has no epoch, and may lead if the best one ends before it.
         let (epoch, end) = rank(report.leader)

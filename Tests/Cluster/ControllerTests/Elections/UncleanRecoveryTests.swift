@@ -15,8 +15,9 @@ struct UncleanRecoveryTests {
         var test: TestController
         let topic: TopicID
 
-        init(isAllowed: Bool, partitions: Int = 1) throws {
-            self.test = try TestController(minInsyncReplicas: 1) {
+        /// - Parameter minInsyncReplicas: with 2, broker 2 is eligible and stays down.
+        init(isAllowed: Bool, partitions: Int = 1, minInsyncReplicas: Int = 1) throws {
+            self.test = try TestController(minInsyncReplicas: minInsyncReplicas) {
                 $0.idleIntervalMax = .zero
                 $0.sessionTimeout = .seconds(100)
                 $0.isUncleanLeaderElectionEnabled = isAllowed
@@ -25,7 +26,7 @@ struct UncleanRecoveryTests {
             self.topic = try self.test.createTopic("t", replicas: Array(repeating: [0, 1, 2], count: partitions))
             for broker: NodeID in [1, 2] {
                 try self.test.heartbeat(broker, wantFence: true)
-                try self.test.heartbeat(broker)
+                if broker == 1 || minInsyncReplicas == 1 { try self.test.heartbeat(broker) }
             }
             try self.test.heartbeat(0, wantFence: true)
         }
@@ -213,6 +214,16 @@ struct UncleanRecoveryTests {
         #expect(try outage.test.tick().count == 1)
         #expect(try outage.test.partition(outage.topic).lastKnownEligibleLeaders == [0, 1, 2])
         #expect(try outage.test.tick(after: .seconds(10)) == [])
+        _ = try outage.recover()
+        #expect(try outage.leader == 1)
+    }
+
+    @Test("An election avoids the lost log also while an eligible replica is down")
+    func lostLogBesideEligible() throws {
+        var outage = try Outage(isAllowed: false, minInsyncReplicas: 2)
+        try outage.restart(0)
+        try outage.state(.log(ReplicaLog(epochs: [], endOffset: 0, highWatermark: 0, isNew: true)), from: 0)
+        #expect(try outage.test.partition(outage.topic).eligibleLeaders == [2])
         _ = try outage.recover()
         #expect(try outage.leader == 1)
     }

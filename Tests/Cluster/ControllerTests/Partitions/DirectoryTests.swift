@@ -87,6 +87,25 @@ struct DirectoryTests {
         #expect(try test.partition(topic).eligibleLeaders.isEmpty)
     }
 
+    @Test("The controller remembers that the last leader has returned with a new log directory")
+    func replacedDirectory() throws {
+        var test = try TestController()
+        try test.start([0, 1])
+        let topic = try test.createTopic("t", replicas: [[0, 1]])
+        for broker: NodeID in [1, 0] { try test.heartbeat(broker, wantFence: true) }
+        #expect(try test.partition(topic).lastKnownEligibleLeaders == [0])
+        test.controller.brokerConnectionLost(0, now: test.now)
+        try test.tick(after: .milliseconds(200))
+        var registration = TestController.registration(0)
+        registration.logDirs = [self.good]
+        registration.incarnationId = KafkaUUID(high: 7, low: 7)
+        let replaced = registration
+        try test.run { $0.registerBroker(replaced, context: $1) }
+        let created = self.request(0, try #require(test.image.brokers[0]?.epoch), self.good, [topic])
+        try test.run { $0.assignReplicasToDirectories(created, context: $1) }
+        #expect(try test.partition(topic).lastKnownEligibleLeaders == [0, 1])
+    }
+
     @Test("A replica in an offline log directory cannot join the ISR")
     func failedDirectoryStaysOut() throws {
         var test = try TestController(minInsyncReplicas: 1)
