@@ -123,3 +123,11 @@ def test_a_jump_at_the_full_hour_neither_fails_a_series_nor_hides_its_growth(ful
         return second + jump + uncompacted + late_rate * max(0, second - 2400)
 
     assert verdict.compare_rates_within_hours(hour(value), NOISE, full_hour).passes == passes
+
+
+@pytest.mark.parametrize("full_hour", range(0, 3600, 175))
+@pytest.mark.parametrize("leak, passes", [(0, True), (1 / 20, False)], ids=["steady", "leak"])
+def test_a_run_is_long_enough_to_tell_the_step_at_the_first_full_hour_from_a_leak(full_hour, leak, passes):
+    seconds = range(0, int(verdict.length_of_run(3600, full_hour)) + 1, 5)
+    points = [(second, 1000 + 40 * (second >= full_hour) + leak * second) for second in seconds]
+    assert (verdict.compare_peaks(points, NOISE).passes and verdict.compare_quartiles(points, NOISE).passes) == passes

@@ -164,6 +164,8 @@ def run(folder, seconds, file):
         try:
             steady.start()
             full_hour = -time.time() % 3600
+            seconds = verdict.length_of_run(seconds, full_hour)
+            print(f"The run takes {seconds / 60:.0f} minutes.", flush=True)
             series = watch(sites_of(cluster, source.node), seconds, file, begin_churn)
             writers.stop()
             steady.end()

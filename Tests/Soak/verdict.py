@@ -32,6 +32,15 @@ def third(points, index):
     return [point for point in points if index * length <= point[0] <= (index + 1) * length]
 
 
+def length_of_run(seconds, full_hour):
+    """At least `seconds`, and so long that the middle third has five minutes after the first full hour, if the run meets it.
+
+    A node then writes the whole hour's usage at once, and its allocator may keep these pages for the next time.
+    """
+    is_met = 1800 <= seconds and full_hour < seconds
+    return max(seconds, 1.5 * (full_hour + 300)) if is_met else seconds
+
+
 def peak(points):
     """The value that only one point in 20 exceeds, so that a short stall of the machine does not count."""
     return statistics.quantiles([value for _, value in points], n=20, method="inclusive")[-1]
