@@ -48,10 +48,12 @@ package final class RecoveryCheck: Check {
             throw Violation(.reportedRecovery, "\(name) reports no loss, although a replica did not answer")
         }
         guard report.trigger == .config else { return }
+        let hasSilent = report.replicas.contains { $0.answer == nil && election.live.contains($0.id) }
         func rank(_ id: NodeID) -> (LeaderEpoch, Offset) {
-            guard let replica = report.replicas.first(where: { $0.id == id }), let answer = replica.answer,
-                !replica.hasLostLog || answer.endOffset > 0
-            else { return (-1, -1) }
+            guard let replica = report.replicas.first(where: { $0.id == id }), let answer = replica.answer else {
+                return (-1, -1)
+            }
+            if hasSilent, replica.hasLostLog, answer.endOffset == 0 { return (-1, -2) }
             return (answer.lastEpoch, answer.endOffset)
         }
         // A log that has skipped all records has no epoch, and may lead if the best one ends before it.

@@ -228,6 +228,26 @@ struct UncleanRecoveryTests {
         #expect(try outage.leader == 1)
     }
 
+    @Test("A restored partition waits only for the replicas whose brokers have started")
+    func restoredPartition() throws {
+        var outage = try Outage(isAllowed: false)
+        var record = PartitionChangeRecord()
+        record.topicId = outage.topic
+        record.partitionId = 0
+        record.directories = [TestController.directory(of: 0), TestController.directory(of: 1), DirectoryID.migrating]
+        record.leaderRecoveryState = LeaderRecoveryState.recovering.rawValue
+        let restored = [MetadataRecord.partitionChange(record)]
+        try outage.test.run { _, _ in CommandResult(records: restored, response: ErrorCode.noError) }
+        try outage.test.heartbeat(2, wantFence: true)
+        try outage.restart(0)
+        try outage.state(.log(ReplicaLog(epochs: [], endOffset: 0, highWatermark: 0, isNew: true)), from: 0)
+        for _ in 0..<2 { _ = try outage.test.tick(after: .seconds(10)) }
+        #expect(try outage.leader == .none)
+        try outage.state(self.log(end: 9), from: 1)
+        _ = try outage.test.tick()
+        #expect(try outage.leader == 1)
+    }
+
     @Test("A returning replica completes the stored report")
     func completion() throws {
         var outage = try Outage(isAllowed: true)
