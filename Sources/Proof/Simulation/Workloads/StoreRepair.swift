@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import KafkaAdmin
 import KafkaClient
 import Replicas
 import StoredObjects
@@ -21,7 +22,7 @@ final class StoreRepair: @unchecked Sendable {
     /// Makes one attempt. Does nothing unless the leader's log begins after the end of the store.
     func electCompleteReplica(of id: TopicIDPartition) {
         let memory = self.context.watch.memory
-        guard !memory.isCloud(id), let state = memory.metadata.partition(id), !state.isReassigning,
+        guard !memory.isCloud(id), let state = memory.metadata.partition(id),
             let leader = memory.replicas[state.leader]?[id],
             case .success(let manifest?) = Result(catching: { try self.context.watch.store?.manifest(of: id) })
         else { return }
@@ -29,9 +30,21 @@ final class StoreRepair: @unchecked Sendable {
             guard let replica = memory.replicas[node]?[id] else { return false }
             return replica.localStartOffset <= max(leader.logStartOffset, manifest.endOffset)
         }
-        guard !isComplete(state.leader), let chosen = state.isr.first(where: isComplete) else { return }
+        // A reassignment cannot finish before this election. Keep its target replicas.
+        let target = state.replicas.filter { !state.removingReplicas.contains($0) }
+        let complete = state.isr.filter(isComplete)
+        guard !isComplete(state.leader), let chosen = complete.first(where: target.contains) ?? complete.first else {
+            return
+        }
         self.context.world.note(.client, "electing \(chosen), which has all records of \(leader.name)")
-        let replicas = [chosen] + state.replicas.filter { $0 != chosen }
+        let replicas = [chosen] + target.filter { $0 != chosen }
+        let topic = leader.name.topic
+        if state.replicas.first == chosen, memory.metadata.preferredLeader(of: state, topic: topic) != chosen {
+            self.client.run {
+                self.admin.change(SettingChange(.delete, ZoneConfigKey.drained, nil), of: .allBrokers) { _ in }
+                self.admin.change(SettingChange(.delete, ZoneConfigKey.leaders, nil), of: .topic(topic)) { _ in }
+            }
+        }
         self.client.run {
             self.admin.reassign(leader.name, to: replicas) { _ in
                 self.admin.electPreferred(in: [leader.name]) { _ in }
