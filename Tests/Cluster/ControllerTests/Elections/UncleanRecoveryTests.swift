@@ -228,14 +228,14 @@ struct UncleanRecoveryTests {
         #expect(try outage.leader == 1)
     }
 
-    @Test("A restored partition waits only for the replicas whose brokers have started")
-    func restoredPartition() throws {
+    @Test("A restored partition waits only for the replicas whose brokers have started", arguments: [false, true])
+    func restoredPartition(isRestored: Bool) throws {
         var outage = try Outage(isAllowed: false)
         var record = PartitionChangeRecord()
         record.topicId = outage.topic
         record.partitionId = 0
         record.directories = [TestController.directory(of: 0), TestController.directory(of: 1), DirectoryID.migrating]
-        record.leaderRecoveryState = LeaderRecoveryState.recovering.rawValue
+        if isRestored { record.leaderRecoveryState = LeaderRecoveryState.recovering.rawValue }
         let restored = [MetadataRecord.partitionChange(record)]
         try outage.test.run { _, _ in CommandResult(records: restored, response: ErrorCode.noError) }
         try outage.test.heartbeat(2, wantFence: true)
@@ -245,7 +245,7 @@ struct UncleanRecoveryTests {
         #expect(try outage.leader == .none)
         try outage.state(self.log(end: 9), from: 1)
         _ = try outage.test.tick()
-        #expect(try outage.leader == 1)
+        #expect(try outage.leader == (isRestored ? 1 : .none))
     }
 
     @Test("A returning replica completes the stored report")
