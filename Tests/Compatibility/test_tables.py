@@ -23,6 +23,10 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         status, table = api.request("GET", "/iceberg/v1/namespaces/topics/tables/shop_orders")
         return status == 200 and table["metadata"]["snapshots"][-1]["summary"]["apus.positions"].startswith(f"0:{end}:") and table
 
+    def listed():
+        [row] = [line.split() for line in shell.run("tables list").stdout.splitlines() if line.startswith("shop.orders ")]
+        return row[:4]
+
     # The metadata of this column nests more deeply than the JSON of the API may. A value has one byte.
     deep = "int"
     for level in range(13):
@@ -52,12 +56,12 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         assert sum(statistic("null_value_counts", "_kafka_error")) == 2
         assert shell.json("tables describe --topic shop.orders")["rows"] == "3"
 
-        wait_until(lambda: shell.json("tables list")["data"][0]["lag_records"] == "0", 20, "the leader reports no lag")
-        [row] = [line.split() for line in shell.run("tables list").stdout.splitlines() if line.startswith("shop.orders ")]
-        assert row[:4] == ["shop.orders", "append", "current", "0"]
+        # A round that began before the coordinator was back has failed, and the table is "waiting" until a later report.
+        wait_until(lambda: listed() == ["shop.orders", "append", "current", "0"], 20, f"the table is current; see {tmp_path}")
         assert {"Table:      topics.shop_orders", "Rows:       3"} <= set(shell.run("tables describe -t shop.orders").stdout.splitlines())
         assert "has no table" in shell.error("tables describe -t __apus_tables")
         assert "Build a table again" in shell.error("configs set --topic shop.orders apus.table=upsert")
         gauges = {"rows": 3, "files": len(files), "bytes": sum(file["file_size_in_bytes"] for file in files), "lag_records": 0,
                   "waiting": 0, "skipped_records": 0}
-        assert {name: node.metric(f'apus_table_{name}{{topic="shop.orders"}}') for name in gauges} == gauges
+        wait_until(lambda: {name: node.metric(f'apus_table_{name}{{topic="shop.orders"}}') for name in gauges} == gauges,
+                   20, f"the gauges are {gauges}")
