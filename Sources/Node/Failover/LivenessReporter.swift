@@ -30,6 +30,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     private let links: BrokerLinks
     private let controller: ControllerChannel
     private let log: Logger
+    private let onBeat: (_ silence: Interval?) -> Void
     private var configuration: FailoverConfiguration
     private var watch: BrokerWatch
     private var registrations: [NodeID: BrokerRegistration] = [:]
@@ -50,11 +51,14 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
     /// A lost call holds up the next one for this long.
     private var callTimeout: Interval { max(.seconds(2), self.watch.threshold.times(2)) }
 
-    /// - Parameter controller: a connection of its own, because other requests wait for their commits.
+    /// - Parameters:
+    ///   - controller: a connection of its own, because other requests wait for their commits.
+    ///   - onBeat: gets `apus.failover.silence.ms` five times in that period, and nil when the beats end.
     package init(
         replication: ReplicaServices, steering: ClientSteering, store: LogStore, disks: DiskWatch,
         platform: NodePlatform,
-        peers: PeerAccess, calls: NodeCalls, metadata: PublishedMetadata, controller: ControllerChannel, log: Logger
+        peers: PeerAccess, calls: NodeCalls, metadata: PublishedMetadata, controller: ControllerChannel, log: Logger,
+        onBeat: @escaping (_ silence: Interval?) -> Void
     ) {
         self.replication = replication
         self.steering = steering
@@ -75,6 +79,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
             clientID: "broker-\(replication.configuration.nodeID)-beats")
         self.controller = controller
         self.log = log
+        self.onBeat = onBeat
         self.configuration = FailoverConfiguration(replication.configuration.layers)
         self.watch = BrokerWatch(
             threshold: Threshold(.zero), directoryCount: store.directories.count, loopCount: threads.count,
@@ -131,6 +136,7 @@ package final class LivenessReporter: NodeComponent, ControllerChannel.Observer,
 
     private func tick() {
         self.timer = nil
+        self.onBeat(self.isRunning ? self.configuration.brokerSilence : nil)
         guard self.isRunning, let silence = self.configuration.brokerSilence else {
             return self.standAside(because: nil)
         }

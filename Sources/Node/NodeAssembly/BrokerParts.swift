@@ -3,6 +3,7 @@ import Balancer
 import Broker
 import ClientTelemetry
 import Configuration
+import ControllerRole
 package import Coordinators
 import EventLoop
 import Failover
@@ -46,8 +47,8 @@ package struct BrokerParts: Sendable {
     package let tables: TableService?
 
     init(
-        _ node: SharedParts, store: LogStore, channel: ControllerChannel, controllers: PeerAccess, seed: UInt64,
-        ended: @escaping @Sendable (_ clean: Bool) -> Void
+        _ node: SharedParts, store: LogStore, quorum: QuorumRuntime, channel: ControllerChannel,
+        controllers: PeerAccess, seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) throws(StartError) {
         let (configuration, platform, metadata, logs) = (node.configuration, node.platform, node.metadata, node.logs)
         var random = SeededRandom(seed: seed)
@@ -111,7 +112,7 @@ package struct BrokerParts: Sendable {
         components += Self.ofStore(self.storeMonitor, records.tier, self.coordinators, self.reporter)
         components += Self.ofTables(self.tables, records, self.coordinators.schemas, self.schemaGate, seed: seed)
         components += Self.statementSenders(replication, store, self.calls, on: platform.largeRequests)
-        components += Self.ofFailover(node, records, store, self.disks, access, self.calls, channel)
+        components += Self.ofFailover(node, records, store, self.disks, access, self.calls, channel, quorum)
         self.components = components + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
     }
 
@@ -169,7 +170,7 @@ package struct BrokerParts: Sendable {
 
     private static func ofFailover(
         _ node: SharedParts, _ records: RecordParts, _ store: LogStore, _ disks: DiskWatch, _ peers: PeerAccess,
-        _ calls: NodeCalls, _ controller: ControllerChannel
+        _ calls: NodeCalls, _ controller: ControllerChannel, _ quorum: QuorumRuntime
     ) -> [any NodeComponent] {
         let channel = controller.another(for: "liveness")
         return [
@@ -180,7 +181,7 @@ package struct BrokerParts: Sendable {
             LivenessReporter(
                 replication: records.replication, steering: records.steering, store: store, disks: disks,
                 platform: node.platform, peers: peers, calls: calls, metadata: node.metadata, controller: channel,
-                log: node.logs.logger("broker")),
+                log: node.logs.logger("broker"), onBeat: quorum.noteBrokerBeat),
         ]
     }
 

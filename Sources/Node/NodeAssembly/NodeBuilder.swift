@@ -97,8 +97,8 @@ package struct NodeBuilder {
         if self.configuration.roles.contains(.broker) {
             let store = try self.openStore(disks, quorum, isOnlyVoter: location.isOnlyVoter)
             broker = try BrokerParts(
-                node, store: store, channel: channel, controllers: self.access(to: location), seed: brokerSeed,
-                ended: ended)
+                node, store: store, quorum: quorum, channel: channel, controllers: self.access(to: location),
+                seed: brokerSeed, ended: ended)
         }
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
         let calls = broker?.calls ?? components.add(self.callsOfController(node, location))

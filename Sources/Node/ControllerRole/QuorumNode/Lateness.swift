@@ -10,6 +10,8 @@ struct Lateness {
     private var lastBeat: Instant?
     /// When the node last went on after it was late.
     private var resumption: Instant?
+    /// A longer gap between two beats is a pause.
+    private var gapMax = Self.limit
 
     static let beatInterval = Interval.milliseconds(250)
     private static let limit = Interval.seconds(1)
@@ -17,8 +19,14 @@ struct Lateness {
     private static let hangLimit = Interval.seconds(5)
 
     mutating func beat(now: Instant) {
-        if let previous = self.lastBeat, now - previous > Self.limit { self.resumption = now }
+        if let previous = self.lastBeat, now - previous > self.gapMax { self.resumption = now }
         self.lastBeat = now
+    }
+
+    /// A beat of a broker, which is fenced after `silence`. Call it with nil when such beats end.
+    mutating func brokerBeat(silence: Interval?, now: Instant) {
+        self.beat(now: now)
+        self.gapMax = min(silence ?? Self.limit, Self.limit)
     }
 
     mutating func jobStarted(now: Instant) { self.jobStart = now }
@@ -30,6 +38,7 @@ struct Lateness {
     /// A node that goes on counts as late for another second, in which the node learns whether it was fenced.
     func isLate(now: Instant) -> Bool {
         if let resumption = self.resumption, now - resumption < Self.limit { return true }
+        if let beat = self.lastBeat, now - beat > self.gapMax { return true }
         return self.waits(longerThan: Self.limit, now: now)
     }
 

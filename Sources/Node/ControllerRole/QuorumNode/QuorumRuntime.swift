@@ -137,6 +137,11 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     /// Whether that has lasted for seconds. Thread-safe.
     package var isHung: Bool { self.lateness.withLock { $0.isHung(now: self.loop.clock.monotonic) } }
 
+    /// Lets `isStalled` notice each pause in which the broker can be fenced. Call it with nil when its beats end.
+    package func noteBrokerBeat(silence: Interval?) {
+        self.lateness.withLock { $0.brokerBeat(silence: silence, now: self.loop.clock.monotonic) }
+    }
+
     private static func logConfiguration(_ configuration: BrokerConfiguration) -> LogStorage.LogConfiguration {
         var log = LogStorage.LogConfiguration()
         log.segmentBytes = configuration.metadataLog.segmentBytes

@@ -268,14 +268,16 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("A node that was fenced during a pause is not ready with the metadata from before it")
-    func readyAfterPause() throws {
-        try Scenario.run(self.combined) { s in
+    @Test(
+        "A node that was fenced during a pause is not ready with the metadata from before it",
+        arguments: [("1000", Interval.seconds(4)), ("200", Interval.milliseconds(50))])
+    func readyAfterPause(silence: String, timeFenced: Interval) throws {
+        try Scenario.run(self.combined.with(ClusterShape.silenceKey, silence)) { s in
             let follower = try self.follower(s)
             _ = try self.events(s, on: [1, 2, 3])
             try s.inflict(.pause(follower))
             try s.wait(until: "it is fenced") { s.committedMetadata.brokers[follower]?.isFenced == true }
-            try s.pass(.seconds(4))
+            try s.pass(timeFenced)
             try s.heal()
             try s.wait(until: "it is ready again") { self.problem(of: follower, s) == nil }
             #expect(s.committedMetadata.brokers[follower]?.isFenced == false)
