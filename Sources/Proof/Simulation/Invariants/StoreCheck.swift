@@ -111,10 +111,13 @@ final class StoreCheck: Check {
         }
         let gapStart = max(start, end)
         guard now.localStartOffset > gapStart, !isOutdated else { return }
-        // The store had these records when they were deleted, and another replica can upload them again.
+        // The store had these records when they were deleted, and another replica can upload them again. This replica
+        // may not have heard yet that the log starts later. The records before that start are not needed.
         if self.store.wasReverted, let earlier = self.earlierStarts[node]?[now.id], now.localStartOffset <= earlier {
+            let needed: Offset = self.logStarts.values.reduce(gapStart) { max($0, $1[now.id] ?? 0) }
+            if needed >= now.localStartOffset { return }
             let logs = self.held.values.compactMap { $0[now.id] }
-            if logs.contains(where: { $0.start <= gapStart && $0.end >= now.localStartOffset }) { return }
+            if logs.contains(where: { $0.start <= needed && $0.end >= now.localStartOffset }) { return }
         }
         throw Violation(
             .justifiedDeletion,
