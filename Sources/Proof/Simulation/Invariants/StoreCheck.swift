@@ -30,7 +30,7 @@ final class StoreCheck: Check {
         case .replica(let node, let was, let now):
             self.logStarts[node, default: [:]][now.id] = self.logStart(of: now, on: node)
             self.held[node, default: [:]][now.id] = (start: now.localStartOffset, end: now.logEndOffset)
-            if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now) }
+            if now.localStartOffset != was?.localStartOffset { try self.checkDropped(by: node, now, memory) }
         case .emptied(let node):
             self.logStarts[node] = nil
             self.held[node] = nil
@@ -102,7 +102,7 @@ final class StoreCheck: Check {
     }
 
     /// The store has the records between the log start and the local start of a replica.
-    private func checkDropped(by node: NodeID, _ now: PartitionFigures) throws(Violation) {
+    private func checkDropped(by node: NodeID, _ now: PartitionFigures, _ memory: ClusterMemory) throws(Violation) {
         let start = self.logStart(of: now, on: node)
         let end = self.current[now.id]?.endOffset ?? 0
         let isOutdated = self.store.isOutdated(now.id)
@@ -112,9 +112,9 @@ final class StoreCheck: Check {
         let gapStart = max(start, end)
         guard now.localStartOffset > gapStart, !isOutdated else { return }
         // The store had these records when they were deleted, and another replica can upload them again. This replica
-        // may not have heard yet that the log starts later. The records before that start are not needed.
+        // may not have applied a leader's later log start, before which no records are needed.
         if self.store.wasReverted, let earlier = self.earlierStarts[node]?[now.id], now.localStartOffset <= earlier {
-            let needed: Offset = self.logStarts.values.reduce(gapStart) { max($0, $1[now.id] ?? 0) }
+            let needed: Offset = max(gapStart, memory.claimedStarts[now.id] ?? 0)
             if needed >= now.localStartOffset { return }
             let logs = self.held.values.compactMap { $0[now.id] }
             if logs.contains(where: { $0.start <= needed && $0.end >= now.localStartOffset }) { return }
@@ -162,7 +162,7 @@ final class StoreCheck: Check {
         guard let committed = memory.committed[id] else { return }
         for (node, replicas) in memory.replicas.sorted(by: { $0.key < $1.key })
         where !memory.isCloud(id) && memory.metadata.partition(id)?.replicas.contains(node) == true {
-            if let replica = replicas[id] { try self.checkDropped(by: node, replica) }
+            if let replica = replicas[id] { try self.checkDropped(by: node, replica, memory) }
         }
         var end = max(committed.endOffset, memory.claimed[id] ?? 0)
         if memory.isCloud(id) {
