@@ -56,7 +56,7 @@ def test_a_table_has_each_record_once_after_a_kill(apus, tmp_path):
         assert sum(statistic("null_value_counts", "_kafka_error")) == 2
         assert shell.json("tables describe --topic shop.orders")["rows"] == "3"
 
-        # A round that began before the coordinator was back has failed, and the table is "waiting" until a later report.
+        # A round that began before the coordinator was back may have failed. The table is then "waiting" until a later report.
         wait_until(lambda: listed() == ["shop.orders", "append", "current", "0"], 20, f"the table is current; see {tmp_path}")
         assert {"Table:      topics.shop_orders", "Rows:       3"} <= set(shell.run("tables describe -t shop.orders").stdout.splitlines())
         assert "has no table" in shell.error("tables describe -t __apus_tables")
