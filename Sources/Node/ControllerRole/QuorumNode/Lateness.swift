@@ -26,7 +26,8 @@ struct Lateness {
     /// A beat of a broker, which is fenced after `silence`. Call it with nil when such beats end.
     mutating func brokerBeat(silence: Interval?, now: Instant) {
         self.beat(now: now)
-        self.gapMax = min(silence ?? Self.limit, Self.limit)
+        // Witnesses count from their last answer, which can be a fifth of the silence older than the pause.
+        self.gapMax = min(silence.map { Interval(nanoseconds: $0.nanoseconds * 4 / 5) } ?? Self.limit, Self.limit)
     }
 
     mutating func jobStarted(now: Instant) { self.jobStart = now }

@@ -72,8 +72,8 @@ package struct NodeStatus: Sendable {
     package var readinessProblem: String? {
         guard !self.isShuttingDown, self.joinProblem == nil else { return self.healthProblem }
         guard !self.isStalled else {
-            return
-                "the node is late in handling metadata; if this lasts, check whether the disk of its metadata log hangs"
+            return "the node was paused or is late in handling metadata; if this lasts, check whether the disk of its "
+                + "metadata log hangs"
         }
         guard self.hungDirectories.isEmpty else { return self.healthProblem }
         if let incarnation = self.controllerIncarnation {
