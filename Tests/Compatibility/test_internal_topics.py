@@ -189,6 +189,8 @@ def test_the_offsets_topic_cannot_grow_but_can_be_created_again(single):
 def test_the_size_limit_of_a_group_applies_after_the_compression(single, codec):
     node = single(f"offsets.topic.compression.codec={codec}")
     assert sync(node.port, join(node.port), os.urandom(1_700_000)).error_code == UNKNOWN_SERVER_ERROR
+    log = node.folder / "server.log"
+    wait_until(lambda: "raise max.message.bytes of this topic" in log.read_text(), 20, f"{log} has the remedy")
     member, assignment = join(node.port), b"partition" * 190_000
     assert sync(node.port, member, assignment).error_code == 0
     node.kill()

@@ -37,6 +37,7 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     var progress: (Offset?) -> Void = { _ in }
     /// The next record is this marker.
     private var marker: TransactionMarker?
+    private let sizeWarnings = LineLimit(period: .seconds(60))
 
     /// The batch size above which records that need not be atomic start another batch.
     private static var batchBytes: Int { 256 << 10 }
@@ -86,7 +87,7 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                     transactionVersion: marker.transactionVersion)
             }
             guard let batches = try self.batches(of: records, isAtomic: isAtomic) else {
-                return .refused(.recordListTooLarge)
+                return self.refuse(largerThan: "max.message.bytes")
             }
             return self.append(batches, transactionVersion: 0)
         } catch {
@@ -95,6 +96,19 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                 ["partition": LogValue(self.partition.topicPartition), "error": LogValue("\(error)")])
             return .refused(.unknownServerError)
         }
+    }
+
+    /// The client gets an error that names no cause, as from Kafka.
+    private func refuse(largerThan config: String) -> JournalAppend {
+        if let omitted = self.sizeWarnings.admit(now: self.home.loop.now) {
+            var fields: LogFields = [
+                "partition": LogValue(self.partition.topicPartition),
+                "remedy": LogValue("raise \(config) of this topic"),
+            ]
+            fields.add(omitted: omitted, as: "lines_left_out")
+            self.services.log.warn("refused a request, because the coordinator's batch for it is too large", fields)
+        }
+        return .refused(.recordListTooLarge)
     }
 
     private func append(_ batches: [LeaderBatch], transactionVersion: Int16) -> JournalAppend {
@@ -107,6 +121,8 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                 self.endOffset = reply.baseOffset + Int64(batch.header.lastOffsetDelta) + 1
             case .notLeaderOrFollower, .kafkaStorageError:
                 return .lost
+            case .recordListTooLarge where first == nil:
+                return self.refuse(largerThan: "segment.bytes")
             default:
                 // If some of the records were appended, the log must be loaded again to find out which.
                 return first == nil ? .refused(reply.error) : .lost
