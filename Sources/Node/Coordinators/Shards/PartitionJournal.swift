@@ -87,7 +87,8 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                     transactionVersion: marker.transactionVersion)
             }
             guard let batches = try self.batches(of: records, isAtomic: isAtomic) else {
-                return self.refuse(largerThan: "max.message.bytes")
+                self.warnOfBatch(largerThan: "max.message.bytes")
+                return .refused(.recordListTooLarge)
             }
             return self.append(batches, transactionVersion: 0)
         } catch {
@@ -98,17 +99,14 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
         }
     }
 
-    /// The client gets an error that names no cause, as from Kafka.
-    private func refuse(largerThan config: String) -> JournalAppend {
-        if let omitted = self.sizeWarnings.admit(now: self.home.loop.now) {
-            var fields: LogFields = [
-                "partition": LogValue(self.partition.topicPartition),
-                "remedy": LogValue("raise \(config) of this topic"),
-            ]
-            fields.add(omitted: omitted, as: "lines_left_out")
-            self.services.log.warn("refused a request, because the coordinator's batch for it is too large", fields)
-        }
-        return .refused(.recordListTooLarge)
+    /// The clients of groups and transactions get an error that names no cause, as from Kafka.
+    private func warnOfBatch(largerThan config: String) {
+        guard let omitted = self.sizeWarnings.admit(now: self.home.loop.now) else { return }
+        let name = self.partition.topicPartition
+        let remedy = InternalTopic.isOwn(name.topic) ? "make the change in parts" : "raise \(config) of this topic"
+        var fields: LogFields = ["partition": LogValue(name), "remedy": LogValue(remedy)]
+        fields.add(omitted: omitted, as: "lines_left_out")
+        self.services.log.warn("cannot write a coordinator's batch, because it is too large", fields)
     }
 
     private func append(_ batches: [LeaderBatch], transactionVersion: Int16) -> JournalAppend {
@@ -121,9 +119,8 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
                 self.endOffset = reply.baseOffset + Int64(batch.header.lastOffsetDelta) + 1
             case .notLeaderOrFollower, .kafkaStorageError:
                 return .lost
-            case .recordListTooLarge where first == nil:
-                return self.refuse(largerThan: "segment.bytes")
             default:
+                if reply.error == .recordListTooLarge { self.warnOfBatch(largerThan: "segment.bytes") }
                 // If some of the records were appended, the log must be loaded again to find out which.
                 return first == nil ? .refused(reply.error) : .lost
             }
