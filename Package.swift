@@ -975,6 +975,7 @@ let targets: [Target] =
                     "KafkaRecords", "Networking", "Configuration", "FileSystem", "SimulatedStorage", "Replicas",
                     "Broker", "ClusterMetadata", "Raft", "History", "ControllerRole", "NodeAssembly", "Serving",
                     "TestSupport", "QuorumRecovery", "StorageFormat", "LogStorage", "KafkaRecordsTestSupport",
+                    "KafkaStoredMessages",
                 ]),
             tests("LocalCluster"),
             tests("InputReaders", ["KafkaPrimitives", "ApusCore"], resources: [.copy("Corpus")]),

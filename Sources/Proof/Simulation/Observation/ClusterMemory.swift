@@ -146,10 +146,8 @@ package final class ClusterMemory {
         if now.role == .leader { return now.leaderEpoch }
         // The log of a cloud partition counts only after the takeover, and so does a tiered one after an unclean election.
         // Until then, its high watermark may cover records that an earlier election has given up.
-        let isElectionPending = !now.isLogFailed && self.forks[now.id]?.last.map { $0.start == nil } == true
-        if self.isCloud(now.id) || isElectionPending && self.metadata.needsObjectStore(topic: now.name.topic) {
-            return was?.role == .leader ? was?.leaderEpoch : nil
-        }
+        let isOutdated = self.metadata.needsObjectStore(topic: now.name.topic) && self.predatesElection(now, on: node)
+        if self.isCloud(now.id) || isOutdated { return was?.role == .leader ? was?.leaderEpoch : nil }
         guard let leaders = self.leaders[now.id], was != nil || now.isLogFailed else { return nil }
         let since = was?.leaderEpoch ?? now.leaderEpoch
         return leaders.lazy.filter { $0.value == node && since <= $0.key && $0.key <= now.leaderEpoch }.map(\.key).max()

@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import KafkaStoredMessages
 import LogStorage
 import NodeAssembly
 import Replicas
@@ -88,6 +89,24 @@ struct ClusterMemoryTests {
         self.memory.claim(self.figures(.leader, epoch: 2, highWatermark: 9), of: 1, after: nil)
         let expected: [Range<Offset>] = [5..<9, 3..<5]
         #expect(self.memory.losses(of: self.partition) == expected)
+    }
+
+    @Test("A tiered replica that was elected uncleanly commits nothing while it waits for the store")
+    func waitForStoreCommitsNothing() throws {
+        let tiering = ConfigResource.topic("log").record(key: "remote.storage.enable", value: "true")
+        try self.memory.metadata.apply(.config(tiering), at: 0, epoch: 1)
+        self.memory.committed[self.partition] = BatchList()
+        self.name(1, in: 4)
+        self.memory.forks[self.partition] = [LogFork(epoch: 4, isAllowed: true, committedEnd: 0)]
+        let waiting = self.figures(.offline, epoch: 4, highWatermark: 9)
+        self.memory.claim(waiting, of: 1, after: waiting)
+        #expect(self.claimed == nil)
+
+        // It misses the next election, whose leader does lead.
+        self.memory.forks[self.partition]?.append(LogFork(epoch: 6, isAllowed: true, committedEnd: 0))
+        self.memory.claim(self.figures(.leader, epoch: 6, highWatermark: 0), of: 2, after: nil)
+        self.memory.claim(waiting, of: 1, after: waiting)
+        #expect(self.memory.forks[self.partition]?.map(\.end) == [0, 0])
     }
 
     @Test("A cut excuses only the tail of a replica that has not made it, and no later commit or acknowledgement")
