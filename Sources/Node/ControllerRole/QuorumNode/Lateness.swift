@@ -1,4 +1,5 @@
 import ApusCore
+import Liveness
 
 /// Tells when a node lags behind its metadata log by its own fault: it hangs in a write or a flush, or was paused.
 struct Lateness {
@@ -27,7 +28,7 @@ struct Lateness {
     mutating func brokerBeat(silence: Interval?, now: Instant) {
         self.beat(now: now)
         // Witnesses count from their last answer, which can be a fifth of the silence older than the pause.
-        self.gapMax = min(silence.map { Interval(nanoseconds: $0.nanoseconds * 4 / 5) } ?? Self.limit, Self.limit)
+        self.gapMax = min(silence.map { Threshold($0).times(4, over: 5) } ?? Self.limit, Self.limit)
     }
 
     mutating func jobStarted(now: Instant) { self.jobStart = now }
