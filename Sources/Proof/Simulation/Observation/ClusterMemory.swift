@@ -144,8 +144,8 @@ package final class ClusterMemory {
     /// applied in one event: the replica may become leader, commit records and become follower again.
     private func epochLed(by node: NodeID, _ now: PartitionFigures, since was: PartitionFigures?) -> LeaderEpoch? {
         if now.role == .leader { return now.leaderEpoch }
-        // The log of a cloud partition counts only after the takeover, and so does a tiered one after an unclean election.
-        // Until then, its high watermark may cover records that an earlier election has given up.
+        // The log of a cloud partition counts only after the takeover. So does the log of a tiered replica that was elected
+        // uncleanly or has missed such an election. Until then, its high watermark may cover records that were given up.
         let isOutdated = self.metadata.needsObjectStore(topic: now.name.topic) && self.predatesElection(now, on: node)
         if self.isCloud(now.id) || isOutdated { return was?.role == .leader ? was?.leaderEpoch : nil }
         guard let leaders = self.leaders[now.id], was != nil || now.isLogFailed else { return nil }
