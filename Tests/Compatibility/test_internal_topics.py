@@ -199,6 +199,14 @@ def test_the_size_limit_of_a_group_applies_after_the_compression(single, codec):
     assert bytes(sync(node.port, member).assignment) == assignment
 
 
+def test_a_group_that_is_larger_than_a_segment_is_logged_with_the_remedy(single):
+    node = single("offsets.topic.segment.bytes=1048576", "message.max.bytes=2000000")
+    member = join(node.port)
+    assert sync(node.port, member, os.urandom(1_700_000)).error_code == UNKNOWN_SERVER_ERROR
+    log = node.folder / "server.log"
+    wait_until(lambda: "raise segment.bytes of this topic" in log.read_text(), 20, f"{log} has the remedy")
+
+
 def test_a_transaction_in_compressed_logs_survives_a_restart(single):
     node = single("offsets.topic.compression.codec=3", "transaction.state.log.min.isr=1")
     admin = admin_of(node.port)

@@ -16,7 +16,7 @@ struct PermittedCommands {
 
     private static let refusal = "Authorization failed."
     private static let reserved =
-        "This internal topic belongs to inspection or to the schema registry. Clients cannot create, alter or delete it."
+        "This internal topic belongs to inspection, the schema registry or tables. Clients cannot create, alter or delete it."
 
     /// Whether a broker forwarded the request for a client, and it concerns a topic that only brokers may change.
     private func isReserved(_ topic: String) -> Bool { self.request.envelope != nil && InternalTopic.isOwn(topic) }

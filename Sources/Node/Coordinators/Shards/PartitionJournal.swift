@@ -103,7 +103,12 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
     private func warnOfBatch(largerThan config: String) {
         guard let omitted = self.sizeWarnings.admit(now: self.home.loop.now) else { return }
         let name = self.partition.topicPartition
-        let remedy = InternalTopic.isOwn(name.topic) ? "make the change in parts" : "raise \(config) of this topic"
+        let remedy =
+            switch name.topic {
+            case InternalTopic.schemas: "make the change in parts"
+            case let topic where InternalTopic.isOwn(topic): "report this as a bug"
+            default: "raise \(config) of this topic"
+            }
         var fields: LogFields = ["partition": LogValue(name), "remedy": LogValue(remedy)]
         fields.add(omitted: omitted, as: "lines_left_out")
         self.services.log.warn("cannot write a coordinator's batch, because it is too large", fields)
