@@ -169,6 +169,11 @@ def test_every_way_in_refuses_the_same(node, api, listener):
     assert (node.stored("default"), node.stored("broker")) == before
 
 
+@pytest.mark.parametrize(("name", "code"), [("a" * 100, 0), ("a" * 101, INVALID_REQUEST), ("a/b", INVALID_REQUEST)])
+def test_the_name_of_an_alert_receiver_is_checked(node, name, code):
+    assert node.alter("default", {f"apus.alert.receiver.{name}.format": "slack"}, validate_only=True) == code
+
+
 @pytest.mark.parametrize("name", SEQUENCES)
 def test_combinations(either, name):
     for scope, changes, code in SEQUENCES[name]:

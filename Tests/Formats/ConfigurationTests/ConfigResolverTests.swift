@@ -67,12 +67,6 @@ struct ConfigResolverTests {
                 "Invalid value 10.0.0.1 for configuration max.connections.per.ip.overrides: "
                     + "expected address:count entries"
             ),
-            (["apus.alert.receiver.\(String(repeating: "a", count: 100)).format": "webhook"], false, nil),
-            (
-                ["apus.alert.receiver.\(String(repeating: "a", count: 101)).format": "webhook"], false,
-                "Invalid configuration apus.alert.receiver.\(String(repeating: "a", count: 101)).format: "
-                    + "an alert receiver's name has at most 100 bytes"
-            ),
             (["apus.zones.drained": "a,b"], false, nil),
             (
                 ["apus.zones.drained": "a"], true,

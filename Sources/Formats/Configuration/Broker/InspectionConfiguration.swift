@@ -67,6 +67,16 @@ package struct ReceiverConfiguration: Hashable, Sendable {
         }.sorted { $0.name < $1.name }
     }
 
+    /// Why these configs cannot be set; nil if they can. Each finding stores the names of its receivers, and a slash ends
+    /// the name in the key of a notification.
+    package static func refusal(of assigned: [String: String]) -> String? {
+        let families = BrokerConfigs.alertReceivers.map { ConfigFamily($0.name) }
+        let invalid = assigned.keys.filter { key in
+            families.contains { $0.member(in: key).map { $0.utf8.count > 100 || $0.contains("/") } ?? false }
+        }
+        return invalid.min().map { "Invalid configuration \($0): a receiver's name has at most 100 bytes, and no '/'" }
+    }
+
     /// The names of all configs of a receiver.
     package static func keys(of name: String) -> [String] {
         [Self.urls, Self.formats, Self.secrets, Self.defaults].map { Self.key($0, name) }

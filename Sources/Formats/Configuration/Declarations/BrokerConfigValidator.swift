@@ -68,9 +68,6 @@ package enum BrokerConfigValidator {
                 return
                     "Invalid configuration \(name): a Connect cluster's name has 1 to 100 ASCII letters, digits, '.', '_' and '-'"
             }
-            if let receiver = Self.member(of: BrokerConfigs.alertReceivers, in: name), receiver.utf8.count > 100 {
-                return "Invalid configuration \(name): an alert receiver's name has at most 100 bytes"
-            }
             do {
                 let value = try key.parse(text)
                 if case .refused(let reason) = ConfigTreatment.of(key, value: text), value != key.defaultValue {
@@ -92,12 +89,7 @@ package enum BrokerConfigValidator {
 
     /// The Connect cluster to which a config belongs.
     private static func connectCluster(of name: String) -> String? {
-        Self.member(of: BrokerConfigs.connectClusters, in: name)
-    }
-
-    /// The part of a config's name that the user has chosen, if it belongs to one of these families.
-    private static func member(of families: [ConfigKey], in name: String) -> String? {
-        let members: [Substring] = families.compactMap { ConfigFamily($0.name).member(in: name) }
+        let members: [Substring] = BrokerConfigs.connectClusters.compactMap { ConfigFamily($0.name).member(in: name) }
         return members.first.map { String($0) }
     }
 

@@ -48,6 +48,7 @@ package struct ConfigurationTableRules: ConfigurationRules {
                 BrokerConfigValidator.refusal(of: assigned, perBroker: !resource.name.isEmpty)
                 ?? TieringConfiguration.refusal(ofClusterConfigs: configuration, previous: previous)
                 ?? AddressRules.refusal(of: assigned)
+                ?? ReceiverConfiguration.refusal(of: assigned)
                 ?? GroupConfigValidator.refusal(ofBrokerConfigs: assigned, layers: self.layers)
             // Kafka's error codes differ between topics and brokers.
             return refusal.map { ControllerError(.invalidRequest, $0) }
