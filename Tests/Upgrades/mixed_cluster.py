@@ -26,6 +26,7 @@ class MixedCluster(SecuredCluster):
         self.old = str(ROOT / ".local" / "releases" / release / "apus")
         self.new = str(PROGRAM)
         self.programs = dict.fromkeys(NODES, self.old)
+        self.excused = set()
         super().__init__(self.old, folder, free_port(), extra=lambda node: [*CONFIGS, *extra(self, node)],
                          scram=[f"SCRAM-SHA-512=[name=carol,password={SECRETS['carol']}]"])
 
@@ -96,5 +97,11 @@ class MixedCluster(SecuredCluster):
             file.writelines(f"{line}\n" for line in lines)
 
     def errors(self):
-        """The lines with the level ERROR in the logs of all nodes."""
-        return [f"{node}: {line}" for node in NODES for line in re.findall(r"^\S+ ERROR .*", log(self, node), re.MULTILINE)]
+        """The lines with the level ERROR in the logs of all nodes, except for excused ones."""
+        lines = [f"{node}: {line}" for node in NODES for line in re.findall(r"^\S+ ERROR .*", log(self, node), re.MULTILINE)]
+        return [line for line in lines if line not in self.excused]
+
+    def excuse_first(self, text):
+        """Accepts the first error with this text of each node, if it is logged already."""
+        for node in NODES:
+            self.excused.update([line for line in self.errors() if line.startswith(f"{node}: ") and text in line][:1])

@@ -377,6 +377,9 @@ def test_clients_lose_nothing_and_the_new_features_work_afterwards(cluster):
             cluster.shell(cluster.new).run(SWITCH_OFF)
         else:
             shown = use_service(cluster, cluster.new)
+            # Nothing is inspected until a node with inspection leads __apus_management. The logged cause varies.
+            wait_until(lambda: Client(cluster).request("GET", "findings")[1].get("inspected_at"), 30, "an inspection is stored", 1)
+            cluster.excuse_first("the cluster cannot inspect itself")
             use_store(cluster)
         for use in use_share_group, use_streams_group, use_registry, use_mirror, use_table:
             use(cluster)
