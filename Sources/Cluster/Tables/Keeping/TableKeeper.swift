@@ -196,7 +196,7 @@ struct TableKeeper: Sendable {
         }
         guard let pending = self.pending, now - pending.since >= Self.patience else { return nil }
         return pending.isAppend
-            ? "\(InternalTopic.tables) takes no commits; start the brokers of its replicas"
+            ? "\(InternalTopic.tables) takes no commits; start the brokers of its replicas, or see the log of its leader"
             : TableCoordinator.storeCause
     }
 

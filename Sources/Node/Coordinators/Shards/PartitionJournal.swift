@@ -106,7 +106,8 @@ final class PartitionJournal<Record: CoordinatorRecord>: Journal {
         let remedy =
             switch name.topic {
             case InternalTopic.schemas: "make the change in parts"
-            case InternalTopic.tables: "set apus.table=off for the topic that has too many partitions"
+            case InternalTopic.tables:
+                "set apus.table=off for the topic with too many partitions, and restart this broker"
             case InternalTopic.management: "report this as a bug"
             default: "raise \(config) of this topic"
             }
