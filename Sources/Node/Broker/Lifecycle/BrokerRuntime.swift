@@ -312,6 +312,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
             return answer
         }
         var features = SupportedFeatures.ranges
+        features[ReleaseFeature.name] = ReleaseFeature.range
         features[RoleFeature.name] = RoleFeature.range
         features[TableFeature.name] = TableFeature.range
         if self.configuration.authorizer?.usesSignOn == true { features[RoleFeature.signOnName] = RoleFeature.range }

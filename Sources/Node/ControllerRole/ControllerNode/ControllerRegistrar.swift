@@ -90,6 +90,7 @@ extension ControllerRegistration {
                 port: listener.port, securityProtocol: listener.securityProtocol.rawValue)
         }
         var features = SupportedFeatures.ranges
+        features[ReleaseFeature.name] = ReleaseFeature.range
         features[RoleFeature.name] = RoleFeature.range
         features[TableFeature.name] = TableFeature.range
         features[MirrorFeature.name] = MirrorFeature.range

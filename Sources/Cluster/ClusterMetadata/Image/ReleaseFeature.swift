@@ -1,0 +1,19 @@
+/// The feature by which a node registers its release. It is never finalized, so Kafka can still read the metadata.
+package enum ReleaseFeature {
+    package static let name = "apus.release"
+    /// Raise it in a release whose stored formats or rules must wait for the end of a rolling upgrade.
+    package static let level: Int16 = 5
+    package static let range = FeatureRange(min: 0, max: Self.level)
+}
+
+extension MetadataImage {
+    /// Whether every registered broker and controller runs this release or a later one. It is false again while a node of
+    /// an earlier release or of Kafka is registered.
+    package var isUpgraded: Bool {
+        func isCurrent(_ features: [String: FeatureRange]) -> Bool {
+            features[ReleaseFeature.name]?.contains(ReleaseFeature.level) == true
+        }
+        return self.brokers.values.allSatisfy { isCurrent($0.features) }
+            && self.controllers.values.allSatisfy { isCurrent($0.features) }
+    }
+}
