@@ -60,6 +60,9 @@ public final class SimulatedFileSystem: FileSystemPort, @unchecked Sendable {
     /// Small, so that short logs have many blocks.
     public override var cacheBlockBytes: Int { 1024 }
 
+    /// Small, so that a short simulation fills and frees the files several times.
+    public override var journalFileBytes: Int { 128 << 10 }
+
     /// The sum for the segments' log files in folders whose name is `partition`.
     public func cacheUse(of partition: String) -> CacheUse {
         let paths = self.files(under: "/").filter { $0.hasSuffix(".log") && $0.contains("/\(partition)/") }

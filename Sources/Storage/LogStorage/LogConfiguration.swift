@@ -17,6 +17,8 @@ package struct LogConfiguration: Hashable, Sendable {
     package var retentionBytes: Int64 = -1
     /// `retention.ms`: segments are deleted if their newest record is older than this; negative means no limit.
     package var retentionMilliseconds: Int64 = 604_800_000
+    /// Whether a commit makes the log survive a power loss, and not only `kill -9`.
+    package var isDurable = false
     /// `flush.messages`: the number of records after which a flush is due.
     package var flushMessages: Int64 = .max
     /// `flush.ms`: the time after which a flush is due.

@@ -24,6 +24,10 @@ static int cache_state(int descriptor, int64_t offset) {
     return result == 0 ? state & 1 : -1;
 }
 
+void apus_bypass_cache(int descriptor) {
+    fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_DIRECT);
+}
+
 void apus_name_closing_thread(void) {
     prctl(PR_SET_NAME, "file-closer");
 }

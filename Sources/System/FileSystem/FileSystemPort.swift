@@ -9,6 +9,9 @@ open class FileSystemPort: @unchecked Sendable {
     /// size, and evicts only whole ones.
     open var cacheBlockBytes: Int { 2 << 20 }
 
+    /// The size at which a file of a journal is full. A start after a crash reads two of them.
+    open var journalFileBytes: Int { 32 << 20 }
+
     public enum OpenMode: Sendable {
         /// The file must exist and is only read.
         case readOnly

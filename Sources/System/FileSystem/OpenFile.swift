@@ -41,6 +41,10 @@ open class OpenFile: @unchecked Sendable {
         preconditionFailure("abstract")
     }
 
+    /// Lets later writes go directly to the disk, if the file system can do that. Their offsets, sizes and addresses must be
+    /// multiples of `blockBytes`, and they still need `synchronize`.
+    open func bypassCache() {}
+
     /// Truncates the file to `size` bytes, or extends it with zeros. Survives `kill -9`, and a power loss only after
     /// the file was synchronized.
     open func truncate(to size: Int64) throws(FileSystemError) {
@@ -49,7 +53,7 @@ open class OpenFile: @unchecked Sendable {
 
     /// Waits until the data and the size of the file are on disk (`fdatasync`). When it returns, all earlier writes
     /// survive a power loss, provided that the directory entry does. If it throws, all writes since the last successful
-    /// call may be lost, even if a repeated call succeeds.
+    /// call may be lost, even if a call on another descriptor succeeds.
     open func synchronize() throws(FileSystemError) {
         preconditionFailure("abstract")
     }

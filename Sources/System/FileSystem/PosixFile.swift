@@ -1,9 +1,13 @@
 import CFileSystem
 import Glibc
+import Synchronization
 
 /// An open file of the operating system.
 final class PosixFile: OpenFile, @unchecked Sendable {
-    // Unchecked: adds no state to the base class.
+    // Unchecked: its only state has a lock.
+
+    /// The system reports a lost write only once, but no later flush may succeed. Locked during a flush.
+    private let flushFailure = Mutex<FileSystemError?>(nil)
 
     /// The system's limit for one call (`IOV_MAX`).
     private static let piecesMax = 1024
@@ -80,15 +84,26 @@ final class PosixFile: OpenFile, @unchecked Sendable {
         guard ftruncate(self.descriptor, off_t(size)) == 0 else { throw self.failure(.truncate) }
     }
 
+    override func bypassCache() { apus_bypass_cache(self.descriptor) }
+
     override func synchronize() throws(FileSystemError) {
-        FileCalls.check()
-        guard fdatasync(self.descriptor) == 0 else { throw self.failure(.synchronize) }
+        try self.flush(.synchronize) { fdatasync(self.descriptor) == 0 ? 0 : Glibc.errno }
     }
 
     override func writeOut(at offset: Int64, count: Int64) throws(FileSystemError) {
+        try self.flush(.writeOut) { -apus_write_out(self.descriptor, offset, count) }
+    }
+
+    /// - Parameter call: returns an errno, or 0.
+    private func flush(_ operation: FileSystemError.Operation, _ call: () -> Int32) throws(FileSystemError) {
         FileCalls.check()
-        let result = apus_write_out(self.descriptor, offset, count)
-        guard result == 0 else { throw FileSystemError(.writeOut, errno: -result, path: self.path) }
+        let failure = self.flushFailure.withLock { failure -> FileSystemError? in
+            guard failure == nil else { return failure }
+            let errno = call()
+            if errno != 0 { failure = FileSystemError(operation, errno: errno, path: self.path) }
+            return failure
+        }
+        if let failure { throw failure }
     }
 
     override func setModified(_ milliseconds: Int64) throws(FileSystemError) {

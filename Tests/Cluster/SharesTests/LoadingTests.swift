@@ -105,18 +105,4 @@ import Testing
             }
         }
     }
-
-    @Test(
-        "The first read after a crash names the new records that a group has passed",
-        arguments: [-1, 5, 7, 20] as [Offset])
-    func overrun(start: Offset) {
-        let partition = TopicIDPartition(topicID: TopicID(KafkaUUID(high: 1, low: 2)), partition: 0)
-        let key = SharePartitionKey(group: ExactText("g"), partition: partition)
-        let expected: [Offset: Range<Offset>] = [7: 5..<7, 20: 5..<9]
-        var overruns = CrashOverruns()
-        let first = overruns.skipped(by: key, ShareState(startOffset: start), among: 5..<9)
-        let later = overruns.skipped(by: key, ShareState(startOffset: 9), among: 5..<9)
-        #expect(first == expected[start])
-        #expect(later == nil)
-    }
 }

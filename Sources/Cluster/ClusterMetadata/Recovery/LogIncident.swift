@@ -22,7 +22,6 @@ package struct LogIncident: Hashable, Sendable {
         case ambiguousSchema = "ambiguous-schema"
         /// A batch had the sequence numbers of a stored one, but another timestamp.
         case doubtfulRetry = "doubtful-retry"
-        case skippedJobs = "skipped-jobs"
         /// A leader has stored what may be the retry of a batch that it never copied.
         case repeatedBatch = "repeated-batch"
     }

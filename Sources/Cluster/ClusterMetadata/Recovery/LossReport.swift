@@ -130,10 +130,11 @@ package struct LossReport: Hashable, Sendable {
 
     package var verdict: Verdict { self.certain != nil ? .certain : self.possible != nil ? .possible : .noneFound }
 
-    /// Whether an operator should look at it. After a crash of all replicas, the last leader usually has everything.
+    /// Whether an operator should look at it. After a crash of all replicas, the last leader has all that was acknowledged,
+    /// and its followers may have copied more.
     package var isAlarming: Bool {
         guard self.trigger == .lastLeader else { return self.verdict != .noneFound }
-        return self.verdict == .certain || self.replicas.contains { $0.hasLostLog || $0.tail != nil }
+        return self.verdict == .certain || self.replicas.contains(where: \.hasLostLog)
     }
 
     /// The timestamps of the records that returning replicas have set aside.

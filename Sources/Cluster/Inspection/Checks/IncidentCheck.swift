@@ -81,12 +81,6 @@ enum IncidentCheck {
                 "They had the sequence numbers of stored batches, but had other timestamps or came much later.",
                 "If nodes were started from older disks, check that these offsets have the producers' records."
             )
-        case .skippedJobs:
-            return (
-                "a share group may skip records",
-                "After a crash of the only replica, new records got offsets that the group had finished.",
-                "Reset the group to these offsets, unless you have moved it past them."
-            )
         }
     }
 }

@@ -24,9 +24,10 @@ extension PartitionReplica {
     /// The records of the next `appended` or `replicated` are only in memory until `written` is called.
     package mutating func writeOwed() { self.unwrittenStart = self.unwrittenStart ?? self.log.endOffset }
 
-    /// The log survives `kill -9` up to `endOffset`. Completes the requests that waited for this.
+    /// The log has stored the records below `endOffset`: they survive `kill -9`, and a power loss if the topic is durable.
+    /// Completes the requests that waited for this.
     package mutating func written(upTo endOffset: Offset, now: Instant, effects: inout ReplicaEffects) {
-        guard self.unwrittenStart != nil else { return }
+        guard let start = self.unwrittenStart, endOffset >= start else { return }
         self.unwrittenStart = endOffset < self.log.endOffset ? endOffset : nil
         self.acknowledgeStored(now: now, effects: &effects)
     }
@@ -51,8 +52,22 @@ extension PartitionReplica {
     }
 
     private mutating func acknowledgeStored(now: Instant, effects: inout ReplicaEffects) {
-        self.flushWaiters.complete(upTo: self.storedEnd, error: .noError, into: &effects.completedProduces)
         if let leader = self.leaderRole { self.advanceHighWatermark(leader, now: now, effects: &effects) }
+    }
+
+    /// Completes the requests without `acks=all` whose records are stored, unless this leader may have been replaced.
+    mutating func acknowledgeAlone(_ leader: LeaderRole, now: Instant, effects: inout ReplicaEffects) {
+        var followedEnd: Offset?
+        for index in leader.replicas.indices where leader.replicas[index].isInSync {
+            followedEnd = max(followedEnd ?? .unknown, leader.replicas[index].logEndOffset)
+        }
+        var end = self.storedEnd
+        if let followedEnd {
+            self.lease.followed(upTo: followedEnd)
+            if !self.lease.holds(at: now) { end = min(end, followedEnd) }
+        }
+        guard !self.flushWaiters.isEmpty else { return }
+        self.flushWaiters.complete(upTo: end, error: .noError, into: &effects.completedProduces)
     }
 
     /// Whether an append that ends at `endOffset` must still be flushed.
@@ -60,19 +75,20 @@ extension PartitionReplica {
         self.dueFlush.map { endOffset > $0.durableEnd } ?? false
     }
 
-    /// Delays the response to an append with `acks=1` until `storedEnd` reaches `requiredOffset`. As with
-    /// `awaitReplication`, there is exactly one `ProduceCompletion`, possibly immediately.
+    /// Delays the response to an append that does not wait for its commit, until `storedEnd` reaches `requiredOffset` and the
+    /// `LeaderLease` allows it. As with `awaitReplication`, there is exactly one `ProduceCompletion`, possibly immediately.
     package mutating func awaitFlush(
-        _ waiter: ProduceWaiterID, requiredOffset: Offset, deadline: Instant, effects: inout ReplicaEffects
+        _ waiter: ProduceWaiterID, requiredOffset: Offset, deadline: Instant, now: Instant,
+        effects: inout ReplicaEffects
     ) {
-        if self.isLeader, requiredOffset > self.storedEnd {
-            // As in Kafka, the request's timeout does not limit the leader's own write.
-            let deadline = self.isFlushOwed(upTo: requiredOffset) ? deadline : .distantFuture
-            self.flushWaiters.add(waiter, requiredOffset: requiredOffset, deadline: deadline)
-            return
+        guard let leader = self.leaderRole else {
+            return effects.completedProduces.append(ProduceCompletion(waiter: waiter, error: .notLeaderOrFollower))
         }
-        let error: ErrorCode = self.isLeader ? .noError : .notLeaderOrFollower
-        effects.completedProduces.append(ProduceCompletion(waiter: waiter, error: error))
+        // As in Kafka, the request's timeout does not limit the leader's own write.
+        let awaitsOnlyWrite = leader.isr.count == 1 && !self.isFlushOwed(upTo: requiredOffset)
+        self.flushWaiters.add(
+            waiter, requiredOffset: requiredOffset, deadline: awaitsOnlyWrite ? .distantFuture : deadline)
+        self.acknowledgeAlone(leader, now: now, effects: &effects)
     }
 
     /// Adjusts the required flush after a truncation.

@@ -38,6 +38,7 @@ extension PartitionReplica {
     /// advance while the ISR is smaller than `min.insync.replicas` (KIP-966), nor beyond records that this replica must
     /// still write or flush.
     mutating func advanceHighWatermark(_ leader: LeaderRole, now: Instant, effects: inout ReplicaEffects) {
+        self.acknowledgeAlone(leader, now: now, effects: &effects)
         if leader.isUnderMinISR(self.policy) { return }
         var candidate = self.storedEnd
         for index in leader.replicas.indices where leader.replicas[index].logEndOffset < candidate {

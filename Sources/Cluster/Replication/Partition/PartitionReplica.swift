@@ -44,10 +44,11 @@ package struct PartitionReplica: Equatable, Sendable {
     package internal(set) var fetchWaiters = FetchWaiters()
     /// Records that must be flushed before they are acknowledged; nil if there are none.
     package internal(set) var dueFlush: DueFlush?
-    /// The first record that is only in the memory of this process; nil if all records are written.
+    /// The first record that the log has not stored yet; nil if it has stored all.
     var unwrittenStart: Offset?
     /// Produce requests without `acks=all` that wait for a write or a flush.
     var flushWaiters = ProduceWaiters()
+    var lease = LeaderLease()
 
     /// Creates a replica without a role.
     ///
@@ -109,6 +110,7 @@ package struct PartitionReplica: Equatable, Sendable {
         for index in leader.replicas.indices { leader.replicas[index].leaderAppends(at: self.log.endOffset, now: now) }
         leader.notifySessions(effects: &effects)
         self.log.endOffset = endOffset
+        self.lease.appended(endOffset: endOffset, in: self.leaderEpoch, now: now)
         self.advanceHighWatermark(leader, now: now, effects: &effects)
         self.put(leader)
         self.fetchWaiters.advance(.logEnd, to: endOffset, into: &effects.wokenFetches)

@@ -7,6 +7,10 @@ enum TopicConfigs {
             "apus.deletion.protection", .boolean, "false", .medium,
             "Whether every request to delete the topic is refused. Retention and DeleteRecords still remove records."),
         ConfigKey(
+            "apus.durability", .string, "disk", valid: .oneOf(["disk", "memory"]), .high,
+            "Where the in-sync replicas have a record when it is acknowledged. With memory, a power loss can lose it, and "
+                + "acks=1 waits only for the leader."),
+        ConfigKey(
             "apus.leader.zones", .list, "", valid: .list(), .medium,
             "The preferred zones (broker.rack) of leaders, best first; empty for no preference."),
         ConfigKey(

@@ -30,7 +30,7 @@ package struct ConfigSynonym: Hashable, Sendable {
             "preallocate", "retention.bytes", "segment.bytes":
             [ConfigSynonym("log.\(name)")]
         case "compression.gzip.level", "compression.lz4.level", "compression.type", "compression.zstd.level",
-            "min.insync.replicas", "unclean.leader.election.enable":
+            "apus.durability", "min.insync.replicas", "unclean.leader.election.enable":
             [ConfigSynonym(name)]
         default: []
         }

@@ -13,6 +13,8 @@ package struct TopicConfiguration: Hashable, Sendable {
     /// Nil if keys or values are not validated.
     package var keySubjects: SubjectNameStrategy?
     package var valueSubjects: SubjectNameStrategy?
+    /// Whether `apus.durability` is `disk`.
+    package var isDurable: Bool
     package var flushMessages: Int64
     package var flushMs: Int64
     /// `*` or `partition:broker` entries.
@@ -75,6 +77,7 @@ package struct TopicConfiguration: Hashable, Sendable {
             "confluent.key.subject.name.strategy", if: "confluent.key.schema.validation", settings)
         self.valueSubjects = SubjectNameStrategy(
             "confluent.value.subject.name.strategy", if: "confluent.value.schema.validation", settings)
+        self.isDurable = settings.string("apus.durability") != "memory"
         self.flushMessages = settings.integer("flush.messages")
         self.flushMs = settings.integer("flush.ms")
         self.followerThrottledReplicas = settings.list("follower.replication.throttled.replicas")

@@ -59,9 +59,10 @@ extension ProduceCall {
     /// Without `acks=all`, makes the request wait for the write, and for a flush that the topic requires. Returns nil if it
     /// need not wait.
     func awaitFlush(of batch: ProducedBatch, _ reply: AppendReply) -> ProduceWaiterID? {
-        guard self.message.acks != -1, let end = reply.writes.unflushedEnd else { return nil }
+        guard let end = reply.writes.unflushedEnd else { return nil }
         let waiter = self.waiter(for: batch)
-        batch.partition.awaitFlush(waiter, requiredOffset: end, appendEpoch: reply.leader?.epoch ?? .unknown)
+        batch.partition.awaitFlush(
+            waiter, requiredOffset: end, appendEpoch: reply.leader?.epoch ?? .unknown, now: self.loop.loop.now)
         return waiter.id
     }
 }

@@ -83,9 +83,10 @@ struct ProduceCall {
     ///
     /// - Parameter transaction: the result of the verification, for a batch that starts a transaction in the partition.
     func append(_ batch: ProducedBatch, in transaction: ConfirmedTransaction?) {
-        let waiter = self.message.acks == -1 ? self.waiter(for: batch) : nil
+        let acks = batch.partition.acks(for: self.message.acks)
+        let waiter = acks == -1 ? self.waiter(for: batch) : nil
         let reply = batch.partition.append(
-            batch.content, requiredAcks: self.message.acks, waiter: waiter, transaction: transaction,
+            batch.content, requiredAcks: acks, waiter: waiter, transaction: transaction,
             urgency: self.urgency, now: self.loop.loop.now, time: self.handler.replication.clock.wall)
         self.countTraffic(of: batch, reply)
         self.checkRetry(of: batch, reply)
@@ -95,8 +96,7 @@ struct ProduceCall {
         if reply.mayHaveExpired {
             self.handler.retries.warnOfExpiry(of: batch.header.producerID, in: batch.partition, at: reply.baseOffset)
         }
-        let flushWaiter = self.awaitFlush(of: batch, reply)
-        self.results.appended(batch, reply, waiter: waiter?.id ?? flushWaiter)
+        self.results.appended(batch, reply, waiter: waiter?.id ?? self.awaitFlush(of: batch, reply))
     }
 
     /// Refuses the batch of a redrive that has stalled. Another redrive may have sent the same batch, and the log detects

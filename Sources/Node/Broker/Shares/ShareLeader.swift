@@ -20,7 +20,6 @@ package final class ShareLeader: NodeComponent {
         var sessions: ShareSessions
         var queues: [ExactText: [TopicIDPartition: ShareQueue]] = [:]
         var givenUp = GivenUpRecords()
-        var overruns = CrashOverruns()
         /// The groups that the log has warned of, until `warningsEnd`.
         var warned: Set<ExactText> = []
         var warningsEnd = Instant(nanoseconds: 0)
@@ -246,23 +245,6 @@ package final class ShareLeader: NodeComponent {
             }
             return state.warned.count < Self.warnedGroupsMax && state.warned.insert(group).inserted
         }
-    }
-
-    /// Warns if the state that a queue has read counts new records as finished; see `CrashOverruns`.
-    func checkOverrun(of queue: ShareQueue, _ stored: ShareState) {
-        guard let start = queue.replica.recoveredEnd, queue.replica.storage != .cloud,
-            self.source.metadata.current.image.partition(queue.key.partition)?.replicas.count == 1,
-            let end = queue.replica.leaderBounds(.logEnd)?.log.endOffset, start <= end,
-            let skipped = self.state.withLock({ $0.overruns.skipped(by: queue.key, stored, among: start..<end) })
-        else { return }
-        self.source.replication.report(.skippedJobs, in: queue.replica, from: skipped.lowerBound)
-        self.log.warn(
-            "a share group may skip records that were written after a crash of their only replica; unless you have "
-                + "moved it past them, reset its offsets",
-            [
-                "group": LogValue(queue.key.group.text), "partition": LogValue(queue.replica.topicPartition),
-                "from": LogValue(skipped.lowerBound), "to": LogValue(skipped.upperBound),
-            ])
     }
 
     func forget(_ queue: ShareQueue) {

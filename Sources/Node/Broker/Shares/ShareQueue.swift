@@ -106,7 +106,6 @@ final class ShareQueue: Sendable {
         case .chooseStart: self.source.replication.storageWork.perform(on: self.replica) { self.chooseStart() }
         case .coordinator(let operation, let argument):
             self.leader.coordinators.send(operation, self.key, argument, patience: Self.patience) { answer in
-                if operation == .read, answer.error == .noError { self.leader.checkOverrun(of: self, answer.state) }
                 self.resume { machine, logEnd, now, effects in
                     machine.coordinatorAnswered(answer, logEnd: logEnd, now: now, effects: &effects)
                 }

@@ -12,9 +12,16 @@ import Synchronization
 final class TopicPolicies: Sendable {
     let configuration: BrokerConfiguration
     private let producerTally: ProducerTally
-    /// The last result, with the configs of the topic, this broker and all brokers that it came from. The partitions of
-    /// a topic are usually opened one after the other, and many topics have the same configs.
-    private let last = Mutex<(configs: [[String: String]], policy: TopicPolicy)?>(nil)
+    /// The last result, with all that it came from. The partitions of a topic are usually opened one after the other, and many
+    /// topics have the same configs.
+    private let last = Mutex<(inputs: Inputs, policy: TopicPolicy)?>(nil)
+
+    private struct Inputs: Equatable {
+        /// Those of the topic, of this broker and of all brokers.
+        let configs: [[String: String]]
+        let isUpgraded: Bool
+        let isInternal: Bool
+    }
 
     init(configuration: BrokerConfiguration, producerTally: ProducerTally) {
         self.configuration = configuration
@@ -23,18 +30,22 @@ final class TopicPolicies: Sendable {
 
     func policy(of topic: String, _ image: MetadataImage) -> TopicPolicy {
         let configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
-        if let last = self.last.withLock({ $0 }), last.configs == configs { return last.policy }
-        let policy = self.resolve(topic, image)
-        self.last.withLock { $0 = (configs, policy) }
+        let inputs = Inputs(configs: configs, isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic))
+        if let last = self.last.withLock({ $0 }), last.inputs == inputs { return last.policy }
+        let policy = self.resolve(topic, image, inputs)
+        self.last.withLock { $0 = (inputs, policy) }
         return policy
     }
 
-    private func resolve(_ topic: String, _ image: MetadataImage) -> TopicPolicy {
+    private func resolve(_ topic: String, _ image: MetadataImage, _ inputs: Inputs) -> TopicPolicy {
         let layers = self.layers(image)
         let overrides = image.configuration(of: .topic(topic))
         let values = TopicConfiguration(layers: layers, overrides: overrides)
         let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
+        let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("internal.data.temporary")
+        // An earlier release could not replay the journal. The log of a cloud partition is only a cache.
+        log.isDurable = (values.isDurable || isAlwaysDurable) && inputs.isUpgraded && log.storage != .cloud
         // A mirror deletes what its source has deleted, and nothing else.
         if writers != .clients { (log.retentionBytes, log.retentionMilliseconds) = (-1, -1) }
         let dynamic = DynamicBrokerConfiguration(layers)

@@ -18,7 +18,7 @@ package final class Disk: Sendable {
     package init(pools: DiskPools, clock: NodeClock, dataLoops: [EventLoop]) {
         self.reads = pools.reads
         self.upkeep = pools.upkeep
-        self.writer = LogWriter(pool: pools.writes, clock: clock, dataLoops: dataLoops)
+        self.writer = LogWriter(pools: (pools.writes, pools.journal, pools.upkeep), clock: clock, dataLoops: dataLoops)
         self.readAhead = WorkInTurn(pool: pools.upkeep)
         self.releases = WorkInTurn(pool: pools.upkeep)
         self.deletions = WorkInTurn(pool: pools.upkeep)
@@ -27,20 +27,21 @@ package final class Disk: Sendable {
 
 /// The threads of a `Disk`, which belong to the process. Each pool begins with one thread.
 package struct DiskPools: Sendable {
-    /// An append sleeps for its own file, so a few threads let the other logs go on. With small requests, the writes are
-    /// a fifth of a node's work.
-    private static let writeThreadsMax = max(4, WorkerThread.processorCount / 4)
+    /// A large append waits for its own flush, and a disk completes several flushes in the time of one.
+    private static let writeThreadsMax = max(8, WorkerThread.processorCount / 4)
     private static let readThreadsMax = 8
     /// Write-outs, read-ahead and releases can be busy all the time, and must not take the threads of flushes.
     private static let pageCacheThreadsMax = WriteOutLimits.piecesPerDisk + 2
 
     let writes: BlockingPool
+    let journal: BlockingPool
     let reads: BlockingPool
     let upkeep: BlockingPool
 
     /// - Parameter ioThreadCount: `num.io.threads`.
     package init(index: Int, ioThreadCount: Int) throws(SystemError) {
         self.writes = try BlockingPool(threadCount: Self.writeThreadsMax, name: "write\(index)", startsOnDemand: true)
+        self.journal = try BlockingPool(threadCount: 1, name: "journal\(index)", startsOnDemand: true)
         self.reads = try BlockingPool(threadCount: Self.readThreadsMax, name: "read\(index)", startsOnDemand: true)
         self.upkeep = try BlockingPool(
             threadCount: ioThreadCount + Self.pageCacheThreadsMax, name: "upkeep\(index)", startsOnDemand: true)
@@ -49,6 +50,7 @@ package struct DiskPools: Sendable {
     /// Creates the pools of a virtual host, or uses `shared` for all work if there is no host.
     package init(host: (any VirtualHost)?, shared: BlockingPool) {
         self.writes = host?.makePool(for: .cached) ?? shared
+        self.journal = host?.makePool(for: .general) ?? shared
         self.reads = host?.makePool(for: .cached) ?? shared
         self.upkeep = host?.makePool(for: .general) ?? shared
     }
@@ -60,7 +62,7 @@ package struct DiskPools: Sendable {
 
     /// Finishes the queued work. The writers stop last, because the other work may change logs.
     package func stop() {
-        for pool in [self.reads, self.upkeep, self.writes] { pool.stop() }
+        for pool in [self.reads, self.upkeep, self.writes, self.journal] { pool.stop() }
     }
 }
 

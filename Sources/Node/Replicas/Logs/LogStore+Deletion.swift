@@ -35,6 +35,8 @@ extension LogStore {
         partition.endCompaction()
         let (directory, id) = (self.directories[index].directory, KafkaUUID.random(using: &random))
         self.outdate(partition.topicPartition, in: index)
+        // The directory may be kept, and a new log of the partition may get its name.
+        if topicRemains { try partition.withState { state throws(LogError) in try state.log.leaveJournal() } }
         let folder: PartitionFolder
         var isKept = isAwaited
         if topicRemains, let (closed, mark) = try partition.closeCache(in: directory, id: id) {

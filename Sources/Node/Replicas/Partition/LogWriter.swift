@@ -1,8 +1,9 @@
 import ApusCore
 import EventLoop
+import LogStorage
 import Synchronization
 
-/// Performs the queued changes of the logs on one disk, and limits the memory of their records. Thread-safe.
+/// Commits the logs on one disk, and limits the memory of their records. Thread-safe.
 package final class LogWriter: Sendable {
     private typealias Queue = WriteQueue<Partition, @Sendable (_ isWritten: Bool) -> Void>
 
@@ -17,41 +18,60 @@ package final class LogWriter: Sendable {
         var pings: [@Sendable () -> Void] = []
     }
 
+    /// The threads for single logs, for the rounds of the journal, and for its checkpoints.
+    typealias Pools = (writes: BlockingPool, journal: BlockingPool, upkeep: BlockingPool)
+
+    /// The workers that the queue asks for.
+    private struct Workers {
+        let forTurns: Bool
+        let forRounds: Bool
+
+        init(for queue: inout Queue) {
+            self.forTurns = queue.needsWorker()
+            self.forRounds = queue.needsRoundWorker()
+        }
+    }
+
     /// Above these sizes of unwritten records, in a log or on the disk, the sender must wait for the write.
     private static let logBytesMax = 2 << 20
     private static let diskBytesMax = 16 << 20
     /// Each new connection may append once more, so leaders refuse records above this size.
     private static let refusalBytes = 256 << 20
     private static let holdingCountMax = 256
+    /// A checkpoint of the journal flushes a segment of each busy log, and must end before the next one is due.
+    private static let checkpointThreadCount = 4
     /// How often `tick` must be called.
     static let tickInterval = Interval.seconds(1)
 
-    private let pool: BlockingPool
+    private let pools: Pools
     private let clock: NodeClock
     private let dataLoops: [EventLoop]
     private let state = Mutex(State())
     /// The queue's count, to be read without the lock.
     private let byteCount = Atomic(0)
 
-    init(pool: BlockingPool, clock: NodeClock, dataLoops: [EventLoop] = []) {
+    init(pools: Pools, clock: NodeClock, dataLoops: [EventLoop] = []) {
         self.dataLoops = dataLoops
-        self.pool = pool
+        self.pools = pools
         self.clock = clock
     }
 
-    /// Has the partition's changes performed, and then calls `body`.
-    func add(_ partition: Partition, byteCount: Int, then body: (@Sendable (_ isWritten: Bool) -> Void)? = nil) {
-        let needsWorker = self.state.withLock { state in
-            state.queue.add(partition, byteCount: byteCount, waiter: body)
+    /// Has the partition committed, and then calls `body`.
+    func add(
+        _ partition: Partition, byteCount: Int, lane: WriteLane,
+        then body: (@Sendable (_ isWritten: Bool) -> Void)? = nil
+    ) {
+        let workers = self.state.withLock { state in
+            state.queue.add(partition, byteCount: byteCount, lane: lane, waiter: body)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
-            return state.queue.needsWorker()
+            return Workers(for: &state.queue)
         }
-        guard needsWorker else { return }
+        guard workers.forTurns || workers.forRounds else { return }
         guard byteCount <= Queue.smallBytesMax, let loop = self.dataLoops.first(where: \.isInEventLoop) else {
-            return self.startWorker()
+            return self.start(workers)
         }
         // The small appends of this iteration share one wake-up.
-        loop.execute { self.startWorker() }
+        loop.execute { self.start(workers) }
     }
 
     /// Calls `body` when any write ends, or at once if there is none. So a hung disk delays `body`, but a backlog does not.
@@ -63,30 +83,60 @@ package final class LogWriter: Sendable {
         if isIdle { body() }
     }
 
+    // Only a stopped pool refuses a worker. Closing a log performs its changes.
+    private func start(_ workers: Workers) {
+        if workers.forTurns { self.startWorker() }
+        if workers.forRounds { self.pools.journal.submit { self.writeRounds() } }
+    }
+
     private func startWorker() {
-        // Only a stopped pool refuses. Closing a log performs its changes.
-        self.pool.submit {
+        self.pools.writes.submit {
             self.state.withLock { $0.queue.workerBegan() }
             while let (turn, needsWorker) = self.state.withLock({ $0.queue.next() }) {
                 if needsWorker { self.startWorker() }
-                self.write(turn)
-                guard self.clock.host != nil else { continue }
+                self.write([turn], mayJournal: false)
                 // In virtual time, other events run only between jobs.
-                if self.state.withLock({ $0.queue.needsWorker() }) { self.startWorker() }
-                return
+                if self.clock.host != nil { return self.startWorkers() }
+                if self.state.withLock({ $0.queue.needsRoundWorker() }) {
+                    self.pools.journal.submit { self.writeRounds() }
+                }
             }
         }
     }
 
-    private func write(_ turn: Queue.Turn) {
-        var isWritten = true
-        var holdsBatches = false
-        do {
-            holdsBatches = try turn.log.write(now: self.clock.monotonic)
-        } catch {
-            // The partition has reported the failure.
-            isWritten = false
+    private func startWorkers() { self.start(self.state.withLock { Workers(for: &$0.queue) }) }
+
+    private func writeRounds() {
+        while true {
+            let (turns, needsWorker) = self.state.withLock { ($0.queue.nextRound(), $0.queue.needsWorker()) }
+            if needsWorker { self.startWorker() }
+            guard !turns.isEmpty else { return }
+            self.write(turns, mayJournal: true)
+            guard self.clock.host != nil else { continue }
+            self.state.withLock { $0.queue.pauseRounds() }
+            return self.startWorkers()
         }
+    }
+
+    /// The first log that finishes commits the journal for all. A partition reports its own failure.
+    private func write(_ turns: [Queue.Turn], mayJournal: Bool) {
+        let commits = turns.map { turn in
+            Result { () throws(LogError) in try turn.log.beginCommit(mayJournal: mayJournal) }
+        }
+        for (turn, commit) in zip(turns, commits) {
+            do throws(LogError) {
+                let (holdsBatches, checkpoint) = try turn.log.finish(commit.get(), now: self.clock.monotonic)
+                if let checkpoint {
+                    for _ in 0..<Self.checkpointThreadCount { self.pools.upkeep.enqueue { checkpoint.perform() } }
+                }
+                self.finished(turn, isWritten: true, holdsBatches: holdsBatches)
+            } catch {
+                self.finished(turn, isWritten: false, holdsBatches: false)
+            }
+        }
+    }
+
+    private func finished(_ turn: Queue.Turn, isWritten: Bool, holdsBatches: Bool) {
         let (resumed, mustRelease) = self.state.withLock { state in
             state.queue.finished(turn)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)

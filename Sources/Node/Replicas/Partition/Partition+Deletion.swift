@@ -25,11 +25,12 @@ extension Partition {
 
     /// Advances the log start offset to `offset` on the leader. Retention deletes the segments below it.
     ///
-    /// The new log start offset survives a crash once the checkpoint of the log directory has been written, which takes
-    /// some seconds. A clean shutdown writes it immediately. Kafka does the same. In a cloud partition, the deletion is
-    /// complete when a confirmed manifest has it.
+    /// In a durable partition, the deletion survives a power loss when it is complete, and needs `min.insync.replicas`. In a
+    /// cloud partition, it is complete when a confirmed manifest has it. Otherwise it survives a crash after the next checkpoint.
     package func deleteRecords(before offset: Offset) -> DeletionReply {
-        self.change { state, effects in
+        // The new start may be the only change of the log.
+        defer { self.afterWrite { _ in } }
+        return self.change { state, effects in
             var reply = DeletionReply()
             reply.error = state.replica.refusal(currentLeaderEpoch: nil, leaderOnly: true)
             guard reply.error == .noError else { return reply }
@@ -43,11 +44,13 @@ extension Partition {
                 reply.error = .offsetOutOfRange
                 return reply
             }
+            if state.policy.log.isDurable { reply.error = state.replica.produceAdmission(requiredAcks: -1) }
+            guard reply.error == .noError else { return reply }
             do throws(LogError) {
                 try state.advanceLogStart(to: start, effects: &effects)
                 reply.requiredOffset = start
                 // The log of a follower that has not fetched yet starts at 0 or later. Its first fetch is not a change.
-                reply.lowWatermark = max(state.lowWatermark ?? 0, 0)
+                reply.lowWatermark = max(state.storedLowWatermark ?? 0, 0)
             } catch {
                 reply.error = state.fail(error, effects: &effects)
             }
@@ -60,8 +63,12 @@ extension Partition {
         self.withState { state in
             var reply = deletion
             reply.error = state.replica.refusal(currentLeaderEpoch: nil, leaderOnly: true)
-            reply.lowWatermark = state.lowWatermark ?? .unknown
+            reply.lowWatermark = state.storedLowWatermark ?? .unknown
             return reply
         }
     }
+}
+
+extension Partition.State {
+    fileprivate var storedLowWatermark: Offset? { self.lowWatermark.map { min($0, self.log.storedLogStartOffset) } }
 }

@@ -26,18 +26,25 @@ extension Partition {
         }
     }
 
+    /// The acknowledgement that a request gets. In a durable topic, `acks=1` waits for the commit like `acks=all`.
+    package func acks(for requested: Int16) -> Int16 {
+        requested == 1 && self.withState { $0.policy.log.isDurable } ? -1 : requested
+    }
+
     /// Registers a produce request with `acks=1` that waits for a flush. There is exactly one completion, immediately or
     /// later.
     ///
     /// - Parameter appendEpoch: the leader epoch of the append. A cloud partition loses its unconfirmed records with it.
-    package func awaitFlush(_ waiter: AppendWaiter, requiredOffset: Offset, appendEpoch: LeaderEpoch = .unknown) {
+    package func awaitFlush(
+        _ waiter: AppendWaiter, requiredOffset: Offset, appendEpoch: LeaderEpoch = .unknown, now: Instant
+    ) {
         self.change { state, effects in
             guard state.writeAhead == nil || state.writesAhead(in: appendEpoch) else {
                 return effects.completedProduces.append(
                     ProduceCompletion(waiter: waiter.id, error: .notLeaderOrFollower))
             }
             state.replica.awaitFlush(
-                waiter.id, requiredOffset: requiredOffset, deadline: waiter.deadline, effects: &effects)
+                waiter.id, requiredOffset: requiredOffset, deadline: waiter.deadline, now: now, effects: &effects)
         }
     }
 }

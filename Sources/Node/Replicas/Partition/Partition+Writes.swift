@@ -3,8 +3,8 @@ import FileSystem
 package import LogStorage
 import Replication
 
-/// Under the partition's lock, the log only queues the changes of its files. The `LogWriter` of its disk performs them.
-/// Followers may read records before that, but no replica acknowledges a record that it has not written.
+/// Under the partition's lock, the log only queues the changes of its files. The `LogWriter` of its disk stores them in a
+/// `LogCommit`. Followers may read records before that, but no replica acknowledges a record that it has not stored.
 extension Partition {
     /// The number of changes and of appended bytes that the writer has been told of.
     struct AnnouncedWrites {
@@ -21,40 +21,59 @@ extension Partition {
     ///
     /// If it throws, the log rejects all further changes and the replica is stopped.
     package func settle() throws(LogError) {
-        try self.performChanges()
+        try self.failing { () throws(FileSystemError) in try self.changes.settle() }
         self.withState { $0.log.noteWritten() }
     }
 
-    /// Like `settle`, and completes the requests that have waited for the write.
+    /// Begins to store the log as it is now. Blocks on the disk, and fails like `settle`.
     ///
-    /// - Returns: whether the log still holds batches, so that `releaseWrittenBatches` must be called later.
+    /// - Parameter mayJournal: whether small appends may wait for the journal in `finish`, instead of being flushed now.
+    package func beginCommit(mayJournal: Bool) throws(LogError) -> LogCommit {
+        let commit = try self.withState { state throws(LogError) in
+            // The commit takes all changes along, including its own.
+            defer { state.announced = AnnouncedWrites(state.log) }
+            return try state.log.prepareCommit(journalingAs: mayJournal ? self.id.topicID : nil)
+        }
+        guard let commit else { throw LogError(.unavailable, "the log is closed or has failed") }
+        try self.failing(commit.write)
+        return commit
+    }
+
+    /// Completes a commit, and the requests that have waited for it. Blocks on the disk, and fails like `settle`.
+    ///
+    /// - Returns: whether the log still holds batches, so that `releaseWrittenBatches` must be called later; and a checkpoint
+    ///   to perform.
     @discardableResult
-    package func write(now: @autoclosure () -> Instant) throws(LogError) -> Bool {
-        try self.performChanges()
+    package func finish(
+        _ commit: LogCommit, now: @autoclosure () -> Instant
+    ) throws(LogError) -> (holdsBatches: Bool, checkpoint: JournalCheckpoint?) {
+        let checkpoint = try self.failing(commit.finish)
         let now = now()
         return self.change { state, effects in
+            let start = state.log.storedLogStartOffset
             state.log.noteWritten(keepsLatest: true)
-            state.replica.written(upTo: state.log.writtenEnd, now: now, effects: &effects)
+            let end = state.log.completeCommit(commit)
+            if let end { state.replica.written(upTo: end, now: now, effects: &effects) }
+            if state.log.storedLogStartOffset > start { effects.lowWatermark = state.replica.lowWatermark }
             // Without followers in the ISR, the write and not the append wakes the first readers.
             if state.replica.leaderRole?.isr.count == 1 { effects.urgency = state.unwrittenUrgency }
-            if state.log.writtenEnd == state.log.logEndOffset { state.unwrittenUrgency = nil }
-            return state.log.holdsBatches
+            if end == state.log.logEndOffset { state.unwrittenUrgency = nil }
+            return (state.log.holdsBatches, checkpoint)
         }
     }
 
     func releaseWrittenBatches() { self.withState { $0.log.noteWritten() } }
 
-    /// Calls `body` on any thread when the changes so far are performed, or with false when one of them has failed.
+    /// Calls `body` on any thread when the log as it is now is stored, or with false when that has failed.
     package func afterWrite(_ body: @escaping @Sendable (_ isWritten: Bool) -> Void) {
-        // Read once, because another thread may queue a change at any time.
-        let isSettled = self.changes.isSettled
-        guard !isSettled, let writer = self.writer else { return body(isSettled) }
-        writer.add(self, byteCount: 0, then: body)
+        let (isStored, lane) = self.withState { ($0.log.isStored, $0.lane) }
+        guard !isStored, let writer = self.writer else { return body(isStored) }
+        writer.add(self, byteCount: 0, lane: lane, then: body)
     }
 
-    private func performChanges() throws(LogError) {
+    private func failing<Result>(_ work: () throws(FileSystemError) -> Result) throws(LogError) -> Result {
         do {
-            try self.changes.settle()
+            return try work()
         } catch {
             let failure = LogError(error)
             self.change { state, effects in
@@ -66,10 +85,21 @@ extension Partition {
     }
 }
 
+extension Partition.AnnouncedWrites {
+    fileprivate init(_ log: PartitionLog) {
+        self.init(changeCount: log.changes.count, byteCount: log.queuedByteCount)
+    }
+}
+
 extension Partition.State {
+    fileprivate var lane: WriteLane {
+        guard self.log.configuration.isDurable else { return .shared }
+        return self.log.needsOwnFlush ? .own : .journal
+    }
+
     /// The size of the batches that were queued since the last call; nil if the writer has nothing to do yet.
-    mutating func takeQueuedWrites() -> Int? {
-        let queued = Partition.AnnouncedWrites(changeCount: self.log.changes.count, byteCount: self.log.queuedByteCount)
+    mutating func takeQueuedWrites() -> (byteCount: Int, lane: WriteLane)? {
+        let queued = Partition.AnnouncedWrites(self.log)
         guard queued.changeCount > self.announced.changeCount else { return nil }
         let byteCount = queued.byteCount - self.announced.byteCount
         if self.announced.isPostponed, byteCount <= Partition.AnnouncedWrites.postponedBytesMax,
@@ -78,11 +108,11 @@ extension Partition.State {
             return nil
         }
         self.announced = queued
-        return byteCount
+        return (byteCount, self.lane)
     }
 
     /// Must be called after an append, before the replica is told of the new records.
     mutating func noteUnwritten() {
-        if self.log.writtenEnd < self.log.logEndOffset { self.replica.writeOwed() }
+        if self.log.changes.isDeferred, self.log.logEndOffset > self.replica.log.endOffset { self.replica.writeOwed() }
     }
 }

@@ -28,8 +28,7 @@ extension ReplicaEffectHandler {
 ///
 /// Any loop with a request for the partition acquires the lock, updates both, and releases the lock. Then the partition
 /// executes the effects, such as waking up delayed requests and proposing ISR changes. No code waits for the disk while it
-/// holds the lock. If a topic requires a flush before the acknowledgement, an I/O thread flushes without the lock, for all
-/// appends up to then.
+/// holds the lock: the `LogWriter` of the disk stores all appends up to then without it.
 package final class Partition: Sendable {
     package let id: TopicIDPartition
     package let topicPartition: TopicPartition
@@ -122,23 +121,23 @@ package final class Partition: Sendable {
 
     var writer: LogWriter? { self.effectHandler.writer(of: self) }
 
-    /// Whether all appended records survive `kill -9`.
-    package var isWritten: Bool { self.changes.isSettled }
+    /// Whether all appended records are stored.
+    package var isWritten: Bool { self.withState { $0.log.isStored } }
 
     /// Calls `body` with the lock held. `body` must not use files, call callbacks, write log lines, or acquire other locks.
     func withState<Result: Sendable, Failure: Error>(
         _ body: (inout sending State) throws(Failure) -> Result
     ) throws(Failure) -> Result {
-        var queuedByteCount: Int?
+        var queued: (byteCount: Int, lane: WriteLane)?
         defer {
-            if let queuedByteCount { self.writer?.add(self, byteCount: queuedByteCount) }
+            if let queued { self.writer?.add(self, byteCount: queued.byteCount, lane: queued.lane) }
         }
         if self.changes.isDeferred { FileCalls.beginForbidding() }
         defer { if self.changes.isDeferred { FileCalls.endForbidding() } }
         return try self.state.withLock { (state) throws(Failure) in
             defer {
                 state.noteHighWatermark()
-                queuedByteCount = state.takeQueuedWrites()
+                queued = state.takeQueuedWrites()
             }
             return try body(&state)
         }

@@ -1,9 +1,18 @@
+/// Which worker writes a log. A turn takes the highest lane that any of its changes needs.
+enum WriteLane: Comparable {
+    /// A small write without a flush. These share a worker, because waking a thread costs more than they do.
+    case shared
+    /// A small write of a durable log. One worker takes all of them as a round, and commits the journal once.
+    case journal
+    /// A large write, or one that needs flushes of its own. It gets a worker of its own, so that small writes do not wait.
+    case own
+}
+
 /// The logs of one disk that have queued changes, and the workers that write them.
 ///
-/// A log has one worker at a time, and the logs take turns. Small writes share a worker, because waking a thread costs more
-/// than they do. A large write gets a worker of its own, so that small writes do not wait for it.
+/// A log has one worker at a time, and the logs take turns.
 ///
-/// States of a log: absent -> waiting (`add`) -> being written (`next`) -> absent, or waiting again (`finished`).
+/// States of a log: absent -> waiting (`add`) -> being written (`next`, `nextRound`) -> absent, or waiting again (`finished`).
 ///
 /// Every append calls the queue under the lock of its disk. The queue is in the target of `LogWriter`, because the compiler
 /// does not specialize it across targets.
@@ -12,19 +21,25 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     struct Turn: Sendable {
         let log: Log
         fileprivate(set) var byteCount = 0
+        fileprivate var lane = WriteLane.shared
         fileprivate(set) var waiters: [Waiter] = []
     }
 
     static var smallBytesMax: Int { 64 << 10 }
+    /// A light writer waits for two rounds at most, so a round is short.
+    static var roundBytesMax: Int { 1 << 20 }
 
     /// The size of the records in all turns that have not finished.
     private(set) var byteCount = 0
     private var turns: [Log: Turn] = [:]
     private var small: ArraySlice<Log> = []
     private var large: ArraySlice<Log> = []
+    private var round: ArraySlice<Log> = []
     private var beingWritten: Set<Log> = []
     /// Whether a worker was asked for and has not begun.
     private var isWorkerComing = false
+    /// Whether a worker was asked for, and has not found the rounds at their end.
+    private var hasRoundWorker = false
     /// Whether the latest turn was taken from `large`.
     private var wasLarge = false
 
@@ -33,11 +48,17 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
     /// Whether no log waits or is being written.
     var isIdle: Bool { self.turns.isEmpty && self.beingWritten.isEmpty }
 
-    mutating func add(_ log: Log, byteCount: Int, waiter: Waiter?) {
+    mutating func add(_ log: Log, byteCount: Int, lane: WriteLane = .shared, waiter: Waiter?) {
         precondition(byteCount >= 0)
-        if self.turns[log] == nil, !self.beingWritten.contains(log) { self.enqueue(log, byteCount: byteCount) }
-        self.turns[log, default: Turn(log: log)].byteCount += byteCount
-        if let waiter { self.turns[log]?.waiters.append(waiter) }
+        let waiting = self.turns.removeValue(forKey: log)
+        let isNew = waiting == nil
+        var turn = waiting ?? Turn(log: log)
+        turn.byteCount += byteCount
+        turn.lane = max(turn.lane, lane)
+        if let waiter { turn.waiters.append(waiter) }
+        if turn.lane == .shared, turn.byteCount > Self.smallBytesMax { turn.lane = .own }
+        if isNew, !self.beingWritten.contains(log) { self.enqueue(turn) }
+        self.turns[log] = turn
         self.byteCount += byteCount
     }
 
@@ -61,26 +82,65 @@ struct WriteQueue<Log: Hashable & Sendable, Waiter: Sendable>: Sendable {
             (self.small, self.large) = ([], [])
             return nil
         }
-        guard let turn = self.turns.removeValue(forKey: log), self.beingWritten.insert(log).inserted else {
-            preconditionFailure("a log waits once, and not while it is being written")
-        }
-        return (turn, turn.byteCount > Self.smallBytesMax && self.needsWorker())
+        let turn = self.take(log)
+        return (turn, turn.lane != .shared && self.needsWorker())
     }
+
+    /// Whether to start the worker for rounds, which calls `nextRound` until that is empty or `pauseRounds`.
+    mutating func needsRoundWorker() -> Bool {
+        guard !self.hasRoundWorker, !self.round.isEmpty else { return false }
+        self.hasRoundWorker = true
+        return true
+    }
+
+    /// The logs that have arrived during the previous round. Those that need a worker of their own by now wait for that.
+    mutating func nextRound() -> [Turn] {
+        precondition(self.hasRoundWorker, "no worker was requested")
+        var turns: [Turn] = []
+        var byteCount = 0
+        while byteCount < Self.roundBytesMax, let log = self.round.popFirst() {
+            guard self.turns[log]?.lane == .journal else {
+                self.large.append(log)
+                continue
+            }
+            turns.append(self.take(log))
+            byteCount += turns[turns.count - 1].byteCount
+        }
+        if self.round.isEmpty { self.round = [] }
+        self.hasRoundWorker = !turns.isEmpty
+        return turns
+    }
+
+    mutating func pauseRounds() { self.hasRoundWorker = false }
 
     /// The worker has written the log, or has failed to.
     mutating func finished(_ turn: Turn) {
         guard self.beingWritten.remove(turn.log) != nil else { preconditionFailure("the log was not being written") }
         self.byteCount -= turn.byteCount
-        if let next = self.turns[turn.log] { self.enqueue(turn.log, byteCount: next.byteCount) }
+        if let next = self.turns[turn.log] { self.enqueue(next) }
     }
 
     /// Forgets the turns that have not begun.
     mutating func removeWaiting() {
         self.byteCount -= self.turns.values.reduce(0) { $0 + $1.byteCount }
-        (self.turns, self.small, self.large) = ([:], [], [])
+        self.turns = [:]
+        self.small = []
+        self.large = []
+        self.round = []
     }
 
-    private mutating func enqueue(_ log: Log, byteCount: Int) {
-        if byteCount > Self.smallBytesMax { self.large.append(log) } else { self.small.append(log) }
+    private mutating func take(_ log: Log) -> Turn {
+        guard let turn = self.turns.removeValue(forKey: log), self.beingWritten.insert(log).inserted else {
+            preconditionFailure("a log waits once, and not while it is being written")
+        }
+        return turn
+    }
+
+    private mutating func enqueue(_ turn: Turn) {
+        switch turn.lane {
+        case .shared: self.small.append(turn.log)
+        case .journal: self.round.append(turn.log)
+        case .own: self.large.append(turn.log)
+        }
     }
 }

@@ -2,8 +2,8 @@ package import ApusCore
 
 /// Limits the faults to those that a replicated log can survive: fewer than `min.insync.replicas` copies may be lost.
 ///
-/// A copy is lost if a disk forgets acknowledged records, because power is lost before a flush or because the disk is
-/// replaced. `kill -9` loses nothing, because the page cache survives. The copies of a broker count as lost until it is
+/// A copy is lost if a disk forgets acknowledged records, because the disk is replaced, or because a cluster that is not
+/// durable loses power. `kill -9` loses nothing, because the page cache survives. The copies of a broker count as lost until it is
 /// in the ISR of all its partitions again.
 package final class FaultModel {
     /// Whether unflushed writes may be at a wrong position after a power loss.
@@ -22,8 +22,12 @@ package final class FaultModel {
         let replication = min(3, shape.brokers.count)
         let minInsync = shape.properties["min.insync.replicas"].flatMap { Int($0) } ?? max(1, replication - 1)
         self.damagedMax = shape.hasOnlyCloudTopics ? .max : minInsync - 1
-        self.flushesEachRecord = shape.flushesEachRecord
+        self.isDurable = shape.properties["apus.durability"] != "memory"
+        self.flushesEachRecord = self.isDurable || shape.flushesEachRecord
     }
+
+    /// False in a cluster with `apus.durability=memory`.
+    let isDurable: Bool
 
     /// Whether records are flushed before they are acknowledged. A power loss then loses no acknowledged records.
     package private(set) var flushesEachRecord: Bool
@@ -49,7 +53,7 @@ package final class FaultModel {
 
     /// An administrator has set `flush.messages` for a topic.
     package func askedToFlush(after messages: String) {
-        if messages != "1" { self.flushesEachRecord = false }
+        if messages != "1", !self.isDurable { self.flushesEachRecord = false }
     }
 
     package func damage(_ id: NodeID) {

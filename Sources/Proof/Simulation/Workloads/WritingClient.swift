@@ -152,7 +152,7 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
         var baseOffset = Offset.unknown
         let outcome: OperationOutcome
         switch delivery.outcome {
-        case .stored(let offset) where self.behavior.discipline.isDurable || self.waitsForStore(delivery.topic):
+        case .stored(let offset) where self.behavior.discipline.isDurable || self.waitsForCommit(delivery.topic):
             outcome = .ok
             baseOffset = offset
             self.acknowledge(delivery, at: offset)
@@ -169,9 +169,10 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
         if self.pending[key]?.isEmpty ?? false { self.pending[key] = nil }
     }
 
-    /// A cloud topic also keeps what it has acknowledged with `acks=1`.
-    private func waitsForStore(_ topic: String) -> Bool {
-        self.behavior.discipline == .plain(.leader) && self.context.topic(topic)?.isCloud == true
+    /// Durable and cloud topics also keep what they have acknowledged with `acks=1`.
+    private func waitsForCommit(_ topic: String) -> Bool {
+        self.behavior.discipline == .plain(.leader)
+            && (self.context.cluster.faultModel.isDurable || self.context.topic(topic)?.isCloud == true)
     }
 
     private func acknowledge(_ delivery: Delivery, at offset: Offset) {

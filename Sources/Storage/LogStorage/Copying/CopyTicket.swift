@@ -108,7 +108,7 @@ extension PartitionLog {
     /// the offsets stay as they are. No flush or truncation may be in progress.
     ///
     /// The old directory is renamed after those batches are written to the copy, and before any later append is written. So
-    /// after `kill -9`, the original has all written records if it has its name, and otherwise the copy has them.
+    /// after a crash, the original has all stored records if it has its name, and otherwise the copy has them.
     ///
     /// - Returns: the old files, which earlier reads may still need; nil, without a change, if the copy is too far behind.
     package func replaceFiles(
@@ -122,9 +122,20 @@ extension PartitionLog {
         // In one call, so that a damaged batch is found before a write is queued.
         if !missing.isEmpty { _ = try copy.appendAsFollower(missing, now: now) }
         precondition(copy.logEndOffset == self.logEndOffset, "the copy must have all records")
+        if self.configuration.isDurable {
+            copy.configuration = self.configuration
+            copy.logStartOffset = self.logStartOffset
+            try copy.queueFlushOfDebt()
+        }
         try self.renameFolder(to: path)
+        if self.configuration.isDurable {
+            try self.changeFolder { folder, fileSystem in
+                try fileSystem.synchronizeDirectory(FileSystemPort.parent(of: folder))
+            }
+        }
         let replaced = self.currentFiles
         self.takeFiles(of: copy)
+        self.journal = files.image.journal
         return replaced
     }
 

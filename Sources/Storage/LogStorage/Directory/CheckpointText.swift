@@ -1,3 +1,5 @@
+import ApusCore
+import FileSystem
 import KafkaPrimitives
 
 /// The format of Kafka's checkpoint files: a line with the version, one with the number of entries, and one line per
@@ -25,6 +27,12 @@ enum CheckpointText {
         } else {
             bytes.append(contentsOf: String(number).utf8)
         }
+    }
+
+    /// The content of a file with one line `offset`; 0 if there is no valid file.
+    static func offset(in path: String, _ fileSystem: FileSystemPort) throws(FileSystemError) -> Offset {
+        let bytes = try fileSystem.contents(of: path, maxBytes: 4096)
+        return Offset(bytes.flatMap { Self.decode($0)?.first?.first }.flatMap { Int64($0) } ?? 0)
     }
 
     /// The entries, split at spaces. Returns nil if the version is unknown or the file is incomplete. An empty file,

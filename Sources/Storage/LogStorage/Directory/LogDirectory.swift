@@ -5,12 +5,13 @@ import KafkaPrimitives
 
 /// An entry of `log.dirs`: a directory with partition logs, locked for this process.
 ///
-/// It has no state except the lock, so any thread may use it. All calls may block on the disk; do not use it on an
+/// Any thread may use it. All calls may block on the disk; do not use it on an
 /// event loop.
 package final class LogDirectory: Sendable {
     package let path: String
     /// The cache of open files for all logs in the directory. Several directories may share it.
     package let cache: OpenFileCache
+    let journal: DiskJournal
     private let lock: any AnyObject & Sendable
 
     private static let lockName = ".lock"
@@ -26,6 +27,7 @@ package final class LogDirectory: Sendable {
         self.path = path
         self.cache = cache
         let fileSystem = cache.fileSystem
+        self.journal = DiskJournal(in: path, fileSystem)
         do {
             try Self.create(path, fileSystem)
             self.lock = try fileSystem.lock("\(path)/\(Self.lockName)")
@@ -38,6 +40,7 @@ package final class LogDirectory: Sendable {
     private init(path: String, sharing other: LogDirectory) {
         self.path = path
         self.cache = other.cache
+        self.journal = other.journal
         self.lock = other.lock
     }
 
@@ -154,16 +157,27 @@ package final class LogDirectory: Sendable {
     /// Deletes the clean shutdown file. Call it after reading the file and before opening a log, so that a later crash
     /// is detected. The deletion survives a power loss when this returns.
     package func removeCleanShutdownMark() throws(LogError) {
+        try self.replayJournal()
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.removeIfPresent("\(self.path)/\(CleanShutdownMark.name)")
             try self.fileSystem.synchronizeDirectory(self.path)
         }
     }
 
-    /// Writes the clean shutdown file. Call it after all logs were closed and the checkpoints written. It survives a
-    /// power loss when this returns.
+    /// Writes the clean shutdown file, and removes the journal. Call it after all logs were closed and the checkpoints written.
+    /// Both survive a power loss when this returns.
     package func write(_ mark: CleanShutdownMark) throws(LogError) {
         try self.replace(CleanShutdownMark.name, with: mark.encode())
+        try self.removeJournal()
+    }
+
+    /// Survives a power loss when it returns.
+    func removeJournal() throws(LogError) {
+        try LogError.storage { () throws(FileSystemError) in
+            guard try self.fileSystem.attributes(self.journal.folder) != nil else { return }
+            try self.fileSystem.removeTree(self.journal.folder)
+            try self.fileSystem.synchronizeDirectory(self.path)
+        }
     }
 
     /// The free and total space of the volume.

@@ -97,6 +97,7 @@ extension PartitionLog {
             try CompactionGaps.copied.write(extent, folder: folder, fileSystem, durable: false)
         }
         self.copiedGapsEnd = end
+        self.commits.owe(.folder)
         self.areCopiedGapsChanged = true
         self.isFolderChanged = true
     }

@@ -154,11 +154,13 @@ extension LogDirectory {
         isClean: Bool, isNew: Bool = false, seed: UInt64, now: Timestamp,
         report: @escaping @Sendable (RecoveryNotice) -> Void = { _ in }
     ) throws(LogError) -> sending PartitionLog {
-        try PartitionLog.open(
+        let log = try PartitionLog.open(
             PartitionLog.Origin(
                 folder: self.path(of: folder), configuration: configuration, recoveryPoint: recoveryPoint,
                 logStartOffset: logStartOffset, isClean: isClean, isNew: isNew, seed: seed, report: report),
             cache: self.cache, now: now)
+        log.journal = self.journal
+        return log
     }
 
     /// Renames a partition directory for another state. No log may be using it. Returns the new directory.

@@ -53,11 +53,7 @@ struct LogOpener {
             try LoweredRecoveryPoint.read(folder: self.folder, self.fileSystem)
         }
         if let lowered { self.origin.recoveryPoint = min(self.origin.recoveryPoint, lowered.recoveryPoint) }
-        if sizes[StoreMark.name] != nil {
-            self.storeMark = try LogError.storage { [folder, fileSystem] () throws(FileSystemError) in
-                try StoreMark.read(folder: folder, fileSystem)
-            }
-        }
+        try self.readMarks(sizes: sizes)
         let damagedBases = try self.loadSegments(entries, sizes: sizes)
         try self.readGaps(sizes, lowered: lowered)
         try self.setReplacedSegmentsAside(sizes: &sizes)
@@ -109,6 +105,21 @@ struct LogOpener {
         try log.noteLocalPolicy()
         if sizes[CompactedRange.fileName] != nil { try log.forgetRemovedRanges() }
         return log
+    }
+
+    /// Reads the small files that say where the log starts.
+    private mutating func readMarks(sizes: [String: Int64]) throws(LogError) {
+        do throws(FileSystemError) {
+            if sizes[LogStartFile.name] != nil {
+                let start = try LogStartFile.read(folder: self.folder, self.fileSystem)
+                self.origin.logStartOffset = max(self.origin.logStartOffset, start)
+            }
+            if sizes[StoreMark.name] != nil {
+                self.storeMark = try StoreMark.read(folder: self.folder, self.fileSystem)
+            }
+        } catch {
+            throw LogError(error)
+        }
     }
 
     private func reportRemoved(snapshots: [Offset]) {

@@ -81,11 +81,17 @@ package struct LogTruncation: Sendable {
 }
 
 extension PartitionLog {
-    /// Begins a truncation; `completeTruncation` must follow. Uses no file.
+    /// Begins a truncation; `completeTruncation` must follow. Uses no file. All that remains of the log is stored afterwards.
     ///
     /// - Parameter tail: keeps the removed records in files with this mark. A crash leaves each there or in the log.
     package func prepareTruncation(_ target: LogTruncation.Target, keeping tail: TailMark? = nil) -> LogTruncation {
         precondition(!self.isBeingTruncated, "a truncation is in progress")
+        do {
+            if !self.isFailed { try self.queueFlush() }
+            try self.leaveJournal()
+        } catch {
+            self.fail()
+        }
         self.isBeingTruncated = true
         return LogTruncation(
             target: target, tail: tail, state: self.image, highWatermark: self.highWatermark, report: self.report)
@@ -106,6 +112,7 @@ extension PartitionLog {
         let folder: String
         let configuration: LogConfiguration
         let cache: OpenFileCache
+        let journal: DiskJournal?
         let segments: [LogSegment.Image]
         let offsets: (start: Offset, end: Offset, recoveryPoint: Offset, compactedEnd: Offset)
         let unflushedRecords: Int64
@@ -126,7 +133,7 @@ extension PartitionLog {
 
     var image: Image {
         Image(
-            folder: self.folder, configuration: self.configuration, cache: self.cache,
+            folder: self.folder, configuration: self.configuration, cache: self.cache, journal: self.journal,
             segments: self.segments.map(\.image),
             offsets: (self.logStartOffset, self.logEndOffset, self.recoveryPoint, self.compactedEnd),
             unflushedRecords: self.unflushedRecords,

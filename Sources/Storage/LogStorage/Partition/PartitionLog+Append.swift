@@ -40,7 +40,7 @@ extension PartitionLog {
     /// Appends batches of producers or coordinators.
     ///
     /// When it returns, the batches can be read. They survive `kill -9` once `changes` are settled, and a power loss
-    /// after a later flush was completed. If it throws `storage`, any prefix of the batches may have been written, and
+    /// after a later flush, or a commit of a durable log. If it throws `storage`, any prefix of the batches may have been written, and
     /// recovery decides when the log is opened again. Throws `batchTooLarge` without appending anything if a batch is
     /// larger than a segment.
     ///
@@ -303,6 +303,7 @@ extension PartitionLog {
     /// snapshot of the producer states. A crash before it loses none of them; see `ProducerStates.snapshotDue`.
     func roll(at offset: Offset, now: Timestamp) throws(LogError) {
         precondition(offset >= self.logEndOffset && offset > self.active.baseOffset)
+        try self.leaveJournal()
         try LogError.storage { () throws(FileSystemError) in try self.active.close(through: self.changes) }
         self.producers.snapshotDue(at: offset)
         try self.beginSegment(at: offset, now: now)

@@ -68,6 +68,7 @@ extension PartitionLog {
         try self.changing { () throws(LogError) in
             let changes = self.changes
             guard changes.isDeferred else { return try body() }
+            try self.leaveJournal()
             try changes.settleLog()
             self.noteWritten()
             self.changes = .immediate
@@ -83,6 +84,8 @@ extension PartitionLog {
     package func renameFolder(to path: String) throws(LogError) {
         let slots = self.slots
         try self.changing { () throws(LogError) in
+            try self.leaveJournal()
+            self.commits.owe(.identity)
             try self.changeFolder(slots) { folder, fileSystem in
                 try fileSystem.rename(folder, to: path)
                 for slot in slots { slot.moved(to: path + slot.path.dropFirst(folder.count)) }

@@ -59,8 +59,10 @@ package struct PartitionFlush: Sendable {
 }
 
 extension PartitionLog {
-    /// Whether `flush.messages` requires a flush now.
-    package var isFlushDue: Bool { self.unflushedRecords >= self.configuration.flushMessages }
+    /// Whether `flush.messages` requires a flush now. The commits of a durable log already do more.
+    package var isFlushDue: Bool {
+        !self.configuration.isDurable && self.unflushedRecords >= self.configuration.flushMessages
+    }
 
     /// Prepares a flush up to the log end offset. Returns nil if everything is durable.
     ///

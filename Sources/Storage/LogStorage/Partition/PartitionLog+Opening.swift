@@ -44,9 +44,9 @@ extension PartitionLog {
     /// has everything that was flushed, and nothing that was not appended. Throws `corruptFile` or `corruptBatch` if the
     /// log cannot be opened without an operator.
     ///
-    /// Records of a killed process may be only in the page cache, and now count as stored. If `flush.messages` does not
-    /// allow that many unflushed records, they are flushed before this returns. Reads files and may block on the disk
-    /// for a long time; do not call it on an event loop.
+    /// Records of a killed process may be only in the page cache, and now count as stored. So they are flushed before this
+    /// returns if the log is durable or `flush.messages` requires it. Reads files and may block on the disk for a long time; do
+    /// not call it on an event loop.
     package static func open(
         _ origin: Origin, cache: OpenFileCache, now: Timestamp
     ) throws(LogError) -> sending PartitionLog {
@@ -54,6 +54,10 @@ extension PartitionLog {
         let log = try opener.open()
         if !origin.isClean { log.unflushedRecords = log.logEndOffset - log.recoveryPoint }
         if log.isFlushDue { try log.flush() }
+        log.commits.preparedStart = log.logStartOffset
+        log.commits.completedStart = log.logStartOffset
+        if origin.isClean, log.active.size > 0 { log.commits.debt = .none }
+        if !origin.isClean, origin.configuration.isDurable, log.logEndOffset > 0 { try log.queueFlushOfDebt() }
         return log
     }
 

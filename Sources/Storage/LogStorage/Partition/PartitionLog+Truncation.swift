@@ -114,6 +114,7 @@ extension PartitionLog {
         try self.forgetRemovedGaps()
         try self.forgetRemovedRanges()
         self.logStartOffset = min(self.logStartOffset, self.logEndOffset)
+        try self.lowerStartFile()
         self.compactedEnd = min(self.compactedEnd, self.active.baseOffset)
         self.unflushedRecords = min(self.unflushedRecords, self.logEndOffset - self.recoveryPoint)
         if self.epochs.truncate(to: self.logEndOffset) { try self.writeEpochs() }
@@ -123,8 +124,8 @@ extension PartitionLog {
     /// Advances the log start offset after records were deleted by DeleteRecords or by retention. Returns false if it
     /// is already there. `deleteSegments` removes the segments below it.
     ///
-    /// Only changes the epoch file, in the page cache. The new offset survives a crash after the checkpoint of log
-    /// start offsets was written. Throws `offsetOutOfRange` beyond the log end offset.
+    /// Only changes the epoch file, in the page cache. The new offset survives a crash after the next commit of a
+    /// durable log, or after the checkpoint of log start offsets was written. Throws `offsetOutOfRange` beyond the log end offset.
     package func advanceLogStart(to offset: Offset) throws(LogError) -> Bool {
         guard offset <= self.logEndOffset else {
             throw LogError(

@@ -55,6 +55,7 @@ extension PartitionLog {
             try self.changes.write(pieces, to: segment.log, at: position)
         }
         guard self.changes.isDeferred else { return }
+        self.noteUncommitted(pieces, byteCount: byteCount)
         self.latestAppends?.add(pieces, at: self.logEndOffset)
         for piece in pieces {
             segment.held.append(piece, at: position, isKept: isKept)

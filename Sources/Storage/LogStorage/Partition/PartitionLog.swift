@@ -7,8 +7,8 @@ package import FileSystem
 /// documented, and what they promise about a crash holds once the changes are settled. Longer work is returned (`PartitionFlush`, `RemovableFiles`) to be done by an I/O thread
 /// without the lock.
 ///
-/// Everything below the recovery point survives a power loss. The log start offset may be greater than the recovery
-/// point.
+/// Everything below the recovery point survives a power loss, and so does what a `LogCommit` of a durable log has stored. The
+/// log start offset may be greater than the recovery point.
 ///
 /// After a failed file operation the log rejects all changes (`LogError.Code.unavailable`) until it is opened again.
 /// Reads still work.
@@ -59,6 +59,9 @@ package final class PartitionLog {
     /// The number of changes to closed segments other than by compaction, to cancel a concurrent compaction.
     var closedSegmentChanges = 0
     var unwritten: [UnwrittenBatches] = []
+    var commits = CommitState()
+    /// That of the log directory; without one, each commit flushes the segment.
+    var journal: DiskJournal?
     /// The size of all batches that were ever added to deferred `changes`, and of the written batches among them.
     package internal(set) var queuedByteCount = 0
     var writtenByteCount = 0

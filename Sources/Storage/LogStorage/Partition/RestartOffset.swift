@@ -10,12 +10,10 @@ import KafkaPrimitives
 /// Format: like the checkpoints, with one line `offset`.
 enum RestartOffset {
     static let name = "restart-offset"
-    private static let bytesMax = 4096
 
     /// 0 if there is no valid file.
     static func read(folder: String, _ fileSystem: FileSystemPort) throws(FileSystemError) -> Offset {
-        let bytes = try fileSystem.contents(of: "\(folder)/\(Self.name)", maxBytes: Self.bytesMax)
-        return Offset(bytes.flatMap { CheckpointText.decode($0)?.first?.first }.flatMap { Int64($0) } ?? 0)
+        try CheckpointText.offset(in: "\(folder)/\(Self.name)", fileSystem)
     }
 }
 

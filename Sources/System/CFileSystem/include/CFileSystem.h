@@ -9,6 +9,9 @@
 /// the file. Returns 0 otherwise, also if the file system does not tell.
 int apus_is_resident(int descriptor, int64_t offset);
 
+/// Turns O_DIRECT on, unless the file system refuses it.
+void apus_bypass_cache(int descriptor);
+
 /// Names the calling thread, which would otherwise have the name of its creator.
 void apus_name_closing_thread(void);
 

@@ -39,6 +39,7 @@ import Testing
     func acksOne() {
         var fixture = ReplicaFixture.leader(isr: [1, 2])
         fixture.append(to: 1)
+        fixture.fetch(from: 2, at: 1)
         fixture.awaitFlush(1, 1)
         #expect(fixture.take().completedProduces == [Self.completion(1)])
         fixture.replica.flushOwed(upTo: 3)
@@ -54,6 +55,28 @@ import Testing
         fixture.awaitFlush(4, 4)
         _ = fixture.assign(leader: 2, isr: [1, 2])
         #expect(fixture.take().completedProduces == [Self.completion(4, .notLeaderOrFollower)])
+    }
+
+    @Test("a leader that no follower has confirmed lately acknowledges only what one of them has copied")
+    func lease() {
+        var fixture = ReplicaFixture.leader(isr: [1, 2, 3])
+        fixture.append(to: 1)
+        fixture.awaitFlush(1, 1)
+        #expect(fixture.take().completedProduces == [])
+        fixture.fetch(from: 2, at: 1)
+        #expect(fixture.take().completedProduces == [Self.completion(1)])
+        fixture.tick(milliseconds: 99)
+        fixture.append(to: 2)
+        fixture.awaitFlush(2, 2)
+        #expect(fixture.take().completedProduces == [Self.completion(2)])
+        // The follower sent this fetch before the leader stood still.
+        fixture.tick(milliseconds: 3000)
+        fixture.fetch(from: 2, at: 2)
+        fixture.append(to: 3)
+        fixture.awaitFlush(3, 3)
+        #expect(fixture.take().completedProduces == [])
+        _ = fixture.assign(leader: 2, isr: [2, 3])
+        #expect(fixture.take().completedProduces == [Self.completion(3, .notLeaderOrFollower)])
     }
 
     @Test("a follower that becomes leader must still flush its unflushed records, except truncated ones")
@@ -77,6 +100,6 @@ extension ReplicaFixture {
     fileprivate mutating func awaitFlush(_ waiter: UInt64, _ offset: Offset, milliseconds: Int64 = 30_000) {
         self.replica.awaitFlush(
             ProduceWaiterID(rawValue: waiter), requiredOffset: offset,
-            deadline: Instant(nanoseconds: 0) + .milliseconds(milliseconds), effects: &self.effects)
+            deadline: Instant(nanoseconds: 0) + .milliseconds(milliseconds), now: self.now, effects: &self.effects)
     }
 }

@@ -72,7 +72,7 @@ struct FlushDurabilityTests {
         let reply = partition.append(
             try Self.batch(), requiredAcks: acks, waiter: acks == -1 ? waiter : nil, now: self.now, time: Self.time)
         if acks == 1, let end = reply.writes.unflushedEnd {
-            partition.awaitFlush(waiter, requiredOffset: end)
+            partition.awaitFlush(waiter, requiredOffset: end, now: self.now)
         }
         return reply
     }

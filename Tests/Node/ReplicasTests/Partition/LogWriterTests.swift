@@ -37,7 +37,10 @@ struct LogWriterTests {
     private let host = Host()
     private let writer: LogWriter
 
-    init() { self.writer = LogWriter(pool: BlockingPool(host: self.host), clock: NodeClock(self.host)) }
+    init() {
+        let pool = BlockingPool(host: self.host)
+        self.writer = LogWriter(pools: (pool, pool, pool), clock: NodeClock(self.host))
+    }
 
     private func leader(on fileSystem: SimulatedFileSystem = SimulatedFileSystem()) throws -> Partition {
         try Partition.leader(on: fileSystem, time: self.host.wallClock, writer: self.writer)
@@ -67,12 +70,12 @@ struct LogWriterTests {
     @Test("large appends wait above 16 MiB on the disk, and all appends are refused above 256 MiB")
     func diskLimits() throws {
         let partition = try self.leader()
-        self.writer.add(partition, byteCount: 16 << 20)
+        self.writer.add(partition, byteCount: 16 << 20, lane: .shared)
         #expect(self.writer.hasRoom(for: 100_000))
         #expect(try self.append(1, to: partition).writes.isWriterBehind == false)
         #expect(self.writer.hasRoom(for: 100) && !self.writer.hasRoom(for: 100_000))
         #expect(try self.append(100_000, to: partition).writes.isWriterBehind)
-        self.writer.add(partition, byteCount: 240 << 20)
+        self.writer.add(partition, byteCount: 240 << 20, lane: .shared)
         #expect(try self.append(1, to: partition).error == .notEnoughReplicas)
         self.host.run()
         #expect(self.writer.hasRoom(for: 100_000))
@@ -82,7 +85,9 @@ struct LogWriterTests {
     func followers() throws {
         let events = Mutex<[String]>([])
         for name in ["first write", "last write"] {
-            self.writer.add(try self.leader(), byteCount: 20 << 20) { _ in events.withLock { $0.append(name) } }
+            self.writer.add(try self.leader(), byteCount: 20 << 20, lane: .shared) { _ in
+                events.withLock { $0.append(name) }
+            }
         }
         for name in ["a", "b", "c", "d"] {
             self.writer.awaitRoom(for: 20 << 20) { events.withLock { $0.append(name) } }
@@ -97,8 +102,8 @@ struct LogWriterTests {
     func followersShare() throws {
         let resumedCount = Mutex(0)
         let countAtLastWrite = Mutex(0)
-        for _ in 1...8 { self.writer.add(try self.leader(), byteCount: 1 << 20) }
-        self.writer.add(try self.leader(), byteCount: 20 << 20) { _ in
+        for _ in 1...8 { self.writer.add(try self.leader(), byteCount: 1 << 20, lane: .shared) }
+        self.writer.add(try self.leader(), byteCount: 20 << 20, lane: .shared) { _ in
             let count = resumedCount.withLock(\.self)
             countAtLastWrite.withLock { $0 = count }
         }
@@ -111,8 +116,10 @@ struct LogWriterTests {
     func ping() throws {
         let events = Mutex<[String]>([])
         self.writer.ping { events.withLock { $0.append("idle") } }
-        self.writer.add(try self.leader(), byteCount: 1 << 20) { _ in events.withLock { $0.append("large") } }
-        self.writer.add(try self.leader(), byteCount: 1) { _ in events.withLock { $0.append("small") } }
+        self.writer.add(try self.leader(), byteCount: 1 << 20, lane: .shared) { _ in
+            events.withLock { $0.append("large") }
+        }
+        self.writer.add(try self.leader(), byteCount: 1, lane: .shared) { _ in events.withLock { $0.append("small") } }
         self.writer.ping { events.withLock { $0.append("busy") } }
         self.host.run()
         #expect(events.withLock(\.self) == ["idle", "large", "busy", "small"])

@@ -31,3 +31,8 @@ extension Partition {
         return partition
     }
 }
+
+extension Partition {
+    /// Stores the log, as the writer of its disk would.
+    func write(now: Instant) throws { try self.finish(self.beginCommit(mayJournal: true), now: now) }
+}

@@ -36,4 +36,31 @@ import Testing
             if next.needsWorker { self.queue.workerBegan() }
         }
     }
+
+    @Test("A round takes the small appends that have arrived, up to its limit, and one worker runs all rounds")
+    mutating func rounds() {
+        for log in 0..<20 { self.queue.add("\(log)", byteCount: 64 << 10, lane: .journal, waiter: nil) }
+        #expect(
+            [self.queue.needsRoundWorker(), self.queue.needsRoundWorker(), self.queue.needsWorker()] == [
+                true, false, false,
+            ])
+        let first = self.queue.nextRound()
+        #expect(first.map(\.log) == (0..<16).map { "\($0)" })
+        self.queue.add("0", byteCount: 1, lane: .journal, waiter: nil)
+        for turn in first { self.queue.finished(turn) }
+        #expect(self.queue.needsRoundWorker() == false)
+        #expect(self.queue.nextRound().map(\.log) == ["16", "17", "18", "19", "0"])
+        #expect(self.queue.nextRound().isEmpty)
+        self.queue.add("1", byteCount: 1, lane: .journal, waiter: nil)
+        #expect(self.queue.needsRoundWorker() == true)
+    }
+
+    @Test("A log that comes to need its own flush leaves the round, which does not wait for it")
+    mutating func leavesRound() throws {
+        for log in ["heavy", "light"] { self.queue.add(log, byteCount: 1, lane: .journal, waiter: nil) }
+        self.queue.add("heavy", byteCount: 1 << 20, lane: .own, waiter: nil)
+        #expect(self.queue.needsRoundWorker() == true)
+        #expect(self.queue.nextRound().map(\.log) == ["light"])
+        #expect(try self.next().turn.log == "heavy")
+    }
 }

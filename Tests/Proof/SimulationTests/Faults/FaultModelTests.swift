@@ -7,6 +7,7 @@ struct FaultModelTests {
     func powerLossWithFlushes() {
         let world = World(seed: 1)
         var shape = ClusterShape.combined(1)
+        shape.properties["apus.durability"] = "memory"
         shape.properties["log.flush.interval.messages"] = "1"
         let cluster = SimulatedCluster(shape, in: world)
         let model = cluster.faultModel
