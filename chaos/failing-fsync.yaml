@@ -1,10 +1,8 @@
 # After a failed fsync the contents of the disk are unknown, so the broker must stop using the log directory.
-summary: Syncing fails on the busiest leader, whose topic is synced for every batch.
+summary: Flushes fail on the busiest leader.
 topics:
   - name: orders
     partitions: 6
-    config:
-      flush.messages: 1
 workload:
   duration: 15 s
 faults:

@@ -6,8 +6,6 @@ cluster:
 topics:
   - name: orders
     partitions: 6
-    config:
-      flush.messages: 1
 workload:
   duration: 18 s
 faults:

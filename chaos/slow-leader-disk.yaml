@@ -2,8 +2,6 @@ summary: The disk of the busiest leader takes 20 ms a write and 200 ms a sync fo
 topics:
   - name: orders
     partitions: 6
-    config:
-      flush.messages: 1
 workload:
   duration: 15 s
 faults:

@@ -111,6 +111,7 @@ def parts(sources: str) -> dict[str, Part]:
         "file-systems": Part({kind: f"APUS={PROGRAM} scripts/file_systems.sh {kind}"
                               for kind in ("ext4", "xfs", "tmpfs", "overlay", "full")},
                              needs=("setup-verify", "release")),
+        "power-cuts": Part({"all": f"APUS={PROGRAM} scripts/power_cuts.sh"}, needs=("setup", "setup-verify", "release")),
         "upgrades": Part({"all": f"APUS={PROGRAM} scripts/upgrades.sh"}, needs=("setup", "release")),
         "chaos": chaos(scenarios, ""),
         "chaos-secured": chaos(scenarios, "--secured"),

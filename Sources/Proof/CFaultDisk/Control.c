@@ -29,6 +29,7 @@
 static const char *control_path;
 static const char *prefix;
 static const char *store;
+static int flushes = -1;
 
 // All faults in one word, so that threads see changes atomically: 24 bits slow_write, 24 slow_fsync, 15 fail_fsync, 1
 // full.
@@ -163,7 +164,19 @@ __attribute__((constructor(101))) static void start(void) {
     prefix = resolved;
     const char *objects = getenv(APUS_FAULT_DISK_STORE);
     if (objects != NULL && *objects != 0) store = strdup(objects);
+    const char *list = getenv(APUS_FAULT_DISK_FLUSHES);
+    if (list != NULL) flushes = (int)syscall(SYS_openat, AT_FDCWD, list, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
     control_path = strdup(file);
+}
+
+int fault_disk_flush(int descriptor, int (*flush)(int)) {
+    struct stat status;
+    if (flushes < 0 || fstatat(descriptor, "", &status, AT_EMPTY_PATH) != 0) return flush(descriptor);
+    if (flush(descriptor) != 0) return -1;
+    char line[48];
+    int count = snprintf(line, sizeof line, "%llu %lld\n", (unsigned long long)status.st_ino, (long long)status.st_size);
+    syscall(SYS_write, flushes, line, count);
+    return 0;
 }
 
 bool fault_disk_active(struct fault_disk_faults *faults) {

@@ -37,6 +37,9 @@ void fault_disk_delay(int descriptor);
 /// The same for a call with a path.
 void fault_disk_delay_path(int folder, const char *path);
 
+/// Calls `flush`, and lists the size that the file had before if it succeeds.
+int fault_disk_flush(int descriptor, int (*flush)(int));
+
 /// Waits, also if signals arrive. Preserves `errno`.
 void fault_disk_wait(uint32_t milliseconds);
 

@@ -104,13 +104,13 @@ ALIAS(pwritev, pwritev64);
 int fsync(int descriptor) {
     int error = synchronization_error(descriptor);
     if (error != 0) return errno = error, -1;
-    return NEXT(fsync)(descriptor);
+    return fault_disk_flush(descriptor, NEXT(fsync));
 }
 
 int fdatasync(int descriptor) {
     int error = synchronization_error(descriptor);
     if (error != 0) return errno = error, -1;
-    return NEXT(fdatasync)(descriptor);
+    return fault_disk_flush(descriptor, NEXT(fdatasync));
 }
 
 int ftruncate(int descriptor, off_t size) {

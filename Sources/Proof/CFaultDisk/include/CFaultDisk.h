@@ -10,4 +10,7 @@
 /// The environment variable with the path of an object store, spelled as in `apus.cloud.store`. It is optional.
 #define APUS_FAULT_DISK_STORE "APUS_FAULT_DISK_STORE"
 
+/// The environment variable with the path of a file that gets a line `INODE SIZE` for each flush. It is optional.
+#define APUS_FAULT_DISK_FLUSHES "APUS_FAULT_DISK_FLUSHES"
+
 #endif

@@ -29,6 +29,32 @@ extension ClusterProcesses {
         return id
     }
 
+    /// The flushes of a node, as the library for disk faults lists them.
+    func flushesFile(of node: Int) -> String { "\(self.folder)/\(node)/flushes" }
+
+    /// Cuts each segment of a stopped node to its size at its last flush. Returns the number of bytes that it has lost.
+    func dropUnflushed(of node: Int) throws(ChaosError) -> Int {
+        var flushedSizes: [Int: Int] = [:]
+        for line in self.lines(of: self.flushesFile(of: node)) {
+            let numbers = line.split(separator: " ").compactMap { Int($0) }
+            if numbers.count == 2 { flushedSizes[numbers[0]] = numbers[1] }
+        }
+        let folder = self.dataFolder(of: node)
+        var lostCount = 0
+        do {
+            for name in try FileManager.default.subpathsOfDirectory(atPath: folder) where name.hasSuffix(".log") {
+                var status = stat()
+                guard stat("\(folder)/\(name)", &status) == 0 else { throw POSIXError(.ENOENT) }
+                let kept = min(status.st_size, flushedSizes[Int(status.st_ino)] ?? 0)
+                guard truncate("\(folder)/\(name)", kept) == 0 else { throw POSIXError(.EIO) }
+                lostCount += status.st_size - kept
+            }
+        } catch {
+            throw ChaosError(.file, "cannot cut the segments of node \(node): \(FileFailure.reason(error))")
+        }
+        return lostCount
+    }
+
     /// A value in the `meta.properties` of a node.
     private func identity(_ key: String, of node: Int) throws(ChaosError) -> String {
         let file = "\(self.logDirectories(of: node)[0])/meta.properties"

@@ -96,6 +96,7 @@ final class ClusterProcesses {
                 libraries.append(library)
                 environment["APUS_FAULT_DISK"] = self.diskControlFile(of: node)
                 environment["APUS_FAULT_DISK_PREFIX"] = self.logDirectories(of: node).last
+                environment["APUS_FAULT_DISK_FLUSHES"] = self.flushesFile(of: node)
                 environment["APUS_FAULT_DISK_STORE"] = self.storeLink(of: node)
             }
             if let library = self.program.clockFaults {

@@ -27,7 +27,7 @@ package struct ClusterProgram: Equatable, Sendable {
             case .clock where self.clockFaults == nil: return "the library for clock faults was not built"
             case .slowDisk where self.diskFaults == nil, .fullDisk where self.diskFaults == nil,
                 .failingSync where self.diskFaults == nil, .slowStore where self.diskFaults == nil,
-                .hungDisk where self.diskFaults == nil:
+                .hungDisk where self.diskFaults == nil, .powerCut where self.diskFaults == nil:
                 return "the library for disk faults was not built"
             case .join where self.kind == .kafka, .decommission where self.kind == .kafka:
                 return "Apache Kafka has no balancer"

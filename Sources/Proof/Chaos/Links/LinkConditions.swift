@@ -71,7 +71,7 @@ package struct LinkConditions: Equatable, Sendable {
         case .replaceVoter: break
         case .refuse:
             self.change(inside, inside + outside + [.clients], .both) { $0.isRefused = true }
-        case .kill, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
+        case .kill, .powerCut, .stop, .roll, .pause, .reset, .slowDisk, .fullDisk, .failingSync, .clock, .storm, .join,
             .decommission, .slowStore, .storeDown, .hungDisk, .randomOperator:
             break
         }

@@ -101,7 +101,7 @@ struct Timeline {
     /// The color group of a fault: processes, links, disks or load.
     static func family(of kind: String) -> String {
         switch kind {
-        case "kill", "stop", "roll", "pause", "join", "decommission": "process"
+        case "kill", "power-cut", "stop", "roll", "pause", "join", "decommission": "process"
         case "slow-disk", "hung-disk", "full-disk", "failing-fsync", "replace-voter", "slow-store", "store-down": "disk"
         case "clock", "storm", "operator": "other"
         default: "link"

@@ -100,8 +100,8 @@ final class FaultAgenda {
                 kind: fault.kind.word, target: fault.target.text, nodes: targets, from: self.run.secondsNow))
         let end = fault.length.map { MonotonicClock.now() + $0 }
         switch fault.kind {
-        case .kill:
-            for node in targets { self.run.kill(node) }
+        case .kill, .powerCut:
+            if fault.kind == .kill { targets.forEach(self.run.kill) } else { try self.run.cutPower(of: targets) }
             self.down.formUnion(targets)
             if let end { self.add(end) { () throws(ChaosError) in try self.restart(targets, span) } }
         case .stop:

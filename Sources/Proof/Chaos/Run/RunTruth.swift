@@ -45,7 +45,7 @@ extension FaultPlan.Kind {
     /// Nil if it explains no finding about a node.
     fileprivate var disturbance: Disturbance.Kind? {
         switch self {
-        case .kill, .stop, .roll, .replaceVoter, .join, .decommission: .stopped
+        case .kill, .powerCut, .stop, .roll, .replaceVoter, .join, .decommission: .stopped
         case .pause, .cut, .slowLink, .reset, .refuse, .slowDisk, .hungDisk, .storm: .impaired
         case .fullDisk: .fullDisk
         case .failingSync: .failingDisk

@@ -41,6 +41,15 @@ final class RunningCluster {
         self.proxy.nodeEnded(node)
     }
 
+    func cutPower(of nodes: [Int]) throws(ChaosError) {
+        // No node may notice that another one has gone first.
+        for node in nodes { self.processes.pause(node) }
+        for node in nodes { self.kill(node) }
+        for node in nodes {
+            self.note("node \(node) has lost \(try self.processes.dropUnflushed(of: node)) bytes that were not flushed")
+        }
+    }
+
     func setDiskFaults(_ lines: [String], of node: Int) throws(ChaosError) {
         guard self.diskFaults[node] ?? [] != lines else { return }
         self.diskFaults[node] = lines

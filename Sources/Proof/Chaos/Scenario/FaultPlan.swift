@@ -5,6 +5,8 @@ package struct FaultPlan: Equatable, Sendable {
     package enum Kind: Equatable, Sendable {
         /// kill -9. With a duration, the process is restarted after it.
         case kill
+        /// Like `kill`, and each segment loses what was not flushed.
+        case powerCut
         /// SIGTERM. With a duration, the process is restarted that long after it has exited.
         case stop
         /// Restarts one node after the other with SIGTERM (or kill -9), each when all replicas are in sync again.
@@ -45,6 +47,7 @@ package struct FaultPlan: Equatable, Sendable {
         package var word: String {
             switch self {
             case .kill: "kill"
+            case .powerCut: "power-cut"
             case .stop: "stop"
             case .roll: "roll"
             case .pause: "pause"

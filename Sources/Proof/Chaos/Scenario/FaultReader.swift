@@ -10,7 +10,7 @@ struct FaultReader {
     private static let kinds = [
         "kill", "stop", "roll", "pause", "cut", "slow-link", "reset", "refuse", "slow-disk", "full-disk",
         "failing-fsync", "clock", "storm", "replace-voter", "join", "decommission", "slow-store", "store-down",
-        "hung-disk", "operator",
+        "hung-disk", "operator", "power-cut",
     ]
     private static let times = ["at", "for", "times", "every"]
     /// Keys that only some faults have.
@@ -60,6 +60,7 @@ struct FaultReader {
     private func kind(_ word: String, _ section: ScenarioSection) throws(ScenarioError) -> FaultPlan.Kind {
         switch word {
         case "kill": return .kill
+        case "power-cut": return .powerCut
         case "stop": return .stop
         case "roll": return .roll(kills: try section.choice("by", of: Ending.self) == .kill)
         case "pause": return .pause

@@ -22,6 +22,9 @@ struct DurabilityScenarios {
             try s.write(3, to: events)
             #expect(try s.result(of: s.beginWrite(to: events, at: s.leader(of: events), acks: 1)) == .noError)
             try s.strike(.losePowerEverywhere)
+            try s.wait(until: "all replicas are in sync") {
+                replicas.contains { s.replica(of: events, on: $0)?.isr == replicas }
+            }
             try s.write(to: events)
             #expect(try group.offset() == 3)
             try s.wait(until: "all records are committed") {
