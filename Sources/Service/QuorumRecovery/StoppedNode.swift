@@ -90,11 +90,12 @@ package struct StoppedNode {
 
     // MARK: Inspecting
 
-    /// Reads the metadata log and the end of each partition log.
+    /// Reads the metadata log and the end of each partition log, after replaying what a crash has left in a journal.
     package func report(now: Timestamp) throws(RecoveryError) -> NodeReport {
         try Self.catching {
             var report = try self.metadataReport(of: Self.metadataFolder, now: now)
             for directory in self.logDirectories {
+                try directory.files.replayJournal()
                 let isClean = try directory.files.cleanShutdownMark() != nil
                 let plan = try directory.files.recoveryPlan()
                 let points = try self.offsets(.recoveryPoint, in: directory.files)

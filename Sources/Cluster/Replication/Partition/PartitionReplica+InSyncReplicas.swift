@@ -62,11 +62,9 @@ extension PartitionReplica {
         guard !leader.replicas[index].status.isDemoted || isTooSmall else { return }
         let endOffset = leader.replicas[index].logEndOffset
         guard endOffset >= self.highWatermark, endOffset >= leader.epochStartOffset else { return }
-        // A log that ends at the log start offset may diverge unnoticed. The follower reports that offset as its own
-        // start only after it has checked `mayDivergeUnnoticed`, or has deleted those records itself.
-        guard endOffset > self.log.startOffset || endOffset <= max(leader.replicas[index].logStartOffset, 0) else {
-            return
-        }
+        // As leader, the follower would serve deleted records again. And a log that ends at the log start offset may diverge
+        // unnoticed: the follower reports that start only after it has checked `mayDivergeUnnoticed`.
+        guard max(leader.replicas[index].logStartOffset, 0) >= self.log.startOffset else { return }
         let id = leader.replicas[index].id
         self.propose((leader.isr + [id]).sorted(), added: id, leader: &leader, now: now, effects: &effects)
     }

@@ -60,7 +60,7 @@ extension BrokerConfigs {
             "apus.durability", .string, "disk", valid: .oneOf(["disk", "memory"]), .high, update: .clusterWide,
             "Where the in-sync replicas have a record when it is acknowledged. Internal topics always use the disk."),
         ConfigKey(
-            "internal.data.temporary", .boolean, "false", .low, isInternal: true,
+            "apus.data.temporary", .boolean, "false", .low, isInternal: true,
             "Whether the data ends with the process, so that apus.durability also holds for internal topics."),
         ConfigKey(
             "log.flush.interval.messages", .long, "9223372036854775807", valid: .atLeast(1), .high,

@@ -43,7 +43,7 @@ final class TopicPolicies: Sendable {
         let values = TopicConfiguration(layers: layers, overrides: overrides)
         let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
-        let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("internal.data.temporary")
+        let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("apus.data.temporary")
         // An earlier release could not replay the journal. The log of a cloud partition is only a cache.
         log.isDurable = (values.isDurable || isAlwaysDurable) && inputs.isUpgraded && log.storage != .cloud
         // A mirror deletes what its source has deleted, and nothing else.

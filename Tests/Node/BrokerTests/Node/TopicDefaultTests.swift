@@ -138,7 +138,7 @@ import Testing
         "Records are flushed as soon as it is demanded",
         arguments: [("log.flush.interval.messages", "1"), ("log.flush.interval.ms", "1000")])
     func flushIntervals(key: String, value: String) throws {
-        let test = try self.serving()
+        let test = try self.serving(["apus.durability": "memory"])
         let partition = try self.partition(test)
         #expect(try self.produce(test).errorCode == .noError)
         #expect(!test.machine.run(for: .seconds(20)) { partition.figures.recoveryPoint == 1 })

@@ -28,7 +28,8 @@ struct RecoveryScenarios {
 
     @Test("With flush.messages=1, what a killed broker had not flushed is flushed before it counts as committed")
     func unflushedAfterKill() throws {
-        try Scenario.run(.combined(1).with("log.flush.interval.messages", "1"), times: scaled(2, thorough: 8)) { s in
+        let shape = ClusterShape.combined(1).with("apus.durability", "memory").with("log.flush.interval.messages", "1")
+        try Scenario.run(shape, times: scaled(2, thorough: 8)) { s in
             let events = try s.topic("events", on: [1])
             try s.write(to: events)
             var end: Offset = 1

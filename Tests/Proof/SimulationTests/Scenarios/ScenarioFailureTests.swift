@@ -38,6 +38,6 @@ struct ScenarioFailureTests {
 
     @Test("A fault that the fault model does not allow fails a scenario instead of being skipped")
     func forbiddenFault() {
-        #expect(self.invariant(.combined(1)) { try $0.inflict(.losePower(1)) } == .convergence)
+        #expect(self.invariant(.combined(1)) { try $0.inflict(.replaceDisk(1)) } == .convergence)
     }
 }
