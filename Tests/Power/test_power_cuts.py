@@ -17,6 +17,7 @@ import share_groups
 from cluster import PROGRAM, Cluster, create_topic, free_port, in_background, wait_until
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from messages import Connection
 from records import read_to_end
 from topics import leader
 
@@ -63,7 +64,14 @@ class Clients:
         for name in (*self.records, "left", "right", "jobs"):
             config = {"apus.storage": "cloud"} if name == "cloud" else {}
             create_topic(admin, NewTopic(name, PARTITIONS if name in self.records else 1, config=config))
-        self.queue = share_groups.new_group(cluster)
+        wait_until(lambda: any(map(self.start_queue, cluster.processes)), 60, "the queue has its start offset", 0.2)
+
+    def start_queue(self, node):
+        starts = [{"TopicName": "jobs", "Partitions": [{"PartitionIndex": 0, "StartOffset": 0}]}]
+        with Connection(self.cluster.port + node) as wire:
+            wire.ask("FindCoordinator", 3, Key="workers")
+            answer = wire.ask("AlterShareGroupOffsets", 0, GroupId="workers", Topics=starts)
+        return answer["ErrorCode"] == 0 and answer["Responses"][0]["Partitions"][0]["ErrorCode"] == 0
 
     def counts(self):
         return [*map(len, self.records.values()), len(self.committed), len(self.aborted), self.offset]
@@ -76,7 +84,7 @@ class Clients:
             if not error:
                 self.records[topic][message.partition(), message.offset()] = message.value()[:12]
 
-        while not stop.wait(0.05 if topic == "large" else 0.002):
+        while not stop.wait(0.05 if topic == "large" else 0.01):
             producer.produce(topic, b"%012d" % next(self.numbers) + padding, on_delivery=note)
             producer.poll(0)
         producer.purge()
@@ -99,7 +107,7 @@ class Clients:
     def commit(self, stop):
         port = self.cluster.port
         while not stop.is_set():
-            with contextlib.suppress(OSError, EOFError, AssertionError, struct.error), share_groups.Connection(port) as wire:
+            with contextlib.suppress(OSError, EOFError, AssertionError, struct.error), Connection(port) as wire:
                 port = wire.ask("FindCoordinator", 3, Key="readers")["Port"]
                 port = port if port > 0 else self.cluster.port
                 topics = [{"Name": "all", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": self.offset + 1}]}]
@@ -110,7 +118,7 @@ class Clients:
         """Adds jobs, and accepts them."""
         share_groups.write(self.cluster, "jobs", [b"job"] * 5)
         port = self.cluster.port + leader(self.cluster, "jobs").leader_id
-        session = share_groups.Session(port, self.queue, share_groups.topic_id(self.cluster, "jobs"), f"w{self.offset}")
+        session = share_groups.Session(port, "workers", share_groups.topic_id(self.cluster, "jobs"), f"w{self.offset}")
         with session.connection:
             jobs = wait_until(lambda: session.fetch(5, True, 500)[1], 30, "the jobs are delivered")
             assert sorted(jobs) == list(range(self.finished_jobs, self.finished_jobs + 5))
@@ -134,7 +142,8 @@ class Clients:
 @pytest.mark.parametrize("kind", ["ext4", "xfs"])
 def test_nothing_acknowledged_is_lost_when_all_nodes_lose_power(kind, tmp_path):
     (tmp_path / "store").mkdir()
-    cluster = Cluster(PROGRAM, tmp_path / "cluster", free_port(), [f"apus.cloud.store={tmp_path}/store"])
+    sizes = [f"{name}.num.partitions=3" for name in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")]
+    cluster = Cluster(PROGRAM, tmp_path / "cluster", free_port(), [f"apus.cloud.store={tmp_path}/store", *sizes])
     images = [Image(cluster.folder / str(node) / "data", kind) for node in range(3)]
     with cluster.running():
         clients = Clients(cluster)

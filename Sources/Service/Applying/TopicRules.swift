@@ -25,6 +25,7 @@ enum TopicRules {
     /// Leaving the safe value can lose records.
     private static let switches: [(name: String, safe: String, effect: String)] = [
         ("unclean.leader.election.enable", "false", "an election can lose acknowledged records"),
+        ("apus.durability", "disk", "a power loss can lose acknowledged records"),
         ("remote.storage.enable", "true", "the records in the object store are deleted"),
         ("remote.log.copy.disable", "false", "new records get no copy in the object store"),
     ]

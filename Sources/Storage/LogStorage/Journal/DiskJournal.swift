@@ -19,6 +19,8 @@ final class DiskJournal: Sendable {
         var current: JournalFile?
         /// Nil also during a checkpoint.
         var spare: JournalFile?
+        /// The size at which the current file is full.
+        var fileBytes = 0
         /// The entries of the next commit.
         var staged = ByteWriter()
         /// The segments with entries in the current file.
@@ -64,7 +66,8 @@ final class DiskJournal: Sendable {
     func commit() throws(FileSystemError) -> JournalCheckpoint? {
         try self.withState { state throws(FileSystemError) -> JournalCheckpoint? in
             try Self.commit(&state)
-            guard state.current?.byteCount ?? 0 >= self.fileSystem.journalFileBytes else { return nil }
+            guard state.current?.byteCount ?? 0 >= state.fileBytes else { return nil }
+            state.fileBytes = max(state.fileBytes, try self.affordableFileBytes())
             guard let next = state.spare.take() else {
                 self.hasNoRoom.store(true, ordering: .relaxed)
                 return nil
@@ -117,8 +120,15 @@ final class DiskJournal: Sendable {
         state.staged.removeAll()
     }
 
+    /// The files must fit into the reserve of a small or nearly full disk.
+    private func affordableFileBytes() throws(FileSystemError) -> Int {
+        let volume = try self.fileSystem.volume(of: self.folder)
+        return min(self.fileSystem.journalFileBytes, Int(min(volume.total / 32, volume.usable / 8)))
+    }
+
     private func createFiles(_ state: inout State) throws(FileSystemError) {
         try self.fileSystem.createDirectory(self.folder)
+        state.fileBytes = try self.affordableFileBytes()
         state.current = try JournalFile.create("\(self.folder)/\(Self.fileNames[0])", generation: 1, self.fileSystem)
         state.spare = try JournalFile.create("\(self.folder)/\(Self.fileNames[1])", generation: 2, self.fileSystem)
         try self.fileSystem.synchronizeDirectory(self.folder)
