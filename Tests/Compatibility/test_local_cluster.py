@@ -113,13 +113,50 @@ def test_a_demo_locks_its_directory_and_with_stop_leaves_no_node_when_killed(apu
 def test_growth_says_what_stays_and_health_asks_every_node(local):
     shell = local("cluster")
     assert shell.run("cluster up --nodes 1 --port", free_port()).stdout.startswith("1 node is running; ")
-    warnings = shell.run("cluster up --nodes 3").stderr
-    assert "new topics still get 1 replica; create them with --replication-factor 3" in warnings
-    assert "still has 1 controller" in warnings
+    assert "still has 1 controller" in shell.run("cluster up --nodes 3").stderr
     answers = map(json.loads, shell.run("health").stdout.splitlines())
     assert [(answer["node"], answer["status"]) for answer in answers] == [(0, "ok"), (1, "ok"), (2, "ok")]
     shell.run("cluster kill 2")
     assert shell.error("health").startswith("node 2: it is down; 'apus cluster restart 2 --dir ")
+
+
+def minimum(client, topic):
+    [described] = client.json(f"configs describe -t {topic} --all")
+    return next(config["value"] for config in described["configs"] if config["name"] == "min.insync.replicas")
+
+
+def test_three_nodes_whose_files_name_no_replication_keep_three_replicas(apus, local):
+    shell = local("cluster")
+    client = Shell(apus, "-b", shell.json("cluster up --nodes 3 --port", free_port())["bootstrapServers"])
+    client.run("topics create --topic orders")
+    assert [sorted(replicas) for replicas in client.partitions("orders", "replicas")] == [[0, 1, 2]]
+    wait_until(lambda: minimum(client, "orders") == "2", 20, "the broker has the topic's minimum")
+    assert client.configs("-t orders") == {}
+    client.run("topics create --topic pair --replication-factor 2")
+    assert minimum(client, "pair") == "1"
+
+
+def test_topics_gain_replicas_when_one_node_becomes_three(apus, local):
+    def factors():
+        [described] = client.json("configs describe --broker 0 --all")
+        return {config["value"] for config in described["configs"] if config["name"].endswith(".replication.factor")}
+
+    def has_three(topic):
+        return {len(isr) for isr in client.partitions(topic, "isr")} == {3} and minimum(client, topic) == "2"
+
+    shell = local("cluster")
+    started = shell.json("cluster up --nodes 1 --config offsets.topic.num.partitions=3 --port", free_port())
+    client = Shell(apus, "-b", started["bootstrapServers"])
+    client.run("topics create --topic orders --partitions 3")
+    client.run("topics create --topic alone --replication-factor 1")
+    client.run("produce --topic orders", input="tea\n")
+    wait_until(lambda: "__apus_probe" in client.run("topics list").stdout, 20, "inspection has its topics")
+    assert factors() == {"1"} and minimum(client, "orders") == "1"
+    shell.run("cluster up --nodes 3")
+    for topic in ["orders", "__consumer_offsets", "__apus_management", "__apus_probe"]:
+        wait_until(lambda name=topic: has_three(name), 30, f"{topic} has three replicas in sync", 0.2)
+    assert factors() == {"3"} and client.partitions("alone", "replicas") == [[0]]
+    assert client.run("consume --topic orders --from-beginning --exit-at-end").stdout == "tea\n"
 
 
 def test_a_program_that_is_not_optimized_says_so(apus, local, tmp_path):

@@ -350,7 +350,7 @@ def test_preferred_zones(procedure, site):
         [topic] = json.loads(site.run("apus topics describe --topic orders --json"))
         return {partition["leader"] for partition in topic["partitions"]}
 
-    site.found("default.replication.factor=3")
+    site.found()
     procedure.step(0)
     wait_until(lambda: leaders() == {1}, 10, "the broker in zone-b leads", 0.1)
 

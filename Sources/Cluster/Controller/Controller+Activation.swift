@@ -51,7 +51,7 @@ extension Controller {
         return [.config(Self.clusterMinInsyncReplicas(self.configuration.minInsyncReplicas))]
     }
 
-    static func clusterMinInsyncReplicas(_ value: Int) -> ConfigRecord {
-        ConfigResource.defaultBroker.record(key: PartitionPolicy.minInsyncReplicasKey, value: String(value))
+    static func clusterMinInsyncReplicas(_ value: Int?) -> ConfigRecord {
+        ConfigResource.defaultBroker.record(key: PartitionPolicy.minInsyncReplicasKey, value: String(value ?? 1))
     }
 }

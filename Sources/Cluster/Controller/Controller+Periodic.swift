@@ -9,6 +9,7 @@ extension Controller {
     static let electionsMax = 1000
 
     package var nextDeadline: Instant {
+        guard self.unsettledMinimums.isEmpty else { return Instant(nanoseconds: .min) }
         var deadline = self.awaited.values.min() ?? Instant.distantFuture
         for (id, broker) in self.image.brokers where !broker.isFenced {
             deadline = min(deadline, self.sessions.deadline(of: id))
@@ -20,9 +21,9 @@ extension Controller {
         self.tick(now: context.now, time: context.time, appendOffset: context.appendOffset)
     }
 
-    /// Does one of the tasks that are due: fences a failed broker, or judges the others, or elects leaders, or moves leaders, or removes
-    /// expired delegation tokens, or writes a no-op record so that followers can distinguish an idle leader from a
-    /// failed one.
+    /// Does one of the tasks that are due: fences a failed broker, or judges the others, or elects leaders, or moves leaders, or changes
+    /// default minimums, or removes expired delegation tokens, or writes a no-op record so that followers can distinguish
+    /// an idle leader from a failed one.
     ///
     /// - Parameter time: the wall clock, for delegation tokens.
     package mutating func tick(
@@ -63,6 +64,10 @@ extension Controller {
             self.reviewCloudOwners()
             let isComplete = self.balanceLeaders(&draft)
             self.schedule.balanced(now: now, isComplete: isComplete)
+        } else if !self.unsettledMinimums.isEmpty {
+            self.settleMinimums(&draft)
+            let isAtomic = draft.records.count <= RecordDraft.userRecordsMax
+            return self.finish(draft, [], now: now, isAtomic: isAtomic)
         } else if self.schedule.tokenSweepDeadline <= now {
             let isComplete = self.removeExpiredTokens(&draft, time: time)
             self.schedule.removedTokens(now: now, isComplete: isComplete)

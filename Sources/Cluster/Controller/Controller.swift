@@ -42,6 +42,8 @@ package struct Controller: ReplicatedStateMachine {
     var expiredTokens: [String] = []
     /// The partitions that clients created and deleted recently. Not replicated: a new controller starts without it.
     var partitionChanges: PartitionChangeUsage
+    /// The topics that may have to get or lose the default `min.insync.replicas` with the next tick.
+    var unsettledMinimums: Set<TopicID> = []
 
     /// - Parameters:
     ///   - image: the committed image without records of an open transaction.
@@ -78,6 +80,7 @@ package struct Controller: ReplicatedStateMachine {
         if !image.drainedZones.isEmpty { self.schedule.relocate() }
         self.reviewCloudOwners()
         self.reviewLeaderless()
+        self.reviewMinimums()
     }
 
     package mutating func apply(
@@ -95,6 +98,7 @@ package struct Controller: ReplicatedStateMachine {
         try self.image.apply(record, at: offset, epoch: epoch)
         if let tokenID { self.tokenCounts.replace(oldToken, by: self.image.delegationTokens[tokenID]) }
         self.reviewLeaderless(after: record)
+        self.reviewMinimums(after: record)
         switch record {
         case .registerBroker(let record):
             self.sessions.registered(record.brokerId, epoch: record.brokerEpoch, at: offset)
@@ -153,7 +157,7 @@ package struct Controller: ReplicatedStateMachine {
     /// The configs that affect elections.
     var policy: PartitionPolicy {
         PartitionPolicy(
-            nodeID: self.configuration.nodeID, minInsyncReplicas: self.configuration.minInsyncReplicas,
+            nodeID: self.configuration.nodeID, minInsyncReplicas: self.configuration.minInsyncReplicas ?? 1,
             isUncleanLeaderElectionEnabled: self.configuration.isUncleanLeaderElectionEnabled,
             newlyFenced: Set(self.awaited.keys).subtracting(self.lingering), lingering: self.lingering,
             suspected: self.suspected)
@@ -208,6 +212,8 @@ package struct ControllerContext: Sendable {
     package var hiddenConfigurations: Set<String> = []
     /// The client whose quota applies; nil for none.
     package var client: QuotaClient?
+    /// Whether the balancer of a broker has sent the request.
+    package var isOfBalancer = false
     /// The client may switch a table on while the cluster has fewer.
     package var tableCountMax: Int = TableFeature.countMax
 

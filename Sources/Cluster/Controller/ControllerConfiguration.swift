@@ -10,14 +10,14 @@ package struct ControllerConfiguration: Sendable {
     package var clusterID: String
     /// `num.partitions`.
     package var defaultPartitionCount: Int32 = 1
-    /// `default.replication.factor`.
-    package var defaultReplicationFactor: Int16 = 1
+    /// `default.replication.factor`; nil if it is not set, so that it follows the number of brokers.
+    package var defaultReplicationFactor: Int16?
     /// `apus.log.storage`, if the cluster does not set it.
     package var defaultStorage: String?
     /// `delete.topic.enable`
     package var isTopicDeletionEnabled = true
-    /// `min.insync.replicas`, if neither the topic nor the cluster sets it.
-    package var minInsyncReplicas: Int = 1
+    /// `min.insync.replicas`, if neither the topic nor the cluster sets it; nil if the file does not either.
+    package var minInsyncReplicas: Int?
     /// `unclean.leader.election.enable`, if neither the topic nor the cluster sets it.
     package var isUncleanLeaderElectionEnabled = false
     /// `broker.session.timeout.ms`: a broker is fenced without a heartbeat for this time.

@@ -18,6 +18,8 @@ struct RecordDraft {
     var tableCountMax: Int = TableFeature.countMax
     /// The topics with a table by `TableConfig.foldedName`. Nil until the command switches one on.
     var tables: [String: String]?
+    /// The number of records that give new topics their defaults. They do not count against `userRecordsMax`.
+    var defaultRecordCount = 0
     private let appendOffset: Offset
 
     /// The maximum number of records of a request, which is also that of a batch.

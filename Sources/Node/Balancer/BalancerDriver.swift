@@ -42,7 +42,7 @@ package final class BalancerDriver: NodeComponent, @unchecked Sendable {
     ) {
         self.loop = loop
         self.localID = configuration.nodeID
-        self.links = BrokerLinks(access: access, clientID: "broker-\(configuration.nodeID)-balancer")
+        self.links = BrokerLinks(access: access, clientID: DefaultReplication.balancerID(of: configuration.nodeID))
         self.log = log
         self.metrics = BalancerMetrics(metrics)
         self.filter = Mutex(PublicationFilter(layers: configuration.layers))

@@ -63,7 +63,7 @@ package struct BrokerParts: Sendable {
         let forwarding = ForwardingQueue(channel: channel.another(for: "forwarding"))
         let forwarded = ForwardedHandler(
             queue: forwarding, metadata: metadata, requestBytesMax: configuration.network.requestBytesMax)
-        self.topicCreation = AutoTopicCreation(queue: forwarding, configuration: configuration)
+        self.topicCreation = AutoTopicCreation(queue: forwarding, configuration: configuration, metadata: metadata)
         (self.store, self.incarnationID, self.peers) = (store, incarnationID, access)
         self.calls = NodeCalls(
             localID: configuration.nodeID, metadata: metadata, brokers: access, controllers: controllers)

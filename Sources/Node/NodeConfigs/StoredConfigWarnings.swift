@@ -39,7 +39,8 @@ package final class StoredConfigWarnings: NodeComponent {
             }
         }
         for topic in changed.filter({ $0.kind == .topic }).sorted() where warnings.count < Self.linesMax {
-            for (name, text) in image.configuration(of: topic).sorted(by: { $0.key < $1.key }) {
+            let chosen = DefaultReplication.chosen(among: image.configuration(of: topic))
+            for (name, text) in chosen.sorted(by: { $0.key < $1.key }) {
                 guard name != MirrorTopic.key, name != TableConfig.holdChangeKey else { continue }
                 guard let problem = ConfigTable.topic.problem(of: name, text) else { continue }
                 let remedy = "apus configs delete --topic \(topic.name) \(name)"

@@ -263,7 +263,8 @@ package final class TableService: NodeComponent {
 
     private func tick() {
         let image = self.metadata.current.image
-        let replicaCount = self.tier.services.configuration.offsetsTopic.replicationFactor
+        let replicaCount = self.tier.services.configuration.replicationFactor(
+            ofInternal: InternalTopic.tables, in: image)
         if image.topic(named: InternalTopic.tables) == nil, image.brokerIDs.count(where: image.isActive) >= replicaCount
         {
             self.creation.create(own: .init(flushed: InternalTopic.tables, replicationFactor: replicaCount))

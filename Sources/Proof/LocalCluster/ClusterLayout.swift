@@ -86,7 +86,6 @@ package struct ClusterLayout: Equatable, Sendable {
     /// The text of a node's `server.properties`.
     package func properties(of node: Int, dataFolder: String) -> String {
         let voters = (0..<self.controllerCount).map { "\($0)@\(Self.host):\(self.controllerPort(of: $0))" }
-        let replicas = min(self.controllerCount, 3)
         let client = "PLAINTEXT://\(Self.host):\(self.clientPort(of: node))"
         let internalListener = "INTERNAL://\(Self.host):\(self.brokerPort(of: node))"
         let isController = node < self.controllerCount
@@ -102,11 +101,6 @@ package struct ClusterLayout: Equatable, Sendable {
             "controller.listener.names=CONTROLLER",
             "inter.broker.listener.name=INTERNAL",
             "log.dirs=\(dataFolder)",
-            "default.replication.factor=\(replicas)",
-            "min.insync.replicas=\(max(1, replicas - 1))",
-            "offsets.topic.replication.factor=\(replicas)",
-            "transaction.state.log.replication.factor=\(replicas)",
-            "transaction.state.log.min.isr=\(max(1, replicas - 1))",
         ]
         if self.hasConsole { lines.append("apus.inspection.enable=true") }
         if let port = self.monitoringPort(of: node) { lines.append("apus.http.listener=\(Self.host):\(port)") }

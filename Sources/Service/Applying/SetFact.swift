@@ -154,14 +154,16 @@ struct FactLog {
     }
 
     private func create(until deadline: Instant, isProtected: Bool = true) async throws {
-        let count = min(3, try await self.admin.describeCluster(includesFenced: true).brokers.count)
-        var draft = TopicDraft(Self.topic, partitionCount: 1, replicationFactor: Int16(count))
+        // Without a factor, the topic of a small cluster gains replicas when it grows.
+        let isSmall = try await self.admin.describeCluster(includesFenced: true).brokers.count < 3
+        var draft = TopicDraft(Self.topic, partitionCount: 1, replicationFactor: isSmall ? nil : 3)
         let configs: KeyValuePairs<String, String> = [
-            "cleanup.policy": "compact", "min.insync.replicas": count == 3 ? "2" : "1", "flush.messages": "1",
+            "cleanup.policy": "compact", "flush.messages": "1",
             "unclean.leader.election.enable": "false", "segment.bytes": "16777216", "max.message.bytes": "1048588",
             "message.timestamp.type": "LogAppendTime",
         ]
         draft.settings = configs.map { TopicDraft.Setting(name: $0.key, value: $0.value) }
+        if !isSmall { draft.settings.append(TopicDraft.Setting(name: "min.insync.replicas", value: "2")) }
         if isProtected { draft.settings.append(TopicDraft.Setting(name: DeletionProtection.key, value: "true")) }
         do throws(ClientError) {
             try await self.admin.createTopic(draft)

@@ -137,6 +137,7 @@ package struct RestorePlanner {
             case .config(let config) where config.resourceType == ConfigResource.Kind.topic.rawValue: false
             case .config(let config) where config.resourceType == ConfigResource.Kind.broker.rawValue:
                 names.contains(config.resourceName) && !dropped.contains(config.name)
+                    || config.name == DefaultReplication.chosenMark
             default: true
             }
         }

@@ -42,7 +42,7 @@ struct BrokerConfigurationTests {
             ])
         #expect(configuration.log.directories == ["/data/a", "/data/b"])
         #expect(configuration.metadataLog.directory == "/data/a")
-        #expect(configuration.topicCreation.replicationFactor == 3)
+        #expect(configuration.chosenReplicationFactor == 3)
         #expect(configuration.topicDefaults.minInsyncReplicas == 2)
         #expect(configuration.liveness.disconnectFencing == .milliseconds(200))
         #expect(configuration.warnings == ["f:13: client.port.note is an unknown config and is ignored"])

@@ -40,12 +40,11 @@ struct ClusterConfigsTests {
         }
     }
 
-    @Test("clusters with three zones keep min.insync.replicas without one zone", arguments: Self.zonedClusters)
+    @Test("clusters with three zones have a broker in each, and the default replication", arguments: Self.zonedClusters)
     func zones(cluster: String) throws {
         let brokers = try Self.load(cluster).filter { $0.roles.contains(.broker) }
         #expect(brokers.map(\.rack) == ["zone-1", "zone-2", "zone-3"])
-        #expect(brokers.map(\.topicCreation.replicationFactor) == [3, 3, 3])
-        #expect(brokers.map(\.topicDefaults.minInsyncReplicas) == [2, 2, 2])
+        #expect(brokers.allSatisfy { $0.chosenReplicationFactor == nil && !$0.isSet("min.insync.replicas") })
     }
 
     @Test("every directory is tested")

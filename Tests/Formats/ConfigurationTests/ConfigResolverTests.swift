@@ -135,7 +135,10 @@ struct ConfigResolverTests {
             !$0.name.hasPrefix("apus.") && !$0.name.hasPrefix("confluent.")
                 && !$0.name.hasPrefix("errors.deadletterqueue.")
         }.map(Self.line)
-        let expected = try Fixture.lines("describe-broker-kafka-4.3.1").map { $0[0] }
+        let expected = try Fixture.lines("describe-broker-kafka-4.3.1").map {
+            $0[0].replacing(
+                "DEFAULT_CONFIG:default.replication.factor=1", with: "DEFAULT_CONFIG:default.replication.factor=3")
+        }
         #expect(found == expected)
     }
 }

@@ -56,6 +56,6 @@ struct LocalClusterTests {
         let text = try String(contentsOfFile: cluster.propertiesFile(of: 1), encoding: .utf8)
         #expect(text.hasPrefix("process.roles=broker\nnode.id=1\nbroker.rack=zone-0\n"))
         #expect(text.contains("\ncontroller.quorum.voters=0@127.0.0.1:10100\n") && !text.contains("CONTROLLER://"))
-        #expect(text.hasSuffix("\ntransaction.state.log.min.isr=1\nnum.partitions=7\nnum.io.threads=2\n"))
+        #expect(text.hasSuffix("/data\nnum.partitions=7\nnum.io.threads=2\n"))
     }
 }

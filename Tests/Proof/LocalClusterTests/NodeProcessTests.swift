@@ -91,7 +91,7 @@ struct NodeProcessTests {
         let properties = layout.properties(of: 2, dataFolder: "/data")
         #expect(properties.contains("broker.rack=zone-2\n"))
         #expect(properties.contains("INTERNAL://127.0.0.1:19294"))
-        #expect(properties.contains("default.replication.factor=3\nmin.insync.replicas=2\n"))
+        #expect(!properties.contains("replica"))
     }
 
     @Test("no two listeners of the largest cluster have the same port")

@@ -43,6 +43,8 @@ package struct ClusterLoad: Equatable, Sendable {
         package var isCloud: Bool
         /// Whether only brokers with an object store can have its replicas.
         package var needsObjectStore: Bool
+        /// Whether its partitions gain replicas, up to the default replication factor.
+        package var isGrowing = false
 
         package init(
             name: String, id: TopicID, preference: LeaderPreference, partitions: [Partition], isCloud: Bool = false,

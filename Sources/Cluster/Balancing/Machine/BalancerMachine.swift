@@ -3,7 +3,8 @@ package import ClusterMetadata
 package import Configuration
 
 /// Decides when the balancer plans, which goals it pursues, and which moves start. Every broker has one. The active
-/// broker with the lowest id acts, while the balancer is on or a broker is decommissioned; the others only watch.
+/// broker with the lowest id acts, while the balancer is on, a broker is decommissioned or a topic grows; the others only
+/// watch.
 ///
 /// No plan is stored. What must outlast the acting broker is in the metadata: the running reassignments, and the
 /// brokers in `apus.brokers.decommissioned` and `apus.balancer.pending.brokers`.
@@ -78,6 +79,9 @@ package struct BalancerMachine: Sendable {
     private var membership = Membership()
     private var running = RunningMoves()
     private var queue = MoveQueue()
+    private var growing: GrowingTopics
+    /// Whether topics grow, or have grown since the last plan, so that their last elections may be due.
+    private var isGrowing = false
     private var isActing = false
     /// The value of `apus.balancer.pending.brokers`, or the one that is being set.
     private var pending: Set<NodeID> = []
@@ -106,6 +110,7 @@ package struct BalancerMachine: Sendable {
         self.localID = localID
         self.layers = layers
         self.configuration = BalancerConfiguration(layers)
+        self.growing = GrowingTopics(properties: layers.properties)
     }
 
     package var figures: Figures {
@@ -125,10 +130,14 @@ package struct BalancerMachine: Sendable {
     /// The first publication must contain all metadata in its delta.
     package mutating func metadataChanged(_ publication: MetadataPublication, now: Instant) -> [Effect] {
         self.image = publication.image
-        if publication.delta.changedConfigurations.contains(.defaultBroker) || !publication.delta.changedBrokers.isEmpty
-        {
-            self.followCluster(now: now)
+        let known = self.growing.ids
+        self.growing.follow(publication)
+        let hasNewGrowth = !self.growing.ids.isSubset(of: known)
+        if hasNewGrowth {
+            self.isGrowing = true
+            self.dropPlan(now: now)
         }
+        if hasNewGrowth || GrowingTopics.concernsAll(publication.delta) { self.followCluster(now: now) }
         let ended = self.running.follow(publication, rest: self.configuration.restAfterMove, now: now)
         guard self.isActing else { return [] }
         self.elections.formUnion(ended)
@@ -147,7 +156,12 @@ package struct BalancerMachine: Sendable {
         self.state = .idle
         // Brokers or configs have changed meanwhile if the next plan is already due.
         guard self.isActing, self.planAt == .distantFuture else { return self.advance(now: now) }
-        return self.plan(reports, now: now).map(Effect.report) + self.advance(now: now)
+        let notices = self.plan(reports, now: now)
+        if self.isGrowing, self.growing.ids.isEmpty, self.elections.isEmpty {
+            self.isGrowing = false
+            self.followCluster(now: now)
+        }
+        return notices.map(Effect.report) + self.advance(now: now)
     }
 
     package mutating func changeEnded(_ outcome: Outcome, now: Instant) -> [Effect] {
@@ -183,7 +197,7 @@ package struct BalancerMachine: Sendable {
         if !self.image.topics.isEmpty { self.unrecorded.formUnion(joined ?? []) }
         self.unrecorded = isOn ? self.unrecorded.subtracting(self.pending) : []
         self.isActing =
-            (isOn || !self.membership.decommissioned.isEmpty)
+            (isOn || !self.membership.decommissioned.isEmpty || self.isGrowing)
             && self.image.brokerIDs.first(where: self.image.isActive) == self.localID
         guard joined != nil || before != (self.configuration, self.membership.decommissioned, self.isActing) else {
             return
@@ -208,6 +222,9 @@ package struct BalancerMachine: Sendable {
     private mutating func plan(_ reports: [NodeID: DiskReport], now: Instant) -> [Notice] {
         let configuration = self.configuration
         var load = ClusterLoad(self.image)
+        for index in load.topics.indices {
+            load.topics[index].isGrowing = self.growing.ids.contains(load.topics[index].id)
+        }
         let isMeasured = load.brokers.allSatisfy { !$0.isUp || reports[$0.id] != nil }
         load.measure(reports)
         let nextDeath = self.membership.markDead(in: &load, after: configuration.deadAfter, now: now)

@@ -116,6 +116,7 @@ struct MoveQueue: Sendable {
             self.bytes -= Double(move.bytes)
             guard let state, Self.fits(move, state, image) else { continue }
             var replicas = state.replicas
+            if move.reason == .growth { replicas.insert(move.to, at: move.leads ? 0 : replicas.count) }
             for each in [move] + (self.offUnregistered[move.id] ?? []) where !replicas.contains(each.to) {
                 replicas = replicas.map { $0 == each.from ? each.to : $0 }
             }
@@ -131,6 +132,9 @@ struct MoveQueue: Sendable {
     private static func fits(_ move: Move, _ state: PartitionState, _ image: MetadataImage) -> Bool {
         guard state.hasLeader, state.replicas.contains(move.from), !state.replicas.contains(move.to) else {
             return false
+        }
+        if move.reason == .growth {
+            return state.replicas.count < DefaultReplication.factor && image.mayGainReplicas(topic: move.topic)
         }
         let zones = state.replicas.map { image.brokers[$0]?.rack }
         let (from, to) = (image.brokers[move.from]?.rack, image.brokers[move.to]?.rack)

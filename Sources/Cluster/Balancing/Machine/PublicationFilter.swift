@@ -4,23 +4,27 @@ package import Configuration
 
 /// Chooses the publications that `BalancerMachine` needs, so that a balancer that is off seldom wakes its loop.
 ///
-/// While the balancer is off and no broker is decommissioned, the machine only follows brokers, cluster configs and
-/// reassignments.
+/// While the balancer is off, no broker is decommissioned and no topic grows, the machine only follows nodes, cluster
+/// configs and reassignments.
 package struct PublicationFilter: Sendable {
     private var layers: ConfigLayers
     private var mayAct = true
+    private var growing: GrowingTopics
     private var reassigning: Set<TopicIDPartition> = []
 
     /// - Parameter layers: the configs of this broker at its start.
     package init(layers: ConfigLayers) {
         self.layers = layers
+        self.growing = GrowingTopics(properties: layers.properties)
     }
 
     /// Must be called for each publication, in order.
     package mutating func admits(_ publication: MetadataPublication) -> Bool {
         let (image, delta) = (publication.image, publication.delta)
-        var isNeeded = self.mayAct
-        if delta.changedConfigurations.contains(.defaultBroker) || !delta.changedBrokers.isEmpty {
+        let wasGrowing = !self.growing.ids.isEmpty
+        self.growing.follow(publication)
+        var isNeeded = self.mayAct || wasGrowing || !self.growing.ids.isEmpty
+        if GrowingTopics.concernsAll(delta) {
             self.layers.dynamicDefault = image.configuration(of: .defaultBroker)
             self.mayAct = BalancerConfiguration(self.layers).mode != .off || !image.brokers(in: .decommissioned).isEmpty
             isNeeded = true

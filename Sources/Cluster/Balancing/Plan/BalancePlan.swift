@@ -3,7 +3,8 @@ package import ApusCore
 /// What has to change in a cluster, and what prevents more. A pure, deterministic function of a `ClusterLoad`.
 ///
 /// The goals, in order; none breaks an earlier one:
-/// 1. Replicas leave decommissioned and dead brokers, and the replication factor stays.
+/// 1. Replicas leave decommissioned and dead brokers, and the replication factor stays. Growing topics gain replicas,
+///    and the other goals wait for that.
 /// 2. Each partition is spread over the zones, and zones get their share of replicas.
 /// 3. Disks stay below their limit.
 /// 4. The brokers of a zone have the same number of replicas of each topic, or one more.
@@ -42,7 +43,8 @@ package struct BalancePlan: Equatable, Sendable {
         let layout = Layout(
             load, rebuildsDead: scope != .decommissions && outage == nil, diskPercentMax: diskPercentMax)
         self.obstacles = layout.evacuate()
-        let isWide = scope == .imbalance || scope == .newMembership
+        layout.grow(into: &self)
+        let isWide = (scope == .imbalance || scope == .newMembership) && self.moves.isEmpty
         let awaited = layout.awaitedBrokers
         let evens = isWide && outage == nil && awaited.isEmpty
         if let outage, scope != .decommissions { self.obstacles.append(.outage(outage)) }
@@ -73,7 +75,8 @@ package struct BalancePlan: Equatable, Sendable {
     package var bytes: Int64 { self.moves.reduce(0) { $0.addingClamped($1.bytes) } }
 }
 
-/// A replica, or the preferred leadership of a partition, goes from one broker to another.
+/// A replica, or the preferred leadership of a partition, goes from one broker to another. With the reason `growth`, `from`
+/// is the leader, and keeps its replica.
 package struct Move: Hashable, Sendable {
     package var id: TopicIDPartition
     package var topic: String
@@ -81,16 +84,20 @@ package struct Move: Hashable, Sendable {
     package var to: NodeID
     package var bytes: Int64
     package var reason: Reason
+    /// Whether the replica that a partition gains becomes its preferred leader.
+    package var leads = false
 
     /// In the order of urgency.
     package enum Reason: Int, Hashable, Sendable, CaseIterable {
-        case deadBroker, decommission, zoneSpread, fullDisk, zoneShare, topicReplicas, diskUsage, replicaCount, leaders
+        case deadBroker, decommission, growth, zoneSpread, fullDisk, zoneShare, topicReplicas, diskUsage, replicaCount,
+            leaders
 
         /// The name for reports.
         package var name: String {
             switch self {
             case .deadBroker: "dead-broker"
             case .decommission: "decommission"
+            case .growth: "growth"
             case .zoneSpread: "zone-spread"
             case .fullDisk: "full-disk"
             case .zoneShare: "zone-share"
@@ -118,6 +125,8 @@ package enum Obstacle: Hashable, Sendable, CustomStringConvertible {
     case stranded(on: NodeID, Cause, count: Int, example: TopicPartition)
     /// The disks of the broker are too full for new replicas, also after the plan.
     case fullDisk(NodeID, percent: Int)
+    /// Partitions of growing topics fit on no broker that lacks them.
+    case noRoomToGrow(count: Int, example: TopicPartition)
 
     package enum Cause: Int, Hashable, Sendable {
         case tooFewBrokers, destinationsDown, destinationsFull, noLeader, noObjectStore
@@ -149,6 +158,9 @@ package enum Obstacle: Hashable, Sendable, CustomStringConvertible {
                 case .noObjectStore: "their topics are tiered, and other brokers lack apus.cloud.store; set it on them"
                 }
             return "\(count) replica(s), such as \(example), cannot leave broker \(broker): \(why)"
+        case .noRoomToGrow(let count, let example):
+            return "\(count) partition(s), such as \(example), cannot gain a replica, because the disks would exceed "
+                + "apus.balancer.disk.percent.max; add a broker, or raise that limit"
         case .fullDisk(let broker, let percent):
             return "the disks of broker \(broker) are \(percent)% full, so it gets no replicas; free space, or raise "
                 + "apus.balancer.disk.percent.max"

@@ -28,19 +28,16 @@ extension Layout {
     /// Returns why the replica cannot leave; nil if it has moved or will after the running reassignment.
     private func evacuate(_ replica: Int) -> Obstacle.Cause? {
         let partition = self.partition(of: replica)
-        let others = self.brokers.indices.filter {
-            self.brokers[$0].departure == nil && self.brokers[$0].state.isRegistered && !self.holds($0, partition)
+        let others = self.otherBrokers(than: partition)
+        guard others.contains(where: { self.suits($0, topic: partition.topic) }) else {
+            return others.isEmpty ? .tooFewBrokers : .noObjectStore
         }
-        let staying = others.filter { self.suits($0, topic: partition.topic) }
-        let occupancies = staying.map { self.occupancy(ofZone: self.brokers[$0].zone, by: partition) }
-        guard let least = occupancies.min() else { return others.isEmpty ? .tooFewBrokers : .noObjectStore }
         if self.source(of: partition).isReassigning { return nil }
         let kept = self.replicas[partition.replicas].map(\.broker).filter { self.brokers[$0].departure == nil }
         guard kept.allSatisfy({ self.suits($0, topic: partition.topic) }) else { return .noObjectStore }
         let leader = self.source(of: partition).leader
         if partition.isFixed { return self.load.broker(leader)?.isUp == true ? .destinationsDown : .noLeader }
-        // A broker that restarts is waited for, rather than putting two replicas into one zone.
-        let open = zip(staying, occupancies).filter { $1 == least && self.brokers[$0].isOpen }.map(\.0)
+        let open = self.destinations(for: partition, among: others)
         guard let target = self.best(of: open, for: replica, margin: 0) else {
             return open.isEmpty ? .destinationsDown : .destinationsFull
         }
@@ -48,8 +45,24 @@ extension Layout {
         return nil
     }
 
+    /// The brokers that stay in the cluster and have no replica of a partition.
+    func otherBrokers(than partition: Partition) -> [Int] {
+        self.brokers.indices.filter {
+            self.brokers[$0].departure == nil && self.brokers[$0].state.isRegistered && !self.holds($0, partition)
+        }
+    }
+
+    /// Those of `others` that can take a replica now, in the zones that have the fewest of the partition.
+    func destinations(for partition: Partition, among others: [Int]) -> [Int] {
+        let staying = others.filter { self.suits($0, topic: partition.topic) }
+        let occupancies = staying.map { self.occupancy(ofZone: self.brokers[$0].zone, by: partition) }
+        let least = occupancies.min()
+        // A broker that restarts is waited for, rather than putting two replicas into one zone.
+        return zip(staying, occupancies).filter { $1 == least && self.brokers[$0].isOpen }.map(\.0)
+    }
+
     /// The broker with room for a replica that is in its zone if possible, and has the least of its topic.
-    private func best(of candidates: [Int], for replica: Int, margin: Double) -> Int? {
+    func best(of candidates: [Int], for replica: Int, margin: Double) -> Int? {
         let partition = self.partition(of: replica)
         let zone = self.zone(of: replica)
         var best: (rank: (Int, Int, Double, Int), broker: Int)?

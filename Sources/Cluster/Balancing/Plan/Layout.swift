@@ -152,6 +152,12 @@ final class Layout {
         self.changeCount += 1
     }
 
+    /// Counts a replica that a partition gains. The goals do not move it.
+    func reserve(_ partition: Partition, on target: Int) {
+        self.brokers[target].incomingBytes += partition.bytes
+        self.tally(1, topic: partition.topic, bytes: partition.bytes, on: target)
+    }
+
     // MARK: - Questions
 
     func partition(of replica: Int) -> Partition { self.partitions[self.replicas[replica].partition] }

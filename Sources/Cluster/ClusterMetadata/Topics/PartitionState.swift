@@ -57,6 +57,12 @@ package struct PartitionState: Hashable, Sendable {
     /// The added replicas that will stay. One of a replaced reassignment can also be among those being removed.
     package var awaitedReplicas: [NodeID] { self.addingReplicas.filter { !self.removingReplicas.contains($0) } }
 
+    /// The replica of a reassignment that adds only this one and removes none, unless it is an eligible leader.
+    package var newcomer: NodeID? {
+        guard self.addingReplicas.count == 1, self.removingReplicas.isEmpty else { return nil }
+        return self.addingReplicas.first { !self.eligibleLeaders.contains($0) }
+    }
+
     /// The number of replicas without those that a reassignment is adding.
     package var replicationFactor: Int { self.replicas.count - self.addingReplicas.count }
 

@@ -26,13 +26,17 @@ extension Controller {
                 let change = try Message.change(target, in: draft.image, rules: self.rules)
                 try Self.checkNotMirrored(change, in: draft.image)
                 try self.write(change, in: &draft)
+                Self.noteChosenMinimum(change, repeatsAll: Message.apiKey == .alterConfigs, in: &draft)
                 Message.answer(resource, with: .noError, message: nil, in: &response)
             } catch {
                 Message.answer(resource, with: error.code, message: error.message, in: &response)
             }
         }
         if request.validateOnly { return CommandResult(records: [], response: response) }
-        Self.appendClearedELRs(to: &draft)
+        for case .config(let config) in draft.records where config.name == PartitionPolicy.minInsyncReplicasKey {
+            let isTopic = config.resourceType == ConfigResource.Kind.topic.rawValue
+            Self.appendClearedELRs(ofTopic: isTopic ? config.resourceName : nil, to: &draft)
+        }
         return self.finish(draft, response, now: context.now)
     }
 
@@ -61,6 +65,7 @@ extension Controller {
             guard change.value != current[change.key] || resource.kind == .broker else { continue }
             records.append(resource.record(key: change.key, value: change.value))
         }
+        self.adaptToDefaultMinimum(&records, of: whole, in: draft.image)
         if let tooLong = Self.valueTooLong(whole.assigned) { throw tooLong }
         let defaults = DynamicNodeConfigs(of: self.configuration.nodeID, in: draft.image)
         if let problem = self.rules.problem(in: whole, defaults: defaults) { throw problem }
@@ -166,28 +171,24 @@ extension Controller {
     ///
     /// A partition without an ISR has no leader that could have done this, and its ELR is needed for an election. If
     /// there is such a partition, the others are cleared one by one instead of with a single record.
-    private static func appendClearedELRs(to draft: inout RecordDraft) {
+    ///
+    /// - Parameter name: nil for all topics.
+    static func appendClearedELRs(ofTopic name: String?, to draft: inout RecordDraft) {
         guard draft.image.isELREnabled else { return }
-        let image = draft.image
-        lazy var all = image.partitions(where: \.hasEligibleLeaderState)
-        for case .config(let config) in draft.records where config.name == PartitionPolicy.minInsyncReplicasKey {
-            let isTopic = config.resourceType == ConfigResource.Kind.topic.rawValue
-            let topic = isTopic ? image.topic(named: config.resourceName) : nil
-            let keeping = topic?.partitionsWithEligibleLeaders ?? all
-            guard keeping.contains(where: { draft.image.partition($0)?.isr.isEmpty == true }) else {
-                var record = ClearElrRecord()
-                if isTopic { record.topicName = config.resourceName }
-                draft.append(.clearElr(record))
-                continue
-            }
-            for partition in keeping where draft.image.partition(partition)?.isr.isEmpty == false {
-                var record = PartitionChangeRecord()
-                record.topicId = partition.topicID
-                record.partitionId = partition.partition
-                record.eligibleLeaderReplicas = []
-                record.lastKnownElr = []
-                draft.append(.partitionChange(record))
-            }
+        let topic = name.flatMap { draft.image.topic(named: $0) }
+        let keeping = topic?.partitionsWithEligibleLeaders ?? draft.image.partitions(where: \.hasEligibleLeaderState)
+        guard keeping.contains(where: { draft.image.partition($0)?.isr.isEmpty == true }) else {
+            var record = ClearElrRecord()
+            record.topicName = name ?? ""
+            return draft.append(.clearElr(record))
+        }
+        for partition in keeping where draft.image.partition(partition)?.isr.isEmpty == false {
+            var record = PartitionChangeRecord()
+            record.topicId = partition.topicID
+            record.partitionId = partition.partition
+            record.eligibleLeaderReplicas = []
+            record.lastKnownElr = []
+            draft.append(.partitionChange(record))
         }
     }
 }

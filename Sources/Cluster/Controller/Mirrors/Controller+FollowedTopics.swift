@@ -46,14 +46,15 @@ extension Controller {
             mirror.link == link.name
         else { throw ControllerError(.policyViolation, "the topic is not stopped") }
         try Self.checkUnprotected(topic, in: draft.image)
-        var configs = draft.image.configuration(of: .topic(topic.name))
+        var configs = DefaultReplication.chosen(among: draft.image.configuration(of: .topic(topic.name)))
         configs[MirrorTopic.key] = nil
         configs[TableConfig.holdChangeKey] = nil
         // The default storage may have changed since the topic was created.
         if configs[CloudConfigKey.storage] == nil { configs[CloudConfigKey.storage] = "local" }
+        let isGrowing = draft.image.mayGainReplicas(topic: topic.name)
         let creation = CreateTopicsRequest.CreatableTopic(
             mirror: topic.name, partitionCount: partitionCount, configs: configs,
-            replicationFactor: topic.partitions.first.map { Int32($0.replicationFactor) })
+            replicationFactor: isGrowing ? nil : topic.partitions.first.map { Int32($0.replicationFactor) })
         // The old topic stays if the new one is refused.
         var trial = draft
         var removal = RemoveTopicRecord()

@@ -9,6 +9,9 @@ extension Controller {
     ///
     /// A reassignment (KIP-455) adds the new replicas, waits until they are in the ISR (AlterPartition), and then
     /// removes the old ones. Version 1 can require that the replication factor does not change.
+    ///
+    /// The balancer always requires that, and may still add a replica to a growing topic. A request of any other client
+    /// ends the growth.
     package mutating func alterPartitionReassignments(
         _ request: AlterPartitionReassignmentsRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, AlterPartitionReassignmentsResponse> {
@@ -33,7 +36,7 @@ extension Controller {
                 answer.errorMessage = nil
                 do throws(ControllerError) {
                     try self.reassign(
-                        partition, of: topic.name, at: context.time, in: &draft,
+                        partition, of: topic.name, context: context, in: &draft,
                         mayChangeReplicationFactor: request.allowReplicationFactorChange)
                 } catch {
                     answer.errorCode = error.code
@@ -48,8 +51,8 @@ extension Controller {
     }
 
     private func reassign(
-        _ request: AlterPartitionReassignmentsRequest.ReassignablePartition, of name: String, at time: Timestamp,
-        in draft: inout RecordDraft, mayChangeReplicationFactor: Bool
+        _ request: AlterPartitionReassignmentsRequest.ReassignablePartition, of name: String,
+        context: ControllerContext, in draft: inout RecordDraft, mayChangeReplicationFactor: Bool
     ) throws(ControllerError) {
         guard let topic = draft.image.topic(named: name) else {
             throw ControllerError(.unknownTopicOrPartition, "Unable to find a topic named \(name).")
@@ -65,7 +68,9 @@ extension Controller {
             try storage.check(target, in: draft.image)
             if storage == .cloud { return try Self.reassignCloudPartition(partition, to: target, in: &draft) }
             let before = change.before.replicationFactor
-            guard mayChangeReplicationFactor || target.count == before else {
+            let isGrowth =
+                context.isOfBalancer && Self.isGrowth(from: change.before, to: target, of: name, in: draft.image)
+            guard mayChangeReplicationFactor || target.count == before || isGrowth else {
                 throw ControllerError(
                     .invalidReplicationFactor,
                     "The replication factor is changed from \(before) to \(target.count)")
@@ -74,11 +79,32 @@ extension Controller {
         } else {
             try self.revert(&change, of: name)
         }
+        if !context.isOfBalancer,
+            min(change.before.replicationFactor, request.replicas?.count ?? .max) < DefaultReplication.factor
+        {
+            Self.endGrowth(of: name, in: &draft)
+        }
         guard let record = change.record() else { return }
         draft.append(.partitionChange(record))
         // Only a cancellation puts a replica into the ISR that was not in sync.
         if !change.targetISR.allSatisfy(change.before.isr.contains) {
-            self.report(change, trigger: .request, time: time, in: &draft)
+            self.report(change, trigger: .request, time: context.time, in: &draft)
+        }
+    }
+
+    private static func isGrowth(
+        from state: PartitionState, to target: [NodeID], of topic: String, in image: MetadataImage
+    ) -> Bool {
+        image.mayGainReplicas(topic: topic) && !state.isReassigning && target.count <= DefaultReplication.factor
+            && state.replicas.allSatisfy(target.contains)
+    }
+
+    private static func endGrowth(of topic: String, in draft: inout RecordDraft) {
+        guard draft.image.mayGainReplicas(topic: topic) else { return }
+        if !InternalTopic.isInternal(topic) {
+            draft.set(DefaultReplication.growingMark, to: nil, of: .topic(topic))
+        } else if draft.image.isUpgraded {
+            draft.set(DefaultReplication.reassignedMark, to: DefaultReplication.markVersion, of: .topic(topic))
         }
     }
 

@@ -52,6 +52,7 @@ package struct ConfigurationChange: Equatable, Sendable {
             CloudConfigKey.storage, MirrorTopic.key, DeletionProtection.key, TableConfig.holdChangeKey,
         ]
         let kept = Set(target.configs.map(\.name) + (self.resource.kind == .topic ? lasting : []))
+            .union(DefaultReplication.topicMarks)
         let deleted = self.previous.keys.sorted().filter { !kept.contains($0) }
         self.entries = target.configs.map { Entry(key: $0.name, value: $0.value) } + deleted.map { Entry(key: $0) }
     }

@@ -29,10 +29,16 @@ extension Controller {
             return try Self.cloudPartitions(count: Int(count), of: cloudID, preference: preference, in: &draft)
         }
         let factor =
-            topic.replicationFactor == -1 ? self.configuration.defaultReplicationFactor : topic.replicationFactor
+            self.chosenFactor(of: topic).map { Int($0) }
+            ?? draft.image.defaultReplicationFactor(needingObjectStore: storage != .local)
         return try self.placedPartitions(
-            count: Int(count), replicationFactor: Int(factor), storage: storage, preference: preference,
+            count: Int(count), replicationFactor: factor, storage: storage, preference: preference,
             in: draft.image)
+    }
+
+    /// The replication factor that the request or `default.replication.factor` names; nil if neither does.
+    func chosenFactor(of topic: CreateTopicsRequest.CreatableTopic) -> Int16? {
+        topic.replicationFactor == -1 ? self.configuration.defaultReplicationFactor : topic.replicationFactor
     }
 
     /// Places partitions on the brokers that are neither cordoned nor decommissioned, and have an object store if the
@@ -47,9 +53,7 @@ extension Controller {
         count: Int, replicationFactor: Int, storage: TopicKind, preference: LeaderPreference,
         present: [PartitionState] = [], in image: MetadataImage
     ) throws(ControllerError) -> [PartitionState] {
-        let decommissioned = image.brokers(in: .decommissioned)
-        let candidates = image.brokers.values
-            .filter { !$0.isCordoned && !decommissioned.contains($0.id) && (storage == .local || $0.hasObjectStore) }
+        let candidates = image.replicaHosts(needingObjectStore: storage != .local)
             .map { ReplicaPlacer.Candidate(id: $0.id, rack: $0.rack, isFenced: !$0.isActive) }
         var placer = ReplicaPlacer(candidates: candidates, random: SeededRandom(seed: self.random.next()))
         placer.leaderZones = preference.zones
@@ -58,7 +62,7 @@ extension Controller {
         do throws(ReplicaPlacer.Failure) {
             placements = try placer.place(partitions: count, replicationFactor: replicationFactor)
         } catch {
-            let count = decommissioned.count { image.brokers[$0] != nil }
+            let count = image.brokers(in: .decommissioned).count { image.brokers[$0] != nil }
             throw ControllerError(
                 .invalidReplicationFactor,
                 "Unable to replicate the partition \(replicationFactor) time(s): \(error.message)"

@@ -93,9 +93,7 @@ extension Controller {
         guard draft.records.count + additional <= RecordDraft.userRecordsMax else {
             throw ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
         }
-        // A partition that is being reassigned has both its old and its new replicas.
-        let model = topic.partitions.first { !$0.isReassigning } ?? topic.partitions.first
-        let factor = model?.replicationFactor ?? 0
+        let factor = topic.factorOfNewPartitions
         let preference = draft.image.leaderPreference(ofTopic: topic.name)
         let storage = TopicKind(draft.image.configuration(of: .topic(topic.name)))
         let states: [PartitionState]

@@ -42,7 +42,7 @@ extension Controller {
         for name in repeated.sorted() {
             response.topics.append(Self.failure(of: name, ControllerError(.invalidRequest, "Duplicate topic name.")))
         }
-        guard draft.records.count <= RecordDraft.userRecordsMax else {
+        guard draft.records.count - draft.defaultRecordCount <= RecordDraft.userRecordsMax else {
             let error = ControllerError(.policyViolation, "Unable to perform excessively large batch operation.")
             response.topics = request.topics.map { Self.failure(of: $0.name, error) }
             return CommandResult(records: [], response: response)
@@ -88,6 +88,11 @@ extension Controller {
         result.replicationFactor = Int16(created.partitions.first?.replicas.count ?? 0)
         // Older versions have no room for it.
         if context.apiVersion >= 5 { result.configs = configurations.entries(overrides: overrides) }
+        if DefaultReplication.hasDefaultMinimum(draft.image.configuration(of: .topic(topic.name))),
+            let index = result.configs?.firstIndex(where: { $0.name == DefaultReplication.minimumKey })
+        {
+            result.configs?[index].value = String(DefaultReplication.minimum)
+        }
         return result
     }
 
@@ -122,7 +127,22 @@ extension Controller {
         if TopicName.hasCollisionCharacter(topic.name) {
             collisions.update(TopicName.collisionKey(topic.name)) { $0 = ($0 ?? []).union([topic.name]) }
         }
-        return (TopicImage(name: topic.name, id: id, partitions: states), overrides)
+        let created = TopicImage(name: topic.name, id: id, partitions: states)
+        self.appendDefaults(of: created, requestedAs: topic, to: &draft)
+        return (created, overrides)
+    }
+
+    private func appendDefaults(
+        of topic: TopicImage, requestedAs request: CreateTopicsRequest.CreatableTopic, to draft: inout RecordDraft
+    ) {
+        let start = draft.records.count
+        self.appendDefaultMinimum(ofNew: topic, to: &draft)
+        if request.assignments.isEmpty, self.chosenFactor(of: request) == nil, !draft.image.isCloudTopic(topic.name),
+            topic.factorOfNewPartitions < DefaultReplication.factor, draft.image.isUpgraded
+        {
+            draft.set(DefaultReplication.growingMark, to: DefaultReplication.markVersion, of: .topic(topic.name))
+        }
+        draft.defaultRecordCount += draft.records.count - start
     }
 
     private func checkNewName(

@@ -11,10 +11,12 @@ package struct PartitionAssignment: Equatable, Sendable {
     /// The committed ISR in any order.
     package var isr: [NodeID]
     package var recoveryState: LeaderRecoveryState
+    /// The replica of a reassignment that adds only this one and removes none. It is not an eligible leader.
+    package var newcomer: NodeID?
 
     package init(
         leader: NodeID, leaderEpoch: LeaderEpoch, partitionEpoch: PartitionEpoch, replicas: [NodeID], isr: [NodeID],
-        recoveryState: LeaderRecoveryState = .recovered
+        recoveryState: LeaderRecoveryState = .recovered, newcomer: NodeID? = nil
     ) {
         self.leader = leader
         self.leaderEpoch = leaderEpoch
@@ -22,6 +24,7 @@ package struct PartitionAssignment: Equatable, Sendable {
         self.replicas = replicas
         self.isr = isr
         self.recoveryState = recoveryState
+        self.newcomer = newcomer
     }
 }
 

@@ -44,6 +44,7 @@ extension PartitionReplica {
             leader.isr = assignment.isr.sorted()
             leader.pending = nil
         }
+        leader.newcomer = assignment.newcomer
         leader.recoveryState = .recovered
         leader.refreshFlags()
         self.log = log

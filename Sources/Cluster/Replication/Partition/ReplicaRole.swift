@@ -39,15 +39,22 @@ package struct LeaderRole: Equatable, Sendable {
     /// The recovery state in the next proposal. A new leader has recovered.
     var recoveryState: LeaderRecoveryState = .recovered
 
+    /// See `PartitionAssignment.newcomer`. Nil once it has joined the ISR, which completes the reassignment.
+    var newcomer: NodeID?
+
     /// Whether an ISR change is pending, either at the controller or until newer metadata replaces it.
     package var hasPendingISRChange: Bool { self.pending != nil }
 
     /// The minimum ISR size for `acks=all`: `min.insync.replicas` or the number of replicas, whichever is lower.
+    ///
+    /// A newcomer does not count, or writes would stop until it has copied the log. Where that lowers the minimum, all
+    /// other replicas must be in sync, so no eligible leader can miss a committed record.
     func effectiveMinISR(_ policy: ReplicaPolicy) -> Int {
-        min(policy.minInSyncReplicas, self.replicas.count + 1)
+        min(policy.minInSyncReplicas, self.newcomer == nil ? self.replicas.count + 1 : self.replicas.count)
     }
 
-    func isUnderMinISR(_ policy: ReplicaPolicy) -> Bool {
+    /// Whether the partition refuses `acks=all`.
+    package func isUnderMinISR(_ policy: ReplicaPolicy) -> Bool {
         self.isr.count < self.effectiveMinISR(policy)
     }
 
@@ -67,6 +74,7 @@ package struct LeaderRole: Equatable, Sendable {
 
     /// Updates the flags of each follower from the committed ISR and the pending change.
     mutating func refreshFlags() {
+        if let newcomer = self.newcomer, self.isr.contains(newcomer) { self.newcomer = nil }
         for index in self.replicas.indices {
             let id = self.replicas[index].id
             let isInSync = self.isr.contains(id)

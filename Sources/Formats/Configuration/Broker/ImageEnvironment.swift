@@ -32,8 +32,7 @@ package struct ImageEnvironment: Sendable {
     private static let singleNode: KeyValuePairs = [
         "process.roles": "broker,controller", "node.id": "1", "controller.quorum.voters": "1@localhost:9093",
         "controller.listener.names": "CONTROLLER", "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
-        "advertised.listeners": "PLAINTEXT://localhost:9092", "offsets.topic.replication.factor": "1",
-        "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1",
+        "advertised.listeners": "PLAINTEXT://localhost:9092",
     ]
 
     let variables: [String: String]

@@ -8,8 +8,8 @@ extension BrokerConfigs {
                 + "on imbalance)."),
         ConfigKey(
             "apus.balancer.bytes.per.second", .long, "52428800", valid: .atLeast(1), .medium, update: .clusterWide,
-            "The rate at which each broker copies replicas that are added to it, while the balancer is on or a broker "
-                + "is decommissioned."),
+            "The rate at which each broker copies the new replicas of growing topics, and all added replicas while the "
+                + "balancer is on or a broker is decommissioned."),
         ConfigKey(
             "apus.balancer.disk.percent.max", .int, "80", valid: .between(10, 100), .low, update: .clusterWide,
             "How full the balancer lets the disks of a broker become."),

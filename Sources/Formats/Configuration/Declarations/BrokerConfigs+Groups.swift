@@ -134,7 +134,7 @@ extension BrokerConfigs {
             "The number of partitions of the offsets topic."),
         ConfigKey(
             "offsets.topic.replication.factor", .short, "3", valid: .atLeast(1), .high,
-            "The replication factor of the offsets topic."),
+            "The replication factor of the offsets topic. If it is not set, it follows the number of brokers."),
         ConfigKey(
             "offsets.topic.segment.bytes", .int, "104857600", valid: .atLeast(1), .high,
             "The segment size of the offsets topic."),

@@ -11,11 +11,13 @@ extension BrokerConfigs {
             "num.partitions", .int, "1", valid: .atLeast(1), .medium,
             "The default number of partitions of a new topic."),
         ConfigKey(
-            "default.replication.factor", .int, "1", .medium,
-            "The default replication factor of a new topic."),
+            "default.replication.factor", .int, "3", .medium,
+            "The default replication factor of a new topic. If it is not set, a smaller cluster uses all its brokers, and "
+                + "adds replicas when it grows."),
         ConfigKey(
             "min.insync.replicas", .int, "1", valid: .atLeast(1), .high, update: .clusterWide,
-            "The minimum number of in-sync replicas for acks=all."),
+            "The minimum number of in-sync replicas for acks=all. If it is not set, topics with three or more replicas "
+                + "have 2."),
         ConfigKey(
             "unclean.leader.election.enable", .boolean, "false", .high, update: .clusterWide,
             "Allow replicas outside of the ISR to become leader as a last resort; records may be lost."),

@@ -18,7 +18,7 @@ extension BrokerConfigs {
             "The number of partitions of the transaction topic."),
         ConfigKey(
             "transaction.state.log.replication.factor", .short, "3", valid: .atLeast(1), .high,
-            "The replication factor of the transaction topic."),
+            "The replication factor of the transaction topic. If it is not set, it follows the number of brokers."),
         ConfigKey(
             "transaction.state.log.segment.bytes", .int, "104857600", valid: .atLeast(1), .high,
             "The segment size of the transaction topic."),

@@ -118,8 +118,7 @@ struct DescribeConfigsHandler: Sendable {
                         code: isValid ? .unknownTopicOrPartition : .invalidTopicException,
                         message: isValid ? "" : "Topic name is invalid: '\(resource.resourceName)'"))
             }
-            let overrides = image.configuration(of: .topic(resource.resourceName))
-            return .success(self.resolver(image).topic(overrides: overrides, names: names))
+            return .success(self.describe(topic: resource.resourceName, names: names, image))
         case .broker:
             if resource.resourceName.isEmpty { return .success(self.resolver(image).brokerDefaults(names: names)) }
             guard resource.resourceName == self.configuration.nodeID.description else {
@@ -129,7 +128,7 @@ struct DescribeConfigsHandler: Sendable {
                         message: "Unexpected broker id, expected \(self.configuration.nodeID) or empty string, but "
                             + "received \(resource.resourceName)"))
             }
-            return .success(self.resolver(image).broker(names: names))
+            return .success(self.resolver(image).broker(names: names).map { self.withCurrentFactor($0, image) })
         case .group:
             guard !resource.resourceName.isEmpty else {
                 return .failure(Refusal(code: .invalidRequest, message: "Group name must not be empty"))
@@ -151,6 +150,28 @@ struct DescribeConfigsHandler: Sendable {
             return .failure(
                 Refusal(code: .invalidRequest, message: "Unsupported resource type: \(resource.resourceType)"))
         }
+    }
+
+    /// The default minimum is shown as a default of the cluster, so that tools do not take it for a config of the topic.
+    private func describe(topic: String, names: Set<String>?, _ image: MetadataImage) -> [DescribedConfig] {
+        let stored = image.configuration(of: .topic(topic))
+        var layers = self.resolver(image).layers
+        if DefaultReplication.hasDefaultMinimum(stored) {
+            layers.dynamicDefault[DefaultReplication.minimumKey] = stored[DefaultReplication.minimumKey]
+        }
+        return ConfigResolver(layers: layers).topic(overrides: DefaultReplication.chosen(among: stored), names: names)
+    }
+
+    /// A replication factor that is not set is shown as the number of replicas that a topic would get now.
+    private func withCurrentFactor(_ config: DescribedConfig, _ image: MetadataImage) -> DescribedConfig {
+        guard config.source == .defaultValue else { return config }
+        var shown = config
+        if config.name == "default.replication.factor" { shown.value = String(image.defaultReplicationFactor()) }
+        for topic in [InternalTopic.offsets, InternalTopic.transactions, InternalTopic.shares]
+        where DefaultReplication.factorKeys(ofInternal: topic).first == config.name {
+            shown.value = String(self.configuration.replicationFactor(ofInternal: topic, in: image))
+        }
+        return shown
     }
 
     private func resolver(_ image: MetadataImage) -> ConfigResolver {

@@ -11,10 +11,12 @@ extension ControllerConfiguration {
         let topics = configuration.topicCreation
         self.init(nodeID: configuration.nodeID, clusterID: clusterID)
         self.defaultPartitionCount = topics.partitionCount
-        self.defaultReplicationFactor = topics.replicationFactor
+        self.defaultReplicationFactor = configuration.chosenReplicationFactor
         self.defaultStorage = configuration.settings.string(CloudConfigKey.defaultStorage)
         self.isTopicDeletionEnabled = topics.deleteEnable
-        self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
+        if configuration.isSet(DefaultReplication.minimumKey) {
+            self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
+        }
         self.isUncleanLeaderElectionEnabled = configuration.topicDefaults.uncleanLeaderElectionEnable
         self.sessionTimeout = configuration.liveness.sessionTimeout
         self.leaderDiscoveryTime =

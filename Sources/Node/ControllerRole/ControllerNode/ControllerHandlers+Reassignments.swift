@@ -1,3 +1,4 @@
+import ClusterMetadata
 import Controller
 import KafkaProtocol
 import Serving
@@ -7,8 +8,10 @@ extension ControllerHandlers {
     /// AlterPartitionReassignments, key 45, versions 0-1.
     var alterPartitionReassignments: ServedAPI {
         ServedAPI(.alterPartitionReassignments, AlterPartitionReassignmentsRequest.validVersions) { request in
-            try self.run(request, AlterPartitionReassignmentsRequest.self) { controller, message, context in
-                controller.alterPartitionReassignments(message, context: context)
+            try self.run(request, AlterPartitionReassignmentsRequest.self) { controller, message, given in
+                var context = given
+                context.isOfBalancer = request.caller.clientID.map(DefaultReplication.isBalancer(clientID:)) ?? false
+                return controller.alterPartitionReassignments(message, context: context)
             }
         }
     }

@@ -73,7 +73,7 @@ struct ShareGroupHandler: Sendable {
             guard let state = topic[index] else { continue }
             if state.leader == NodeID.none {
                 obstacles[index] = "\(name)-\(index) has no leader; start its brokers"
-            } else if state.isr.count < min(needed, state.replicas.count) {
+            } else if state.isr.count < min(needed, state.replicationFactor) {
                 obstacles[index] = "\(name)-\(index) \(ShareCoordinators.tooFewReplicas)"
             }
         }

@@ -195,7 +195,7 @@ package final class RegistryService: NodeComponent {
     private func createTopic() {
         let image = self.services.metadata.current.image
         guard image.topic(named: InternalTopic.schemas) == nil, !self.isStopped.load(ordering: .relaxed) else { return }
-        let replicas = self.services.configuration.offsetsTopic.replicationFactor
+        let replicas = self.services.configuration.replicationFactor(ofInternal: InternalTopic.schemas, in: image)
         if image.brokerIDs.count(where: image.isActive) >= replicas {
             self.creation.create(own: .init(flushed: InternalTopic.schemas, replicationFactor: replicas))
         }

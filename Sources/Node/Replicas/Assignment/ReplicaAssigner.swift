@@ -303,7 +303,7 @@ package final class ReplicaAssigner: Sendable {
         let assignment = PartitionAssignment(
             leader: state.leader, leaderEpoch: state.leaderEpoch, partitionEpoch: state.partitionEpoch,
             replicas: state.replicas, isr: state.isr,
-            recoveryState: state.leaderRecoveryState)
+            recoveryState: state.leaderRecoveryState, newcomer: state.newcomer)
         let brokers = state.replicas.map { round.status(of: $0, in: state) }
         let outcome = partition.apply(assignment, brokers: brokers, now: self.loop.clock.monotonic)
         guard outcome == .newEpoch else { return }

@@ -45,7 +45,7 @@ package struct PartitionCensus: Equatable, Sendable {
         let assigned = leader.replicas.count + 1
         self.leaders += 1
         if leader.isr.count < assigned { self.underReplicated += 1 }
-        if leader.isr.count < min(assigned, state.replica.policy.minInSyncReplicas) { self.underMinISR += 1 }
+        if leader.isUnderMinISR(state.replica.policy) { self.underMinISR += 1 }
         if leader.hasPendingISRChange { self.pendingISRChanges += 1 }
     }
 }

@@ -1,5 +1,5 @@
 import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 package import Configuration
 import KafkaPrimitives
 package import KafkaProtocol
@@ -15,13 +15,15 @@ package final class AutoTopicCreation: Sendable {
 
     private let queue: ForwardingQueue
     private let configuration: BrokerConfiguration
+    private let metadata: PublishedMetadata
     private let underWay = Mutex<Set<String>>([])
     /// The controller's reasons, only for internal topics, which limits their number.
     private let refusals = Mutex<[String: Refusal]>([:])
 
-    package init(queue: ForwardingQueue, configuration: BrokerConfiguration) {
+    package init(queue: ForwardingQueue, configuration: BrokerConfiguration, metadata: PublishedMetadata) {
         self.queue = queue
         self.configuration = configuration
+        self.metadata = metadata
     }
 
     /// Sends a CreateTopics request for those of `names` that are not already being created. It is sent on behalf of
@@ -67,13 +69,8 @@ package final class AutoTopicCreation: Sendable {
     package func absence(of topic: String) -> String {
         guard let refusal = self.refusals.withLock({ $0[topic] }) else { return "the topic \(topic) is being created" }
         let cause = "the topic \(topic) cannot be created: \(refusal.reason)"
-        guard refusal.code == .invalidReplicationFactor else { return cause }
-        let config =
-            switch topic {
-            case InternalTopic.offsets: "offsets.topic.replication.factor"
-            case InternalTopic.shares: "share.coordinator.state.topic.replication.factor"
-            default: "transaction.state.log.replication.factor"
-            }
+        guard refusal.code == .invalidReplicationFactor, let config = self.configuration.factorKey(ofInternal: topic)
+        else { return cause }
         return cause
             + " It needs \(config) brokers that are neither cordoned nor decommissioned; "
             + "start, uncordon or recommission brokers, or lower that config"
@@ -119,7 +116,7 @@ package final class AutoTopicCreation: Sendable {
         var topic = CreateTopicsRequest.CreatableTopic()
         topic.name = name
         topic.numPartitions = self.configuration.topicCreation.partitionCount
-        topic.replicationFactor = self.configuration.topicCreation.replicationFactor
+        topic.replicationFactor = self.configuration.chosenReplicationFactor ?? -1
         let (shape, configs): (InternalTopicConfiguration, KeyValuePairs<String, String>)
         switch name {
         case InternalTopic.offsets:
@@ -134,14 +131,21 @@ package final class AutoTopicCreation: Sendable {
             return topic
         }
         topic.numPartitions = shape.partitionCount
-        topic.replicationFactor = shape.replicationFactor
+        topic.replicationFactor = self.configuration.replicationFactor(
+            ofInternal: name, in: self.metadata.current.image)
         var values = configs.map { ($0.key, $0.value) }
         // The share coordinator needs all updates after a snapshot, which have the same key.
         values += [
             ("cleanup.policy", name == InternalTopic.shares ? "delete" : "compact"),
             ("segment.bytes", "\(shape.segmentBytes)"),
         ]
-        if let minimum = shape.minInsyncReplicas { values.append(("min.insync.replicas", "\(minimum)")) }
+        // A topic with fewer replicas gets its minimum from the controller when it has grown.
+        let minimumKey =
+            name == InternalTopic.shares ? "share.coordinator.state.topic.min.isr" : "transaction.state.log.min.isr"
+        let isChosen = self.configuration.isSet(minimumKey) || self.configuration.factorKey(ofInternal: name) != nil
+        if let minimum = shape.minInsyncReplicas, isChosen || topic.replicationFactor >= DefaultReplication.factor {
+            values.append(("min.insync.replicas", "\(minimum)"))
+        }
         topic.configs = values.map { .init($0, $1) }
         return topic
     }
@@ -172,6 +176,23 @@ package final class AutoTopicCreation: Sendable {
     }
 }
 
+extension BrokerConfiguration {
+    /// The replication factor with which this broker creates an internal topic now.
+    package func replicationFactor(ofInternal topic: String, in image: MetadataImage) -> Int16 {
+        guard self.factorKey(ofInternal: topic) != nil else { return Int16(image.defaultReplicationFactor()) }
+        switch topic {
+        case InternalTopic.transactions: return self.transactionTopic.replicationFactor
+        case InternalTopic.shares: return self.shareTopic.replicationFactor
+        default: return self.offsetsTopic.replicationFactor
+        }
+    }
+
+    /// The config that is set for the replication factor of an internal topic; nil if it follows the number of brokers.
+    fileprivate func factorKey(ofInternal topic: String) -> String? {
+        DefaultReplication.factorKeys(ofInternal: topic).first(where: self.isSet)
+    }
+}
+
 extension CreateTopicsRequest.CreatableTopic {
     /// One of the topics that only brokers write, with one partition. Everything on which they depend is set, because the
     /// defaults of the cluster are meant for users' topics.
@@ -194,7 +215,7 @@ extension CreateTopicsRequest.CreatableTopic {
         self.configs += [
             .init("cleanup.policy", "compact"), .init("flush.messages", "1"),
             .init("delete.retention.ms", "86400000"), .init("unclean.leader.election.enable", "false"),
-            .init("min.insync.replicas", replicationFactor > 2 ? "2" : "1"),
         ]
+        if replicationFactor >= DefaultReplication.factor { self.configs.append(.init("min.insync.replicas", "2")) }
     }
 }

@@ -180,7 +180,13 @@ enum ClusterCommand {
             if let nodes, nodes > count {
                 try cluster.grow(to: nodes, extraProperties: configs)
                 added = Array(count..<nodes)
-                for warning in self.limits(ofGrown: cluster) { terminal.complain("warning: \(warning)") }
+                let controllers = cluster.layout.controllerCount
+                if controllers < 3 {
+                    terminal.complain(
+                        "warning: the cluster still has \(AdminOutput.counted(controllers, "controller")), so it does not "
+                            + "survive the loss of node 0; for one that does, run 'apus cluster up --nodes 3' with a new --dir"
+                    )
+                }
             }
         } else {
             var layout = ClusterLayout(
@@ -238,27 +244,6 @@ enum ClusterCommand {
             warnings.append(
                 "--config does not change existing nodes; use 'apus configs set', or edit "
                     + "\(cluster.folder)/NODE/server.properties and restart them")
-        }
-        return warnings
-    }
-
-    /// What added brokers do not change in a cluster that was created with fewer than three nodes.
-    private static func limits(ofGrown cluster: LocalCluster) -> [String] {
-        let layout = cluster.layout
-        let wanted = min(layout.nodeCount, 3)
-        var warnings: [String] = []
-        let replicas = cluster.config("default.replication.factor", of: 0).flatMap { Int($0) } ?? 1
-        if replicas < wanted {
-            warnings.append(
-                "new topics still get \(AdminOutput.counted(replicas, "replica")); create them with "
-                    + "--replication-factor \(wanted), or set default.replication.factor=\(wanted) in "
-                    + "\(cluster.folder)/*/server.properties and restart the nodes. For an existing topic, run "
-                    + "'apus reassign execute --topic NAME --replication-factor \(wanted)'")
-        }
-        if layout.controllerCount < 3 {
-            warnings.append(
-                "the cluster still has \(AdminOutput.counted(layout.controllerCount, "controller")), so it does not "
-                    + "survive the loss of node 0; for one that does, run 'apus cluster up --nodes 3' with a new --dir")
         }
         return warnings
     }

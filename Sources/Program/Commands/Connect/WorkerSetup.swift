@@ -88,7 +88,8 @@ struct WorkerSetup: Sendable {
         try await self.refuseTakeover(call, ownURLs: earlier?.clusterID == cluster.clusterID ? earlier?.urls : nil)
         try await self.refuseTooFewBrokers(call.admin, in: cluster)
         try await self.refuseUsedGroup(call.admin)
-        try await self.createTopics(call.admin, replicationFactor: Int16(min(cluster.brokers.count, 3)))
+        // Without a factor, the topics of a small cluster gain replicas when it grows.
+        try await self.createTopics(call.admin, replicationFactor: cluster.brokers.count < 3 ? nil : 3)
         try await self.grant(call.admin)
         try self.writeFiles(clusterID: cluster.clusterID)
         try await self.register(call, validateOnly: false)
@@ -175,7 +176,7 @@ struct WorkerSetup: Sendable {
     }
 
     /// A worker checks the cleanup policy and the partitions of topics that exist already.
-    private func createTopics(_ admin: Admin, replicationFactor: Int16) async throws {
+    private func createTopics(_ admin: Admin, replicationFactor: Int16?) async throws {
         for kind in ["configs", "offsets", "status"] {
             var draft = TopicDraft(
                 self.topic(kind), partitionCount: kind == "configs" ? 1 : 5, replicationFactor: replicationFactor)

@@ -48,8 +48,7 @@ struct DevCommand: Sendable {
         "process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER",
         "inter.broker.listener.name=INTERNAL",
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
-        "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1",
-        "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+        "offsets.topic.num.partitions=1",
         "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
         "group.initial.rebalance.delay.ms=0", "apus.inspection.enable=true", "apus.schema.registry.enable=true",
         // The console is as open as the listener for clients, and leaves loopback only with --listen.

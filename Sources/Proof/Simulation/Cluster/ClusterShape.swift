@@ -44,6 +44,8 @@ package struct ClusterShape: Hashable, Sendable {
     package var voterPlan: VoterPlan?
     /// Whether no record needs the disk of a broker, so that any number of them may be lost.
     package var hasOnlyCloudTopics = false
+    /// Whether the nodes' files set `default.replication.factor` and `min.insync.replicas`.
+    package var namesReplication = true
 
     package init(nodes: [NodeShape], properties: [String: String] = [:], dataLoops: Int = 1) {
         precondition(nodes.contains(where: \.isController) && nodes.contains(where: \.isBroker))
@@ -105,10 +107,12 @@ package struct ClusterShape: Hashable, Sendable {
             "inter.broker.listener.name": "PLAINTEXT",
             "broker.rack": node.zone,
             "log.dirs": node.logDirectories.joined(separator: ","),
-            "default.replication.factor": "\(replication)",
-            "min.insync.replicas": "\(max(1, replication - 1))",
             "auto.create.topics.enable": "false",
         ]
+        if self.namesReplication {
+            values["default.replication.factor"] = "\(replication)"
+            values["min.insync.replicas"] = "\(max(1, replication - 1))"
+        }
         if node.isBroker { values["advertised.listeners"] = advertised }
         if self.isSecured { values.merge(Self.security) { $1 } }
         if node.hasMetadataDirectory { values["metadata.log.dir"] = Self.metadataDirectory }

@@ -26,14 +26,17 @@ final class OwnTopics: Sendable {
         self.log = log
     }
 
-    private var replicationFactor: Int { Int(self.configuration.offsetsTopic.replicationFactor) }
+    private func replicationFactor(in image: MetadataImage) -> Int {
+        Int(self.configuration.replicationFactor(ofInternal: InternalTopic.management, in: image))
+    }
 
     /// Why the inspector's topic does not exist yet.
     func obstacle(in image: MetadataImage) -> String {
         let running = image.brokerIDs.count(where: image.isActive)
-        guard running >= self.replicationFactor else {
+        let factor = self.replicationFactor(in: image)
+        guard running >= factor else {
             return
-                "its topics need \(self.replicationFactor) brokers (offsets.topic.replication.factor), and \(running) can take replicas"
+                "its topics need \(factor) brokers (offsets.topic.replication.factor), and \(running) can take replicas"
         }
         return self.state.withLock { $0.refusal }.map { "its topics cannot be created: \($0)" }
             ?? "its topics are being created"
@@ -41,15 +44,17 @@ final class OwnTopics: Sendable {
 
     /// Asks the controller for what is missing, unless an earlier request is under way.
     func complete(_ image: MetadataImage) {
-        let probes = image.missingProbePartitions(replicationFactor: self.replicationFactor)
+        let factor = self.replicationFactor(in: image)
+        let probes = image.missingProbePartitions(
+            replicationFactor: image.topic(named: InternalTopic.probe)?.factorOfNewPartitions ?? factor)
         let missing = [InternalTopic.management, InternalTopic.history, InternalTopic.probe].filter {
             image.topic(named: $0) == nil
         }
-        let hasBrokers = image.brokerIDs.count(where: image.isActive) >= self.replicationFactor
+        let hasBrokers = image.brokerIDs.count(where: image.isActive) >= factor
         if hasBrokers, image.topic(named: InternalTopic.offsets) == nil {
             self.creation.create([InternalTopic.offsets], for: nil)
         }
-        let topics = missing.compactMap { self.topic($0, probes: probes) }
+        let topics = missing.compactMap { self.topic($0, factor: factor, probes: probes) }
         guard hasBrokers, !topics.isEmpty || !probes.isEmpty,
             !self.state.withLock({ exchange(&$0.isAsking, with: true) })
         else { return }
@@ -78,8 +83,8 @@ final class OwnTopics: Sendable {
         self.log.warn("cannot create the topics of inspection; trying again", ["error": LogValue(refusal)])
     }
 
-    private func topic(_ name: String, probes: [[NodeID]]) -> CreateTopicsRequest.CreatableTopic? {
-        var topic = CreateTopicsRequest.CreatableTopic(own: name, replicationFactor: Int16(self.replicationFactor))
+    private func topic(_ name: String, factor: Int, probes: [[NodeID]]) -> CreateTopicsRequest.CreatableTopic? {
+        var topic = CreateTopicsRequest.CreatableTopic(own: name, replicationFactor: Int16(factor))
         var configs = [("cleanup.policy", "compact")]
         if name == InternalTopic.history {
             topic.numPartitions = HistoryKind.partitionCount

@@ -19,19 +19,27 @@ struct TestCluster {
     var outcomes: [BalancerMachine.Outcome] = []
     /// The publications that have reached the machine.
     private(set) var updateCount = 0
-    private var filter = PublicationFilter(layers: ConfigLayers(properties: Properties()))
+    /// Whether brokers that register from now on run this release.
+    var isUpgraded = true
+    private var filter: PublicationFilter
     private var replay = MetadataReplay()
     private var timer: Instant?
 
     private static let topic = TopicID(KafkaUUID(high: 1, low: 1))
 
     /// - Parameter zones: one letter for each broker.
-    init(zones: String, replicas: [[NodeID]], localID: NodeID = 0, mode: String = "off") throws {
-        self.machine = BalancerMachine(localID: localID, layers: ConfigLayers(properties: Properties()))
+    /// - Parameter file: the `server.properties` of the balancer's broker.
+    init(
+        zones: String, replicas: [[NodeID]], localID: NodeID = 0, mode: String = "off", topic: String = "t",
+        file: String = ""
+    ) throws {
+        let layers = ConfigLayers(properties: try PropertyFile.parse(file, file: "server.properties"))
+        self.machine = BalancerMachine(localID: localID, layers: layers)
+        self.filter = PublicationFilter(layers: layers)
         self.megabytes = replicas.map { _ in 10 }
         for (id, zone) in zones.enumerated() { try self.apply(self.registration(NodeID(Int32(id)), zone: "\(zone)")) }
         var record = TopicRecord()
-        (record.name, record.topicId) = ("t", Self.topic)
+        (record.name, record.topicId) = (topic, Self.topic)
         try self.apply(.topic(record))
         for (index, replicas) in replicas.enumerated() {
             try self.store(
@@ -59,6 +67,14 @@ struct TestCluster {
 
     mutating func set(_ name: String, _ value: String?) throws {
         try self.store(name, value)
+        try self.publish()
+    }
+
+    /// Sets whether the topic `t` takes the default replication factor.
+    mutating func setGrowing(_ isGrowing: Bool) throws {
+        try self.apply(
+            .config(ConfigResource.topic("t").record(key: DefaultReplication.growingMark, value: isGrowing ? "1" : nil))
+        )
         try self.publish()
     }
 
@@ -192,7 +208,9 @@ struct TestCluster {
         precondition(wanted == nil || !state.isReassigning, "a running reassignment is overwritten")
         let before = state.replicas.filter { !state.addingReplicas.contains($0) }
         let target = wanted ?? before
-        precondition(target.count == before.count && (wanted ?? []).allSatisfy { self.image.brokers[$0] != nil })
+        let mayGrow = self.image.topic(id: Self.topic).map { self.image.mayGainReplicas(topic: $0.name) } == true
+        precondition(target.count == before.count || mayGrow && target.count == before.count + 1)
+        precondition((wanted ?? []).allSatisfy { self.image.brokers[$0] != nil })
         state.addingReplicas = target.filter { !before.contains($0) }
         state.removingReplicas = before.filter { !target.contains($0) }
         state.replicas = target + state.removingReplicas
@@ -211,8 +229,9 @@ struct TestCluster {
 
     private func registration(_ id: NodeID, zone: String) -> MetadataRecord {
         let epoch = BrokerEpoch(self.replay.lastOffset.rawValue + 1)
-        return .registerBroker(
-            BrokerRegistration(id: id, epoch: epoch, incarnationID: .zero, rack: zone, isFenced: false).record)
+        var broker = BrokerRegistration(id: id, epoch: epoch, incarnationID: .zero, rack: zone, isFenced: false)
+        if self.isUpgraded { broker.features[ReleaseFeature.name] = ReleaseFeature.range }
+        return .registerBroker(broker.record)
     }
 
     private mutating func store(_ name: String, _ value: String?) throws {

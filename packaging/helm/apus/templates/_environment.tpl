@@ -6,9 +6,6 @@
 {{- range until (int $values.controllers.replicas) }}
 {{- $voters = append $voters (printf "%d@%s-controller-%d.%s:9093" . $.root.Release.Name . $domain) }}
 {{- end }}
-{{- /* It does not follow the number of brokers beyond three, so adding one does not change the other pods. */}}
-{{- $replicas := min 3 (len (splitList " " (include "apus.brokerIds" .root))) }}
-{{- $inSync := max 1 (sub $replicas 1) }}
 {{- $configs := dict
   "process.roles" .role
   "controller.quorum.voters" (join "," $voters)
@@ -17,12 +14,7 @@
   "listeners" "CONTROLLER://:9093"
   "advertised.listeners" (printf "CONTROLLER://$(POD_NAME).%s:9093" $domain)
   "log.dirs" "/var/lib/kafka/data"
-  "apus.http.listener" ":9404"
-  "default.replication.factor" $replicas
-  "min.insync.replicas" $inSync
-  "offsets.topic.replication.factor" $replicas
-  "transaction.state.log.replication.factor" $replicas
-  "transaction.state.log.min.isr" $inSync }}
+  "apus.http.listener" ":9404" }}
 {{- if .zone }}
 {{- $_ := set $configs "broker.rack" .zone.name }}
 {{- $_ := set $configs "listeners" "CLIENTS://:9092,INTERNAL://:9094" }}

@@ -62,13 +62,16 @@ extension Scenario {
     }
 
     /// Creates a topic with one partition, and waits until all its replicas exist. The first one is its leader.
+    ///
+    /// - Parameter replicas: empty for the default replication factor.
     package func topic(
         _ name: String, on replicas: [NodeID], _ settings: [String: String] = [:]
     ) throws(Violation) -> TopicPartition {
         var assignment = CreateTopicsRequest.CreatableReplicaAssignment()
         assignment.brokerIds = replicas
         var draft = CreateTopicsRequest.CreatableTopic()
-        (draft.name, draft.numPartitions, draft.replicationFactor, draft.assignments) = (name, -1, -1, [assignment])
+        (draft.name, draft.numPartitions, draft.replicationFactor) = (name, -1, -1)
+        if !replicas.isEmpty { draft.assignments = [assignment] }
         draft.configs = settings.sorted { $0.key < $1.key }.map { .init($0, $1) }
         var request = CreateTopicsRequest()
         request.topics = [draft]
@@ -90,6 +93,14 @@ extension Scenario {
     package func configure(_ partition: TopicPartition, _ settings: [String: String]) throws(Violation) {
         let changes = settings.sorted { $0.key < $1.key }.map { SettingChange(.set, $0.key, $0.value) }
         try self.askController(IncrementalAlterConfigsRequest(changes, of: .topic(partition.topic))) {
+            $0.responses.first?.errorCode
+        }
+    }
+
+    /// Sets the brokers that are decommissioned, and so get no replicas.
+    package func decommission(_ brokers: [NodeID]) throws(Violation) {
+        let change = SettingChange(.set, BrokerListConfig.decommissioned.rawValue, BrokerListConfig.text(of: brokers))
+        try self.askController(IncrementalAlterConfigsRequest([change], of: .allBrokers)) {
             $0.responses.first?.errorCode
         }
     }
