@@ -28,6 +28,8 @@ package final class ReplicaAssigner: Sendable {
     private nonisolated(unsafe) var retired: [LogStore.RetiredLog] = []
     /// The demoted brokers of the last publication. Unsafe like `random`.
     private nonisolated(unsafe) var demoted: Set<NodeID> = []
+    /// Whether the policies of the replicas are those of an upgraded cluster. Unsafe like `random`.
+    private nonisolated(unsafe) var isUpgraded: Bool?
     /// The replicas that wait for another attempt at their cut, and the latest image. Unsafe like `random`.
     private nonisolated(unsafe) var uncut: (ids: Set<TopicIDPartition>, image: MetadataImage)?
     /// Moves replicas between log directories.
@@ -409,8 +411,8 @@ package final class ReplicaAssigner: Sendable {
     }
 
     private func applyConfigurations(_ changed: Set<ConfigResource>, _ image: MetadataImage) {
-        guard !changed.isEmpty else { return }
-        let concernsAll = changed.contains { $0.kind == .broker }
+        let wasUpgraded = exchange(&self.isUpgraded, with: image.isUpgraded)
+        let concernsAll = wasUpgraded == !image.isUpgraded || changed.contains { $0.kind == .broker }
         let topics = changed.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
         for partition in concernsAll ? self.services.replicas.all : self.services.replicas.partitions(of: topics) {
             let policy = self.topics.policy(of: partition.topicPartition.topic, image)

@@ -95,6 +95,7 @@ struct DevCommand: Sendable {
             "log.dirs=\(folder.path)/data", "apus.cloud.store=\(folder.path)/store",
             // It takes a second, and only spares the next start a warning.
             "controlled.shutdown.enable=\(!folder.isTemporary)",
+            "apus.durability=\(folder.isTemporary ? "memory" : "disk")", "apus.data.temporary=\(folder.isTemporary)",
         ]
         let properties = try Properties(
             file: nil, overrides: Self.defaults + self.addresses.configs + storage + configs)

@@ -70,7 +70,9 @@ package struct ClusterShape: Hashable, Sendable {
     }
 
     /// Whether every record is flushed before it is acknowledged, in topics without their own config.
-    package var flushesEachRecord: Bool { self.properties["log.flush.interval.messages"] == "1" }
+    package var flushesEachRecord: Bool { self.isDurable || self.properties["log.flush.interval.messages"] == "1" }
+
+    var isDurable: Bool { self.properties["apus.durability"] != "memory" }
 
     /// The number of controllers in a majority.
     package var quorumSize: Int { self.controllers.count / 2 + 1 }

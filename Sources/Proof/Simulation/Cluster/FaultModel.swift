@@ -22,12 +22,8 @@ package final class FaultModel {
         let replication = min(3, shape.brokers.count)
         let minInsync = shape.properties["min.insync.replicas"].flatMap { Int($0) } ?? max(1, replication - 1)
         self.damagedMax = shape.hasOnlyCloudTopics ? .max : minInsync - 1
-        self.isDurable = shape.properties["apus.durability"] != "memory"
-        self.flushesEachRecord = self.isDurable || shape.flushesEachRecord
+        self.flushesEachRecord = shape.flushesEachRecord
     }
-
-    /// False in a cluster with `apus.durability=memory`.
-    let isDurable: Bool
 
     /// Whether records are flushed before they are acknowledged. A power loss then loses no acknowledged records.
     package private(set) var flushesEachRecord: Bool
@@ -53,7 +49,7 @@ package final class FaultModel {
 
     /// An administrator has set `flush.messages` for a topic.
     package func askedToFlush(after messages: String) {
-        if messages != "1", !self.isDurable { self.flushesEachRecord = false }
+        if messages != "1", !self.shape.isDurable { self.flushesEachRecord = false }
     }
 
     package func damage(_ id: NodeID) {

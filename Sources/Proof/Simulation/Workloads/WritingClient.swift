@@ -172,7 +172,7 @@ final class WritingClient: ProducerHandler, @unchecked Sendable {
     /// Durable and cloud topics also keep what they have acknowledged with `acks=1`.
     private func waitsForCommit(_ topic: String) -> Bool {
         self.behavior.discipline == .plain(.leader)
-            && (self.context.cluster.faultModel.isDurable || self.context.topic(topic)?.isCloud == true)
+            && (self.context.cluster.shape.isDurable || self.context.topic(topic)?.isCloud == true)
     }
 
     private func acknowledge(_ delivery: Delivery, at offset: Offset) {
