@@ -202,7 +202,7 @@ package final class ReplicaMover: Sendable {
         for effect in effects {
             switch effect {
             case .copy(let id, let bytesMax):
-                self.submit(id) { [store] future, time in future.copy(bytesMax: bytesMax, in: store, time: time) }
+                self.submit(id) { future, time in self.copy(bytesMax, to: future, time: time) }
             case .swap(let id):
                 self.submit(id) { [store] future, time in future.swap(in: store, time: time) }
             case .announce(let id, let directory):
@@ -228,6 +228,17 @@ package final class ReplicaMover: Sendable {
             let step = work(future, self.loop.clock.wall)
             self.loop.execute { self.stepped(future, step) }
         }
+    }
+
+    /// Blocks on the disk. A move that would take the reserve of its target fails, which frees the space of its copy.
+    private func copy(_ bytesMax: Int, to future: FutureLog, time: Timestamp) -> FutureLog.Step {
+        let space = self.services.storageWork.disks[future.target].writer.space
+        do {
+            try space.takeStep(of: bytesMax, for: future.partition.useOfCopies)
+        } catch {
+            return .failed(error)
+        }
+        return future.copy(bytesMax: bytesMax, in: self.store, time: time)
     }
 
     private func stepped(_ future: FutureLog, _ step: FutureLog.Step) {

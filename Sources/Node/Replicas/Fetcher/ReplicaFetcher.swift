@@ -47,6 +47,9 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     private(set) var isStopped = false
     private var isWatching = false
 
+    /// How long a partition is not fetched after its records were dropped for lack of disk space.
+    private static let fullDiskPause = Interval.seconds(2)
+
     /// The request timeout: the maximum wait on the leader plus a margin.
     var answerTimeout: Interval {
         self.services.configuration.replication.socketTimeout + self.services.configuration.replication.fetchWaitMax
@@ -270,6 +273,11 @@ final class ReplicaFetcher: RequestChannelObserver, @unchecked Sendable {
     ) {
         var records = ByteSlice.empty
         if case .bytes(let slice) = data.records { records = slice }
+        if !records.isEmpty, partition.writer?.space.hasRoom(for: partition.useOfCopies) == false {
+            // The rest of the response still counts, because the leader's log start offset can free the disk.
+            records = .empty
+            self.state.hold(partition.id, until: self.loop.now + Self.fullDiskPause)
+        }
         if !records.isEmpty, let writer = partition.writer,
             self.parked.remove(partition.id) == nil ? !writer.hasRoom(for: records.count) : writer.isFull
         {

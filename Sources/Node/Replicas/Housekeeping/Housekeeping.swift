@@ -40,6 +40,9 @@ package final class Housekeeping: Sendable {
         self.store = store
         self.turns = services.storageWork.disks.map { WorkInTurn(pool: $0.upkeep) }
         self.cleaner = LogCleaner(loop: loop, services: services, store: store)
+        for (place, disk) in zip(store.directories, services.storageWork.disks) {
+            disk.writer.space.watch(place.directory, on: disk.upkeep, log: store.log)
+        }
     }
 
     package func start() {
@@ -57,6 +60,9 @@ package final class Housekeeping: Sendable {
         self.repeating(every: PageCache.divisionInterval) { self.services.storageWork.pageCache.divideSoon() }
         self.repeating(every: LogWriter.tickInterval) {
             for disk in self.services.storageWork.disks { disk.writer.tick() }
+        }
+        self.repeating(every: DiskSpace.measuringInterval) {
+            for disk in self.services.storageWork.disks { disk.writer.space.measureSoon() }
         }
         self.cleaner.start(self)
     }

@@ -23,6 +23,8 @@ package struct AppendReply: Sendable {
     /// After a successful append, this broker and the epoch of the append.
     package var leader: LeaderHint?
     package var writes = PendingWrites()
+    /// The disk has no room for records.
+    var isDiskFull = false
 
     /// The explanation of `error` for the client; nil if the code says everything.
     package var errorMessage: String? {
@@ -30,6 +32,8 @@ package struct AppendReply: Sendable {
         case .throttlingQuotaExceeded:
             "The broker accepts no new producer for this partition until others expire, because it has reached "
                 + "apus.producers.per.partition.max or apus.producers.per.broker.max."
+        case .kafkaStorageError where self.isDiskFull:
+            "The broker's disk is nearly full. Delete topics, lower their retention, or enlarge the disk."
         case .policyViolation:
             "The topic is a read-only mirror, or is becoming one in a failback or reversal. Write to its source, or "
                 + "make the mirror writable with 'apus mirror promote'."
@@ -115,6 +119,7 @@ extension Partition {
             }
             reply.error = state.admit(
                 batch.header, requiredAcks: requiredAcks, coordinator: coordinator, writer: writer, time: time)
+            reply.isDiskFull = reply.error == .kafkaStorageError && writer?.space.hasRoom(for: .records) == false
             guard reply.error == .noError else { return reply }
             let producerCount = state.log.trackedProducerCount
             let mayBeRepeated = state.mayHaveForgotten(batch.header, time: time)
@@ -201,7 +206,8 @@ extension Partition.State {
             return error
         }
         // The client repeats the batch, and the cause may be gone when its next one arrives.
-        if error == .notEnoughReplicas || error == .notLeaderOrFollower { self.expect(header, time: time) }
+        let isPassing = error == .notEnoughReplicas || error == .notLeaderOrFollower || error == .kafkaStorageError
+        if isPassing { self.expect(header, time: time) }
         guard error == .noError, !self.hasRoom(forProducerOf: header) else { return error }
         self.policy.producerLimits.tally.noteRefusal()
         return .throttlingQuotaExceeded
@@ -211,6 +217,10 @@ extension Partition.State {
     func admission(requiredAcks: Int16, isMarker: Bool, writer: LogWriter?) -> ErrorCode {
         var error = self.replica.produceAdmission(requiredAcks: requiredAcks)
         if error == .noError, self.policy.log.storage == .cloud { error = self.writeAheadAdmission(isMarker: isMarker) }
+        if error == .noError, writer?.space.hasRoom(for: isMarker ? .internalRecords : .records) == false {
+            // A coordinator would take a storage error for the loss of its log.
+            return isMarker ? .notEnoughReplicas : .kafkaStorageError
+        }
         let isDisputed = self.agreement.comparison == .disputed(self.replica.leaderEpoch)
         return error == .noError && (isDisputed || writer?.isFull == true) ? .notEnoughReplicas : error
     }

@@ -123,6 +123,7 @@ extension Partition {
 
     private func goOn(with pass: CompactionPass, bytesMax: Int) throws(LogError) -> CompactionStep {
         let ticket = pass.ticket
+        try self.writer?.space.takeStep(of: bytesMax, for: self.useOfCopies)
         let progress: CompactionProgress
         do throws(LogError) {
             progress = try pass.step(bytesMax: bytesMax)

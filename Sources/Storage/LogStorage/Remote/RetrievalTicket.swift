@@ -32,14 +32,11 @@ package struct RetrievalTicket: Sendable {
     /// An opening of the log removes files with this suffix.
     fileprivate var temporarySnapshotPath: String { self.snapshotPath + ".tmp" }
 
-    /// Retrievals leave a twentieth of a disk free, but at most this much.
-    private static let reserveBytesMax: Int64 = 4 << 30
-
-    /// Whether the disk has room for the remaining records, and then still for some appends. Blocks on the disk.
+    /// Whether the disk has room for the remaining records, and then still for appends. Blocks on the disk.
     package var hasRoom: Bool {
         do {
             let volume = try self.cache.fileSystem.volume(of: self.folder)
-            return volume.usable - min(volume.total / 20, Self.reserveBytesMax) >= self.remainingBytes
+            return volume.usable - DiskReserve(volumeBytes: volume.total).floor(for: .records) > self.remainingBytes
         } catch {
             // The directory may have moved. Otherwise `perform` finds the cause.
             return true
