@@ -10,10 +10,10 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import create_topic, free_port, wait_until
+from cluster import Cluster, create_topic, free_port, wait_until
 from raw_connections import answers
 from single_node import Node
-from wire import lead_or_none
+from wire import MetadataRequest, Wire, lead_or_none
 
 TOPIC, PARTITIONS, CONNECTIONS = "wide", 340, 1000
 
@@ -80,6 +80,32 @@ def test_a_node_with_many_connections_and_partitions_keeps_its_log_directory(apu
         assert node.process.wait(40) == 0
     finally:
         node.kill()
+
+
+def test_idle_clients_keep_no_restarted_node_out(apus, tmp_path, many_files):
+    cluster = Cluster(limited(apus, tmp_path, 1024), tmp_path / "cluster", free_port(), ["inter.broker.listener.name=PLAINTEXT"])
+    with cluster.running(), contextlib.ExitStack() as connections:
+        create_topic(AdminClient(cluster.settings()), NewTopic("events", 3, 3))
+        # These connections stay usable when the brokers accept no further clients.
+        wires = [connections.enter_context(Wire(cluster.port + node)) for node in (0, 1)]
+
+        def in_sync(wire):
+            wanted = [MetadataRequest.MetadataRequestTopic(name="events")]
+            [topic] = wire.ask(MetadataRequest, 9, topics=wanted, allow_auto_topic_creation=False).topics
+            return {len(partition.isr_nodes) for partition in topic.partitions}
+
+        cluster.kill(2)
+        wait_until(lambda: in_sync(wires[0]) == {2}, 20, "node 2 has left")
+        for node in (0, 1):
+            for _ in range(CONNECTIONS):
+                is_served, connection = answers(cluster.port + node, "127.0.0.1")
+                connections.callback(connection.close)
+                if not is_served:
+                    break
+            log = cluster.folder / str(node) / "server.log"
+            wait_until(lambda log=log: "for the limit of open files" in log.read_text(), 20, "the node names the cause")
+        cluster.start(2)
+        wait_until(lambda: all(in_sync(wire) == {3} for wire in wires), 20, f"node 2 is in sync; see {cluster.folder}")
 
 
 def test_connections_for_metrics_leave_descriptors_for_clients(apus, tmp_path, many_files):

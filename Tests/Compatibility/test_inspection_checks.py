@@ -81,10 +81,10 @@ def test_the_client_id_of_the_inspector_gives_a_client_nothing_on_the_listener_o
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("limit", "extra", "count"), [(4096, ["max.connections=200"], 160), (768, [], 205)])
+@pytest.mark.parametrize(("limit", "extra", "count"), [(4096, ["max.connections=200"], 160), (768, [], 160)])
 def test_connections_near_their_config_or_near_what_the_descriptors_allow(apus, tmp_path, limit, extra, count):
     with inspected(with_descriptors(apus, tmp_path, limit), tmp_path, *extra) as node, connections(node.port, count):
-        assert f"of {200 if extra else 256} in use" in finding(node, "connections")["value"]
+        assert f"of {200 if extra else 192} in use" in finding(node, "connections")["value"]
         wait_until(lambda: "User:ANONYMOUS at 127.0.0.1" in finding(node, "connections")["cause"], 20, "the clients are named", pause=0.2)
 
 

@@ -2,6 +2,7 @@
 
 import importlib
 import shutil
+import subprocess
 from typing import NamedTuple
 
 import kerberos
@@ -57,6 +58,8 @@ ALERTMANAGER = program("prometheus-alertmanager")
 GO = program("go", "install golang-go")
 SS = program("ss", "install iproute2")
 SYSTEMD = program("systemd-analyze", "install systemd")
+MOUNTS = Tool("a mount namespace", "run the tests as root",
+              subprocess.run("unshare --mount true", shell=True, capture_output=True, check=False).returncode == 0)
 FAULT_DISK = Tool("libapus-fault-disk.so beside the program", "run `swift build --product apus-fault-disk`",
                   PROGRAM.with_name("libapus-fault-disk.so").exists())
 SOURCE_ADDRESS = Tool("libapus-source-address.so beside the program", "run `swift build --product apus-source-address`",

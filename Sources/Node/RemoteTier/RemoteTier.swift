@@ -72,7 +72,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
             objects: self.objects, controller: services.controller, problems: self.problems, log: services.log,
             clusterID: clusterID, trials: self.trials, seeds: services.seeds, scope: self.lifetime)
         self.configuration = TieringConfiguration(services.configuration.layers)
-        self.uploads = UploadAdmission(loop: loop)
+        self.uploads = UploadAdmission(loop: loop, bytesMax: services.configuration.memory[.uploads])
         self.cleaner = RemoteCleaner(layers: services.configuration.layers)
         self.collector = TopicCollector(
             objects: self.objects, fence: self.fence, clock: loop.clock,

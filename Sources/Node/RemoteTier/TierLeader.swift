@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import Configuration
 import EventLoop
 import KafkaPrimitives
 import LogStorage
@@ -34,9 +35,12 @@ final class TierLeader: @unchecked Sendable {
     /// No upload starts before this time, because the last one has failed.
     private var pausedUntil = Instant(nanoseconds: 0)
 
-    /// An upload begins no further object after this many bytes.
-    private static let roundBytes = RemoteSegment.batchBytesMax / 2
     static let retryDelay = Interval.seconds(5)
+
+    /// The most bytes of batches in an object. An upload begins no further object after half as many.
+    private var objectBytesMax: Int {
+        min(RemoteSegment.batchBytesMax, self.tier.services.configuration.memory[.uploads])
+    }
 
     init(_ partition: Partition, epoch: LeaderEpoch, purpose: TierPurpose, tier: RemoteTier) {
         self.partition = partition
@@ -101,7 +105,7 @@ final class TierLeader: @unchecked Sendable {
         let scope = self.beginStoring()
         let kind: UploadQueue.Kind =
             self.writer?.isTakingOver == true ? .takeover : self.purpose == .cloud ? .cloud : .tiered
-        let bytes = min(upload.byteCount, Int64(RemoteSegment.batchBytesMax))
+        let bytes = min(upload.byteCount, Int64(self.objectBytesMax))
         self.tier.uploads.add(kind, byteCount: bytes, for: scope) { ticket in
             precondition(self.ticket == nil, "the upload of the last round has ended")
             self.ticket = ticket
@@ -136,7 +140,7 @@ final class TierLeader: @unchecked Sendable {
 
     private func perform(_ upload: ManifestWriter.Upload, rate: Int64?, for scope: CancellationScope) {
         guard let draft = self.writer?.draft else { return }
-        let (time, bytesMax) = (self.tier.loop.clock.wall, Int(min(rate ?? .max, Int64(Self.roundBytes))))
+        let (time, bytesMax) = (self.tier.loop.clock.wall, Int(min(rate ?? .max, Int64(self.objectBytesMax / 2))))
         self.tier.offLoop(on: self.partition, for: scope) {
             Result { () throws(LogError) in try self.read(upload.offsets, after: draft, bytesMax: bytesMax, time: time)
             }
@@ -176,7 +180,9 @@ final class TierLeader: @unchecked Sendable {
                 throw error
             }
         }
-        return try self.partition.readUpload(of: offsets, after: draft, in: self.epoch, bytesMax: bytesMax, time: time)
+        return try self.partition.readUpload(
+            of: offsets, after: draft, in: self.epoch, bytesMax: bytesMax, objectBytesMax: self.objectBytesMax,
+            time: time)
     }
 
     private func uploadEnded(byteCount: Int64) {

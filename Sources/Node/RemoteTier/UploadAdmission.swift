@@ -8,13 +8,15 @@ final class UploadAdmission: @unchecked Sendable {
     /// `remote.log.manager.copy.max.bytes.per.second`; nil for no limit.
     var rate: Int64?
     private let loop: EventLoop
-    private var queue = UploadQueue()
+    private var queue: UploadQueue
     private var waiting: [UploadQueue.Ticket: (scope: CancellationScope, start: (UploadQueue.Ticket) -> Void)] = [:]
     private var nextTicket: UploadQueue.Ticket = 0
     private var timer: TimerID?
 
-    init(loop: EventLoop) {
+    /// - Parameter bytesMax: the memory for the uploads of one kind.
+    init(loop: EventLoop, bytesMax: Int) {
         self.loop = loop
+        self.queue = UploadQueue(bytesMax: Int64(bytesMax))
     }
 
     /// Calls `start` when the upload has its turn, unless the scope is cancelled by then. `finished` must follow.

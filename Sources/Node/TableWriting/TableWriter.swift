@@ -33,8 +33,8 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     private var isStopped = false
 
     private static let reportInterval = Interval.milliseconds(500)
-    /// A job takes up to about 150 MiB. One runs for each of these shares of the node's memory.
-    private static let memoryBytesPerJob = 512 << 20
+    /// A job takes up to about this much. One always runs.
+    private static let memoryBytesPerJob = 150 << 20
     private static let jobsMax = 4
 
     package init(
@@ -43,10 +43,11 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
     ) {
         var random = SeededRandom(seed: seed)
         let hash = KeyHash(secret: (random.next(), random.next()))
+        let memory = tier.services.configuration.memory
         self.services = TableJob.Services(
             tables: tables, tier: tier, coldReads: coldReads, registry: registry, catalog: catalog, access: access,
             loop: platform.largeRequests, pool: platform.tables,
-            keys: KeyIndex(hash: hash, bytesMax: platform.memoryBytes / 16),
+            keys: KeyIndex(hash: hash, bytesMax: memory[.tableKeys]),
             records: metrics.counter(
                 "apus_table_translated_records_total", "Records that this broker has committed to tables."),
             errorRows: metrics.counter(
@@ -56,7 +57,7 @@ package final class TableWriter: NodeComponent, @unchecked Sendable {
             writtenBytes: metrics.counter(
                 "apus_table_written_bytes_total", "Bytes of Parquet files that this broker has written, with merges."))
         self.schedule = TranslationSchedule(
-            runningMax: min(max(platform.memoryBytes / Self.memoryBytesPerJob, 1), Self.jobsMax))
+            runningMax: min(max(memory.remainingBytes / Self.memoryBytesPerJob, 1), Self.jobsMax))
         self.random = random
     }
 

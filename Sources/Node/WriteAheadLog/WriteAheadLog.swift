@@ -34,8 +34,9 @@ final class WriteAheadLog: @unchecked Sendable {
         self.id = id
         self.tier = tier
         self.pendingBytesMax = configuration.pendingBytesMax
-        self.writer = WriteAheadWriter(
-            limits: WriteAheadWriter.Limits(linger: configuration.linger, logBytes: configuration.writeAheadBytesMax))
+        var limits = WriteAheadWriter.Limits(linger: configuration.linger, logBytes: configuration.writeAheadBytesMax)
+        limits.objectBytes = tier.services.configuration.memory[.writeAheadObjects] / limits.overlap
+        self.writer = WriteAheadWriter(limits: limits)
         self.inbox.observe { [weak self, loop = tier.loop] in loop.execute { [weak self] in self?.takeAppends() } }
     }
 

@@ -1,4 +1,5 @@
 import ApusCore
+import Configuration
 import EventLoop
 import KafkaPrimitives
 import LogStorage
@@ -31,8 +32,8 @@ final class WriteAheadReplay: @unchecked Sendable {
     private var fetched: [Int: Result<[WriteAheadChunk]?, DamagedObject>] = [:]
     private var isAppending = false
 
-    /// The objects that are requested and not yet appended. A single one may be larger.
-    private static let window = (count: 64, bytes: 64 << 20)
+    /// The most objects that are requested and not yet appended. A single one may exceed their share of the memory.
+    private static let windowCountMax = 64
 
     init(
         _ takeovers: [(takeover: Takeover, manifest: Manifest)], reader: WriteAheadReader,
@@ -81,13 +82,14 @@ final class WriteAheadReplay: @unchecked Sendable {
     }
 
     private func request() {
+        let bytesMax = self.reader.tier.services.configuration.memory[.writeAheadReplay]
         var byteCount = self.objects[self.appendedEnd..<self.requestedEnd].reduce(0) { $0 + $1.size }
-        while self.requestedEnd < self.objects.count, self.requestedEnd - self.appendedEnd < Self.window.count,
-            byteCount < Self.window.bytes
+        while self.requestedEnd < self.objects.count, self.requestedEnd - self.appendedEnd < Self.windowCountMax,
+            byteCount < bytesMax
         {
             let index = self.requestedEnd
             self.requestedEnd += 1
-            byteCount += min(self.objects[index].size, Self.window.bytes)
+            byteCount += min(self.objects[index].size, bytesMax)
             self.reader.chunks(of: self.objects[index]) { entry in
                 self.members[entry.partition]?.tail.needs(entry) ?? false
             } completion: { result in
@@ -107,6 +109,7 @@ final class WriteAheadReplay: @unchecked Sendable {
             var failures: [TopicIDPartition: String] = [:]
             for (takeover, bytes) in batches where failures[takeover.term.partition] == nil {
                 do throws(LogError) {
+                    try takeover.partition.requireRoomForCopies()
                     _ = try takeover.partition.append(recovered: bytes, heldIn: takeover.term.epoch, time: time)
                 } catch {
                     failures[takeover.term.partition] =

@@ -51,6 +51,8 @@ package final class ManagementServer: NodeComponent {
         let hashing = try Self.hashingPool(on: loop, capacity: management.connectionsMax)
         var rules = HTTPRules()
         rules.responseHeaders = SitePolicy.responseHeaders
+        rules.allBodiesBytesMax = configuration.memory[.httpRequests]
+        rules.allResponsesBytesMax = configuration.memory[.httpResponses]
         let memory = HTTPBodyMemory(rules: rules)
         let catalogKeys = CatalogKeys(calls: calls, metadata: metadata, loop: loop)
         var listeners: [(socket: Networking.Listener, requests: ManagementListener, url: String)] = []

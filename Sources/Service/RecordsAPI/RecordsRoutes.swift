@@ -1,4 +1,3 @@
-package import EventLoop
 package import ManagementAPI
 package import Reporting
 package import SchemaAPI
@@ -16,9 +15,8 @@ package struct RecordsRoutes {
     /// The routes that list and describe groups.
     package var groupReads: [Route] { GroupRoutes(reports: self.reports).reads }
 
-    /// - Parameter virtual: searches in virtual time; nil in a real process.
-    package func all(with instances: ConsumerInstances, virtual: BlockingPool?) -> [Route] {
-        let threads = SearchThreads(virtual: virtual)
+    /// The routes of a management listener.
+    package func all(with instances: ConsumerInstances, threads: SearchThreads) -> [Route] {
         let pauses = WritePauses()
         return [
             ProduceRoutes(schemas: self.schemas, pauses: pauses).all,

@@ -121,7 +121,10 @@ package struct ServiceAssembly {
             countMax: settings.int("apus.rest.consumer.instances.max"),
             idleMax: .milliseconds(Int64(settings.int("apus.rest.consumer.idle.ms"))),
             log: self.host.logs.logger("management"), metrics: self.host.metrics)
-        routes += records.all(with: self.add(instances), virtual: virtual)
+        let memory = self.host.configuration.memory
+        let threads = SearchThreads(
+            fetchedBytes: memory[.httpFetches], matchBytes: memory[.httpMatches], virtual: virtual)
+        routes += records.all(with: self.add(instances), threads: threads)
         try self.addManagementServer(Router(node: node, routes: routes))
     }
 

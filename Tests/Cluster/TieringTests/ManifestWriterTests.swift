@@ -258,7 +258,7 @@ struct ManifestWriterTests {
 
     @Test("Uploads wait for memory and for the rate limit, but only behind those of their kind")
     func queue() {
-        var queue = UploadQueue()
+        var queue = UploadQueue(bytesMax: 128 << 20)
         let start = Instant(nanoseconds: 0)
         for ticket: UInt64 in 1...3 { queue.add(ticket, .cloud, byteCount: 64 << 20) }
         for ticket: UInt64 in 4...5 { queue.add(ticket, .tiered, byteCount: 1500) }

@@ -6,7 +6,7 @@ import Testing
 
 struct SearchThreadsTests {
     /// The threads last as long as the process.
-    private static let threads = SearchThreads(virtual: nil)
+    private static let threads = SearchThreads(fetchedBytes: 256 << 20, matchBytes: 512 << 20, virtual: nil)
 
     @Test("the searches of an account hold up neither other accounts nor its own plain reads")
     func greedyAccount() async {

@@ -150,6 +150,14 @@ struct TieredLogTests {
         #expect(ObjectLimits.producerCountMax * 154 <= ObjectLimits.partBytesMax)
     }
 
+    @Test("An upload makes smaller objects if it has less memory")
+    func objectSize() throws {
+        let tiered = try self.filled(4)
+        let ticket = try #require(tiered.log.prepareUpload(of: 0..<4, after: tiered.manifest, bytesMax: .max))
+        let upload = try ticket.perform(now: TieredLog.now, objectBytesMax: 150)
+        #expect(upload.objects.map(\.entry.batchBytes) == [140, 140])
+    }
+
     @Test("A truncation below the local start does not raise the log start")
     func truncation() throws {
         let tiered = try self.filled(18)

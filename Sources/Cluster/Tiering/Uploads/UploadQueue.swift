@@ -19,17 +19,19 @@ package struct UploadQueue: Sendable {
         var byteCount: Int64 = 0
     }
 
+    private let bytesMax: Int64
     private var lanes = Kind.allCases.map { _ in Lane() }
     /// The bytes of tiered topics that the rate limit had not allowed yet at `paidAt`.
     private var debt = 0.0
     private var paidAt = Instant(nanoseconds: 0)
 
-    /// The memory for the uploads of one kind. A single upload may exceed it.
-    package static let bytesMax: Int64 = 128 << 20
     /// More uploads would only wait for connections.
     package static let countMax = 128
 
-    package init() {}
+    /// - Parameter bytesMax: the memory for the uploads of one kind. A single upload may exceed it.
+    package init(bytesMax: Int64) {
+        self.bytesMax = bytesMax
+    }
 
     package mutating func add(_ ticket: Ticket, _ kind: Kind, byteCount: Int64) {
         self.lanes[kind.rawValue].waiting.append((ticket, byteCount))
@@ -55,7 +57,7 @@ package struct UploadQueue: Sendable {
         for index in self.lanes.indices {
             while let (ticket, byteCount) = self.lanes[index].waiting.first {
                 let (count, used) = (self.lanes[index].running.count, self.lanes[index].byteCount)
-                guard count == 0 || count < Self.countMax && used + byteCount <= Self.bytesMax else { break }
+                guard count == 0 || count < Self.countMax && used + byteCount <= self.bytesMax else { break }
                 if index == Kind.tiered.rawValue, let rate {
                     // The limit may be raised, so no pause is longer than a second.
                     let pause = Int64(min(self.debt / Double(rate), 1) * 1000)

@@ -25,7 +25,7 @@ package struct CloudConfiguration: Hashable, Sendable {
     }
 
     package let store: Store
-    /// `apus.cloud.cache.bytes`
+    /// `apus.cloud.cache.bytes`, or a share of the node's memory.
     package let cacheBytes: Int
     /// `apus.cloud.read.ahead.bytes`
     package let readAheadBytesMax: Int
@@ -57,7 +57,8 @@ package struct CloudConfiguration: Hashable, Sendable {
         } else {
             self.store = .directory(text)
         }
-        self.cacheBytes = settings.int("apus.cloud.cache.bytes")
+        let isCacheSet = layers.text("apus.cloud.cache.bytes") != nil
+        self.cacheBytes = isCacheSet ? settings.int("apus.cloud.cache.bytes") : layers.memory[.storeReads]
         self.readAheadBytesMax = settings.int("apus.cloud.read.ahead.bytes")
         self.linger = .milliseconds(settings.optionalInteger("apus.cloud.linger.ms") ?? (isBucket ? 250 : 2))
         self.writeAheadBytesMax = settings.int("apus.cloud.stream.bytes")

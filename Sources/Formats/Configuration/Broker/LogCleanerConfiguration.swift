@@ -27,6 +27,11 @@ package struct LogCleanerConfiguration: Hashable, Sendable {
         self.isEnabled = settings.boolean("log.cleaner.enable")
         self.threadCount = settings.int("log.cleaner.threads")
         self.dedupeBufferBytes = settings.integer("log.cleaner.dedupe.buffer.size")
+        if layers.text("log.cleaner.dedupe.buffer.size") == nil {
+            // The share must not make a number of threads invalid.
+            let needed = Int64(self.threadCount) * 2 << 20
+            self.dedupeBufferBytes = min(self.dedupeBufferBytes, max(Int64(layers.memory[.compactionKeys]), needed))
+        }
         self.dedupeLoadFactor = settings.double("log.cleaner.io.buffer.load.factor")
         self.ioBufferBytes = settings.int("log.cleaner.io.buffer.size")
         self.pauseFactor = settings.integer("apus.log.cleaner.pause.factor")

@@ -2,7 +2,7 @@ package import ApusCore
 
 /// Sockets, requests and connections.
 package struct NetworkConfiguration: Hashable, Sendable {
-    /// The memory for requests that are being received; nil for no limit.
+    /// The memory for requests that are being received; nil for a share of the node's memory.
     package var queuedRequestBytesMax: Int?
     /// Nil uses the default of the system.
     package var sendBufferBytes: Int?

@@ -23,7 +23,8 @@ extension BrokerConfigs {
             "A PEM file with the only authorities that are trusted for the S3 server; by default those of the system."),
         ConfigKey(
             "apus.cloud.cache.bytes", .long, "134217728", valid: .between(65_536, 1 << 40), .medium,
-            "The memory for reading from the store, including downloads, indexes and unsent responses."),
+            "The memory for reading from the store, including downloads, indexes and unsent responses. The default "
+                + "is less on a node with little memory."),
         ConfigKey(
             "apus.cloud.read.ahead.bytes", .long, "33554432", valid: .between(0, 1 << 40), .low,
             "How far the store is read ahead of a consumer, at most half of the cache; 0 never reads ahead."),

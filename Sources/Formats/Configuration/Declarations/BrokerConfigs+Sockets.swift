@@ -24,8 +24,8 @@ extension BrokerConfigs {
             "The maximum number of queued requests."),
         ConfigKey(
             "queued.max.request.bytes", .long, "-1", .medium,
-            "The memory for receiving requests above 16 KiB. When it is used up, such requests wait. -1 means "
-                + "no limit."),
+            "The memory for receiving requests above 16 KiB. When it is used up, such requests wait. -1 is a "
+                + "sixteenth of the memory."),
         ConfigKey(
             "request.timeout.ms", .int, "30000", .high,
             "The timeout of requests to other nodes."),

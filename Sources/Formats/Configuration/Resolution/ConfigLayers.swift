@@ -12,6 +12,8 @@ package struct ConfigLayers: Hashable, Sendable {
     package var properties: Properties
     /// The name of this machine, which is advertised for listeners without a host.
     package var hostName = ""
+    /// The memory of this node, which limits the defaults of the configs for memory.
+    package var memory = MemoryShares.ample
 
     package init(
         properties: Properties, dynamicDefault: [String: String] = [:], dynamicBroker: [String: String] = [:]

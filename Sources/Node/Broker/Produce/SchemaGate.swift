@@ -1,3 +1,4 @@
+package import Configuration
 package import Coordinators
 import KafkaPrimitives
 import KafkaRecords
@@ -10,12 +11,17 @@ package import Serving
 /// This broker's copy of the registry may be behind. So a batch is refused for a missing schema only after the leader of
 /// the registry has confirmed that the copy is current.
 package final class SchemaGate: Sendable {
-    package let catalog = SchemaCatalog()
+    package let catalog: SchemaCatalog
     private let registry: RegistryService
     private let access: AccessControl
     private let threads: RequestThreads
 
-    package init(registry: RegistryService, access: AccessControl, threads: RequestThreads) {
+    /// A parsed schema takes up to this many times the memory of its text.
+    private static let parsedSizeFactor = 30
+
+    package init(registry: RegistryService, access: AccessControl, threads: RequestThreads, memory: MemoryShares) {
+        let textBytes = memory[.parsedSchemas] / Self.parsedSizeFactor
+        self.catalog = SchemaCatalog(cachedBytesMax: textBytes, claimedBytesMax: textBytes)
         self.registry = registry
         self.access = access
         self.threads = threads

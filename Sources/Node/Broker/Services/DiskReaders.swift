@@ -1,5 +1,6 @@
 import ApusCore
 import ColdReads
+import Configuration
 import EventLoop
 import Networking
 import Replicas
@@ -15,23 +16,23 @@ final class DiskReaders: Sendable {
     /// Half of the threads of `Disk.reads`. Followers in the ISR have a half of their own, because producers wait for them. The
     /// cold reads of consumers and new replicas take only the other half.
     private static let threadsPerQueue = 4
-    /// The memory for the late reads of consumers. Further fetches wait for their disks.
-    private static let lateBytesMax = 128 << 20
-    /// The memory for the other records that wait for consumers to read their sockets.
-    private static let unsentBytesMax = 32 << 20
     /// How often the result of a late read is dropped if no fetch has come for it.
     private static let expiryInterval = Interval.seconds(5)
 
-    let unsentMemory = SendMemory(capacity: DiskReaders.unsentBytesMax)
+    /// For the records that wait for consumers to read their sockets.
+    let unsentMemory: SendMemory
     private let storageWork: StorageWork
     private let queues: [ObjectIdentifier: Queues]
-    private let lateMemory = SendMemory(capacity: DiskReaders.lateBytesMax)
+    /// For the late reads of consumers. Further fetches wait for their disks.
+    private let lateMemory: SendMemory
     /// By connection.
     private let late = Mutex<[UInt64: [DiskRead]]>([:])
     /// Spares fetches the lock while all disks are fast.
     private let lateCount = Atomic(0)
 
-    init(_ storageWork: StorageWork) {
+    init(_ storageWork: StorageWork, memory: MemoryShares) {
+        self.unsentMemory = SendMemory(capacity: memory[.unsentRecords])
+        self.lateMemory = SendMemory(capacity: memory[.lateReads])
         self.storageWork = storageWork
         var queues: [ObjectIdentifier: Queues] = [:]
         for disk in storageWork.disks {

@@ -28,7 +28,7 @@ package final class FetchSource: NodeComponent {
         self.metadata = metadata
         self.replicas = LocalReplicas(replicas: replication.replicas, metadata: metadata)
         self.loops = loops
-        self.disks = DiskReaders(replication.storageWork)
+        self.disks = DiskReaders(replication.storageWork, memory: replication.configuration.memory)
         self.coldReads = coldReads
         self.steering = steering
         self.meters = meters

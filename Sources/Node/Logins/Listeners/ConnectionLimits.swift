@@ -16,8 +16,8 @@ final class ConnectionLimits: Sendable {
     /// The limits shared by the listeners of the controller.
     let ofController: ConnectionBudget
     /// `queued.max.request.bytes` applies to each role separately, as in Kafka.
-    let memoryOfBroker: RequestMemory?
-    let memoryOfController: RequestMemory?
+    let memoryOfBroker: RequestMemory
+    let memoryOfController: RequestMemory
     private let configuration: BrokerConfiguration
     private let log: Logger
     /// The newest settings in the metadata.
@@ -52,8 +52,10 @@ final class ConnectionLimits: Sendable {
     init(_ configuration: BrokerConfiguration, log: Logger) throws(StartError) {
         self.configuration = configuration
         self.log = log
-        self.memoryOfBroker = configuration.network.queuedRequestBytesMax.map(RequestMemory.init)
-        self.memoryOfController = configuration.network.queuedRequestBytesMax.map(RequestMemory.init)
+        // `RequestMemory` may take twice its limit.
+        let queued = configuration.network.queuedRequestBytesMax
+        self.memoryOfBroker = RequestMemory(bytesMax: queued ?? configuration.memory[.brokerRequests] / 2)
+        self.memoryOfController = RequestMemory(bytesMax: queued ?? configuration.memory[.controllerRequests] / 2)
         let windows = QuotaWindows.ofClients(configuration.settings)
         self.ofBroker = ConnectionBudget(try .init(configuration, controllers: false), windows: windows)
         self.ofController = ConnectionBudget(try .init(configuration, controllers: true), windows: windows)

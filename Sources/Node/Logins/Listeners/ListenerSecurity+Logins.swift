@@ -18,6 +18,12 @@ extension ListenerSecurity {
         var configuration = try ListenerConfiguration(listener, self)
         let isController = self.configuration.listeners.isController(listener)
         configuration.budget = isController ? self.connections.ofController : self.connections.ofBroker
+        if isController {
+            configuration.peers = .nodes
+        } else if listener.name == self.configuration.listeners.interBrokerName {
+            // Clients often use it too, even if the broker has other listeners.
+            configuration.peers = .clientsAndNodes
+        }
         configuration.requestMemory =
             isController ? self.connections.memoryOfController : self.connections.memoryOfBroker
         if let tls = configuration.tls {

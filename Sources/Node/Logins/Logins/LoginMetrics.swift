@@ -63,7 +63,7 @@ final class LoginMetrics: ListenerObserver {
 
     func connectionRefused(from peer: SocketAddress, listener: String, reason: CloseReason) {
         switch reason {
-        case .tooManyConnections: self.tooMany.increment()
+        case .tooManyConnections, .tooFewDescriptors: self.tooMany.increment()
         case .connectionsTooFast: self.tooFast.increment()
         default: break
         }
@@ -72,8 +72,8 @@ final class LoginMetrics: ListenerObserver {
 
     func handshakeFailed(of connection: Connection, reason: CloseReason) {
         switch reason {
-        case .addressDenied:
-            // Counted and logged by `AddressCheck`.
+        case .addressDenied, .tooFewDescriptors:
+            // Counted and logged by `AddressCheck`, or as a refusal.
             return
         case .peerClosed, .shutdown:
             // Health checks of other nodes and load balancers connect and disconnect without data.
@@ -96,6 +96,6 @@ final class LoginMetrics: ListenerObserver {
             "listener": LogValue(listener), "peer": LogValue(peer), "reason": LogValue("\(reason)"),
         ]
         fields.add(omitted: suppressed, as: "lines_left_out")
-        self.log.info(event, fields)
+        self.log.log(reason == .tooFewDescriptors ? .warn : .info, event, fields)
     }
 }

@@ -12,4 +12,6 @@ struct AcceptedSocket: Sendable {
     var peer: SocketAddress
     var local: SocketAddress
     var tls: TLSSession?
+    /// Whether it has a place that is reserved for nodes, although it may be a client's.
+    var isOnTrial = false
 }

@@ -33,7 +33,10 @@ package final class Connection: @unchecked Sendable {
     package var software: ClientSoftware?
     /// The principal of the peer, from its certificate or from SASL. Only on the loop.
     package private(set) var principal = PeerPrincipal.anonymous {
-        didSet { self.loginCount += 1 }
+        didSet {
+            self.loginCount += 1
+            self.socket.account = Account(of: self.principal.name)
+        }
     }
     /// How often `principal` was set. It is cheaper to compare than hundreds of groups. Only on the loop.
     package private(set) var loginCount = 0
@@ -45,6 +48,8 @@ package final class Connection: @unchecked Sendable {
     /// on the loop.
     package var loginFailure: String?
     private var stage: ConnectionStage
+    /// Whether the connection has a place that is reserved for nodes, and its peer is not known to be one.
+    private var isOnTrial: Bool
     private var order = ResponseOrder<OutgoingMessage>()
     private var diskHoldCount = 0
     /// When reading continues after `mute(for:)`.
@@ -57,6 +62,8 @@ package final class Connection: @unchecked Sendable {
 
     /// The maximum frame size before authentication: the default of Kafka's `sasl.server.max.receive.size`.
     package static let unauthenticatedFrameBytesMax = 512 * 1024
+    /// How long a node may take from its connect to its first request, with TLS and a login.
+    private static let trialMax = Interval.seconds(5)
 
     init(accepted: AcceptedSocket, lane: Lane, listener: ListenerContext) {
         let configuration = listener.configuration
@@ -74,6 +81,7 @@ package final class Connection: @unchecked Sendable {
         self.budget = configuration.budget
         self.observer = listener.observer
         self.accepted = listener.accepted
+        self.isOnTrial = accepted.isOnTrial
         self.pipelineMax = configuration.pipelineMax
         self.frameBytesMax = configuration.frameBytesMax
         self.loginFrameBytesMax = min(configuration.unauthenticatedFrameBytesMax, configuration.frameBytesMax)
@@ -98,7 +106,22 @@ package final class Connection: @unchecked Sendable {
         // this connection.
         if let denial = self.denial(self.peer, nil) { return self.socket.close(denial) }
         if !self.security.usesTLS, self.closeIfUserDenied() { return }
+        if self.isOnTrial { _ = self.loop.schedule(after: Self.trialMax) { [weak self] in self?.closeIfOnTrial() } }
         self.progress(self.stage.begin())
+    }
+
+    /// The peer is a node. It keeps a reserved place, and its requests never wait for the memory of those of clients. Only
+    /// on the loop.
+    package func admitAsNode() {
+        self.isOnTrial = false
+        if self.socket.memoryClaim == nil { self.socket.requestMemory = nil }
+    }
+
+    /// Closes the connection of a client if it has a place that is reserved for nodes. Only on the loop.
+    package func closeIfOnTrial() {
+        guard self.isOnTrial, !self.isClosed else { return }
+        self.observer?.connectionRefused(from: self.peer, listener: self.listenerName, reason: .tooFewDescriptors)
+        self.socket.close(.tooFewDescriptors)
     }
 
     /// Closes the connection if its principal, which is final without SASL, must not connect from its address.

@@ -61,7 +61,10 @@ final class FramedSocket: @unchecked Sendable {
     var laneIndex = 0
     var exitNotice = ExitNotice()
     var requestMemory: RequestMemory?
+    /// Whose requests take the memory.
+    var account = Account(of: PeerPrincipal.anonymous.name)
     var memoryClaim: RequestMemory.Claim?
+    var claimDeadline = Instant.distantFuture
     /// Takes the received bytes instead of the owner, if they are not frames.
     var stream: (any StreamReader)?
     private(set) var owner: (any FramedSocketOwner)?
@@ -231,6 +234,7 @@ extension FramedSocket: ReadinessHandler {
         self.isReading = false
         guard !self.isClosed else { return }
         self.receive.releaseIfEmpty(to: self.lane.buffers)
+        if self.pauses.contains(.memory) { self.receive.shrink(pool: self.lane.buffers) }
         if self.tls == nil { self.updateLowWater() }
     }
 
@@ -356,10 +360,10 @@ extension FramedSocket {
     /// When the idle timeout expires.
     var idleDeadline: Instant {
         let idle = self.limits.idleMax.map { self.lastActivity + $0 } ?? .distantFuture
-        return min(idle, self.handshakeDeadline ?? .distantFuture)
+        return min(idle, self.handshakeDeadline ?? .distantFuture, self.claimDeadline)
     }
 
-    /// The idle timeout or the handshake timeout has expired.
+    /// The timeout of the handshake, of a claim of memory, or of idleness has expired.
     func expire() {
         if let deadline = self.handshakeDeadline, deadline <= self.lane.loop.now {
             // The responses of a re-authentication wait behind those to earlier requests.
@@ -367,6 +371,8 @@ extension FramedSocket {
                 return self.close(.handshakeTimeout)
             }
             self.handshakeDeadline = self.lane.loop.now + timeout
+        } else if self.claimDeadline <= self.lane.loop.now {
+            self.claimExpired()
         } else if self.owner?.isBusy == true {
             self.lastActivity = self.lane.loop.now
         } else {
@@ -418,7 +424,7 @@ extension FramedSocket {
     private func sendLast(_ reason: CloseReason) {
         switch reason {
         case .failed, .connectionRefused, .connectTimeout, .unresolved, .fileTruncated, .tlsFailed, .tooManyConnections,
-            .connectionsTooFast, .addressDenied:
+            .tooFewDescriptors, .connectionsTooFast, .addressDenied:
             return
         case .peerClosed, .badFrame, .authenticationFailed, .handshakeTimeout, .idle, .requested, .shutdown:
             break

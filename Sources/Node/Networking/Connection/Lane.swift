@@ -22,13 +22,14 @@ final class Lane: @unchecked Sendable {
     private static let sweepIntervalMin = Interval.milliseconds(500)
 
     init(
-        loop: EventLoop, blocking: BlockingPool, lookups: RemoteCallThreads, virtual: (any VirtualNetwork)?
+        loop: EventLoop, blocking: BlockingPool, lookups: RemoteCallThreads, virtual: (any VirtualNetwork)?,
+        idleBufferBytes: Int
     ) {
         self.loop = loop
         self.blocking = blocking
         self.lookups = lookups
         self.virtual = virtual
-        self.buffers = BufferPool(loop: loop)
+        self.buffers = BufferPool(loop: loop, retainedBytesMax: idleBufferBytes)
     }
 
     func add(_ socket: FramedSocket) {

@@ -38,6 +38,8 @@ package struct ListenerConfiguration: Sendable {
     package var unsentBytesMax = 4 * 1024 * 1024
     /// Limits of the number and the rate of connections, shared by the listeners of a broker.
     package var budget: (any ConnectionAdmission)?
+    /// Who connects. Only nodes get the reserve of `AcceptedConnections`.
+    package var peers = AcceptedConnections.Peers.clients
     /// Limits the memory of requests that are being received; nil for no limit.
     package var requestMemory: RequestMemory?
 

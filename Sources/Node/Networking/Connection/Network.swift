@@ -26,9 +26,10 @@ package final class Network: Sendable {
     /// - Parameters:
     ///   - virtual: the simulated network. Required for simulated loops, and only for them.
     ///   - accepted: limits the number of accepted connections. The networks of a process share it.
+    ///   - idleBufferBytes: limits the receive buffers that each loop keeps for reuse.
     package init(
         loops: EventLoopGroup, blocking: BlockingPool, virtual: (any VirtualNetwork)? = nil,
-        accepted: AcceptedConnections = AcceptedConnections()
+        accepted: AcceptedConnections = AcceptedConnections(), idleBufferBytes: Int = .max
     ) {
         precondition(
             loops.loops.allSatisfy { ($0.clock.host == nil) == (virtual == nil) },
@@ -39,7 +40,9 @@ package final class Network: Sendable {
         self.accepted = accepted
         let lookups = RemoteCallThreads(name: "lookup", virtual: virtual == nil ? nil : blocking)
         self.lookups = lookups
-        self.lanes = loops.loops.map { Lane(loop: $0, blocking: blocking, lookups: lookups, virtual: virtual) }
+        self.lanes = loops.loops.map {
+            Lane(loop: $0, blocking: blocking, lookups: lookups, virtual: virtual, idleBufferBytes: idleBufferBytes)
+        }
     }
 
     /// A network on another loop that shares the threads and the limit of connections with this one.

@@ -7,8 +7,8 @@ import KafkaPrimitives
 /// Returned buffers are kept up to a limit and released after a while without use, so that an idle loop uses little
 /// memory. Only on the loop.
 final class BufferPool {
-    /// The maximum size of all unused buffers.
-    private static let retainedBytesMax = 16 * 1024 * 1024
+    /// A loop has no use for more unused buffers.
+    private static let usefulBytesMax = 16 * 1024 * 1024
     /// Buffers of a size that was not used for this long are released.
     private static let idleMax = Interval.seconds(10)
     private static let smallest = ReceiveSize.smallest
@@ -17,6 +17,7 @@ final class BufferPool {
     private static let sharedCountMax = 16
 
     private let loop: EventLoop
+    private let retainedBytesMax: Int
     private var free: [[ByteStorage]] = Array(repeating: [], count: BufferPool.classCount)
     /// Returned buffers to which slices still referred, such as records that waited for their write. Oldest first.
     private var shared: [ByteStorage?] = []
@@ -24,8 +25,10 @@ final class BufferPool {
     private(set) var retainedBytes = 0
     private var isTrimScheduled = false
 
-    init(loop: EventLoop) {
+    /// - Parameter retainedBytesMax: the maximum size of all unused buffers.
+    init(loop: EventLoop, retainedBytesMax: Int = .max) {
         self.loop = loop
+        self.retainedBytesMax = min(retainedBytesMax, Self.usefulBytesMax)
     }
 
     /// A buffer of at least `capacity` bytes without other references.
@@ -44,7 +47,7 @@ final class BufferPool {
     func takeBack(_ slot: inout ByteStorage?) {
         let isUnique = isKnownUniquelyReferenced(&slot)
         guard let storage = slot.take(), let index = Self.classIndex(storage.capacity),
-            storage.capacity == Self.smallest << index, self.retainedBytes + storage.capacity <= Self.retainedBytesMax
+            storage.capacity == Self.smallest << index, self.retainedBytes + storage.capacity <= self.retainedBytesMax
         else { return }
         if isUnique { self.free[index].append(storage) } else { self.shared.append(storage) }
         self.retainedBytes += storage.capacity

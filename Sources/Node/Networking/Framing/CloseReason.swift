@@ -14,6 +14,8 @@ package enum CloseReason: Error, Hashable, Sendable, CustomStringConvertible {
     case badFrame(FrameError)
     /// The connection limit is reached.
     case tooManyConnections
+    /// The file descriptors of the process allow no further connection.
+    case tooFewDescriptors
     /// The address creates connections faster than its quota allows.
     case connectionsTooFast
     /// The address of the client is denied, by this config.
@@ -50,6 +52,9 @@ package enum CloseReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .unresolved(let error): "\(error)"
         case .badFrame(let error): "\(error)"
         case .tooManyConnections: "too many connections"
+        case .tooFewDescriptors:
+            "too many connections for the limit of open files; close idle clients, or raise the limit (ulimit -n, or "
+                + "LimitNOFILE with systemd) and restart the node"
         case .connectionsTooFast: "the address exceeds its connection creation rate"
         case .addressDenied(let rule): "the address is denied by \(rule)"
         case .tlsFailed(let reason): "TLS failed: \(reason)"

@@ -49,7 +49,19 @@ struct ReceiveBuffer {
             return
         }
         let trusted = max(Self.trustedBytesMax, pending * 4)
-        let fresh = pool.lend(max(size, min(total, trusted)))
+        self.move(to: pool.lend(max(size, min(total, trusted))), pool: pool)
+    }
+
+    /// Exchanges a large buffer for one that just holds the pending bytes, before a long wait.
+    mutating func shrink(pool: BufferPool) {
+        guard let capacity = self.storage?.capacity, capacity > 2 * max(self.pending, ReceiveSize.smallest) else {
+            return
+        }
+        self.move(to: pool.lend(self.pending), pool: pool)
+    }
+
+    private mutating func move(to fresh: ByteStorage, pool: BufferPool) {
+        let pending = self.pending
         if let base = self.storage?.base { fresh.base.copyMemory(from: base + self.start, byteCount: pending) }
         self.giveBack(to: pool)
         (self.storage, self.start, self.end) = (fresh, 0, pending)

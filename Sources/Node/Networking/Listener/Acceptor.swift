@@ -127,8 +127,8 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
     private func accept(_ wire: Wire, peer: SocketAddress) -> Bool {
         let configuration = self.context.configuration
         let accepted = self.network.accepted
-        guard accepted.add() else {
-            self.report(.tooManyConnections, peer)
+        guard let place = accepted.add(of: configuration.peers) else {
+            self.report(.tooFewDescriptors, peer)
             wire.close()
             self.pause()
             return false
@@ -152,7 +152,7 @@ final class Acceptor: ReadinessHandler, @unchecked Sendable {
         let context = self.context
         let lane = self.network.nextLane()
         let isQueued = lane.loop.execute {
-            var socket = AcceptedSocket(id: id, wire: wire, peer: peer, local: local)
+            var socket = AcceptedSocket(id: id, wire: wire, peer: peer, local: local, isOnTrial: place == .onTrial)
             do throws(TLSError) {
                 if configuration.security.usesTLS {
                     socket.tls = try wire.session(configuration.tls, host: nil)

@@ -117,6 +117,7 @@ final class ControllerProbe: RequestChannelObserver {
 
     func channelClosed(_ channel: RequestChannel, reason: CloseReason) {
         let same = "it must have the protocol of this node's \(self.listener)"
+        let busy = "has too many connections (its log then says 'connection rejected')"
         switch reason {
         case .connectionRefused:
             self.end(.problem("refuses the connection; start that controller, or correct its host and port"))
@@ -133,9 +134,10 @@ final class ControllerProbe: RequestChannelObserver {
         case _ where self.endpoint.tls == nil:
             self.end(
                 .problem(
-                    "does not answer in plain text (\(reason)), so it requires TLS or is not a controller; \(same)"))
+                    "does not answer in plain text (\(reason)), so it \(busy), requires TLS or is not a controller; \(same)"
+                ))
         default:
-            self.end(.problem("does not accept TLS or the certificate of this node (\(reason)); \(same)"))
+            self.end(.problem("\(busy), or does not accept TLS or the certificate of this node (\(reason)); \(same)"))
         }
     }
 }

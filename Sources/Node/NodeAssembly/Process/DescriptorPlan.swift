@@ -1,12 +1,14 @@
 import EventLoop
 
 /// Divides the file descriptors of the process between log files and connections, so that log files can always be
-/// opened.
+/// opened, and other nodes can always connect.
 struct DescriptorPlan: Equatable {
     /// The maximum number of open log files.
     let openFilesMax: Int
     /// The maximum number of accepted connections.
     let connectionsMax: Int
+    /// The part of them that is reserved for other nodes, each of which opens up to about twenty.
+    var connectionsOfNodes: Int { min(self.connectionsMax / 4, 2048) }
 
     /// The number of open log files if the limit of the process allows it.
     private static let openFilesWanted = 10_000

@@ -42,9 +42,10 @@ package final class NodeServer: Sendable {
     ///
     /// - Throws: `StartError` with a one-line description of the problem.
     package init(
-        configuration: BrokerConfiguration, logs: LogSink, services: @escaping ServiceHost.Assembly,
+        configuration given: BrokerConfiguration, logs: LogSink, services: @escaping ServiceHost.Assembly,
         controllerServices: @escaping ControllerHost.Assembly
     ) throws(StartError) {
+        let configuration = try given.fitted(toMemory: ControlGroups.usableMemory)
         self.configuration = configuration
         self.log = logs.logger("node")
         self.logMark = OpenLogMark(directory: configuration.metadataLog.directory, audit: logs.logger("authorizer"))
@@ -74,9 +75,7 @@ package final class NodeServer: Sendable {
         }
         var random = SystemRandomNumberGenerator()
         let descriptors = DescriptorPlan.raisingLimit()
-        let pool = self.pool
-        let accepted = AcceptedConnections(capacity: descriptors.connectionsMax)
-        func network(_ loops: EventLoopGroup) -> Network { Network(loops: loops, blocking: pool, accepted: accepted) }
+        let network = Self.networks(descriptors, configuration.memory, pool: self.pool)
         var platform = NodePlatform(
             control: network(self.controlLoops), storage: self.storage, largeRequests: self.largeRequests,
             data: network(self.dataLoops), pool: self.pool, fileSystem: PosixFileSystem(), seed: random.next(),
@@ -87,7 +86,7 @@ package final class NodeServer: Sendable {
         platform.onMetadataThread = { [metadataThread = self.metadataThread] work in _ = metadataThread.submit(work) }
         platform.diskProbes = self.diskProbes
         platform.openFilesMax = descriptors.openFilesMax
-        platform.memoryBytes = ControlGroups.usableMemory
+        platform.memoryBytes = configuration.memory.totalBytes
         platform.freeBytes = { ControlGroups.freeMemory }
         platform.diskPools = self.diskPools
         platform.bootID = Self.bootID
@@ -95,6 +94,7 @@ package final class NodeServer: Sendable {
         self.objectStore = platform.objectStore
         let ending = NodeEnding()
         self.ending = ending
+        for spare in SpareSpace.all(of: configuration) { spare.releaseIfFull(log: self.log) }
         self.node = try Node(
             configuration: configuration, logs: logs, platform: platform, services: services,
             controllerServices: controllerServices
@@ -104,12 +104,21 @@ package final class NodeServer: Sendable {
         // Simulated nodes have neither threads nor an operator.
         let components = self.node.parts.components
         self.watch = components.add(StatusWatch(self.node, platform: platform, log: self.log))
-        let sizing = components.add(
-            ThreadSizing(
-                configuration, counts: counts, loops: self.dataLoops, pool: pool, disks: self.diskPools, log: self.log))
-        self.registerMetrics(sizing)
+        let sizing = ThreadSizing(
+            configuration, counts: counts, loops: self.dataLoops, pool: self.pool, disks: self.diskPools, log: self.log)
+        self.registerMetrics(components.add(sizing))
         let sampled = components.add(SampledMetrics(configuration, quorum: self.node.parts.quorum, platform: platform))
         sampled.register(in: self.metrics)
+    }
+
+    /// Returns a function that makes the networks of the process, which share its connections and its idle buffers.
+    private static func networks(
+        _ descriptors: DescriptorPlan, _ memory: MemoryShares, pool: BlockingPool
+    ) -> (EventLoopGroup) -> Network {
+        let accepted = AcceptedConnections(
+            capacity: descriptors.connectionsMax, reserved: descriptors.connectionsOfNodes)
+        let idleBytes = memory[.idleBuffers] / (WorkerThread.processorCount + 1)
+        return { Network(loops: $0, blocking: pool, accepted: accepted, idleBufferBytes: idleBytes) }
     }
 
     private func registerMetrics(_ sizing: ThreadSizing) {
@@ -164,6 +173,7 @@ package final class NodeServer: Sendable {
         self.logMark.start(defersWrites: self.logThread != nil)
         self.logThread?.start()
         self.trimHeap()
+        for spare in SpareSpace.all(of: self.configuration) { spare.restore(on: self.pool, timers: self.storage) }
         self.node.start()
         let roles = [
             self.configuration.roles.contains(.broker) ? "broker" : nil,

@@ -10,6 +10,14 @@ extension Request {
             && self.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
     }
 
+    /// Whether it has the client id of a broker's connection to another node, and the rights of a node.
+    var isFromNode: Bool {
+        guard let id = self.caller.clientID else { return false }
+        let isNamed = id.hasPrefix("broker-") && id.dropFirst("broker-".count).first?.isNumber == true
+        return (isNamed || id == "apus-dead-letters")
+            && self.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe)
+    }
+
     /// The authorization error for a resource; nil if the caller is authorized.
     ///
     /// `AccessTable` must have an entry for the API and the resource type.

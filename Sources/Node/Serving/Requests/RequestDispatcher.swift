@@ -109,6 +109,11 @@ package final class RequestDispatcher: FrameHandler {
             caller: Caller(identity: identity, clientID: clientID), receivedAt: connection.loop.now,
             metrics: self.metrics, times: times)
         var request = Request(head, frame: frame, body: reader.rest)
+        if let served, !served.hasHadRequest {
+            served.hasHadRequest = true
+            if request.isFromNode { connection.admitAsNode() } else { connection.closeIfOnTrial() }
+            guard !connection.isClosed else { return }
+        }
         let clock = connection.loop.clock
         let started = clock.monotonic
         times?.begin(slot, api.key, received: request.receivedAt, started: started)

@@ -7,6 +7,7 @@ package final class ServedConnection: @unchecked Sendable {
     // Unchecked: mutable state is accessed on the connection's loop only.
 
     private(set) var times = RequestTimes()
+    var hasHadRequest = false
     private var writesToStore = false
     private var keysAtCeiling: [APIKey] = []
     /// On a controller's listener, the broker that uses the connection.

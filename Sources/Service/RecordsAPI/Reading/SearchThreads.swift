@@ -11,24 +11,32 @@ package final class SearchThreads: Sendable {
     private struct Pool {
         let threads: RemoteCallThreads
         let turns = AccountTurns()
-        let memory = FetchMemory(capacity: SearchThreads.fetchedBytesMax.get())
+        let memory: FetchMemory
     }
 
     private let searches: Pool
     private let reads: Pool
-    let matchMemory = MatchMemory(capacity: SearchThreads.matchBytesMax.get())
+    let matchMemory: MatchMemory
 
     /// Uncompressed records up to this size are not worth a change of threads.
     static let inlineBytesMax = 256 << 10
-    /// For each pool. The share of a single account has room for eight full rounds. Only tests bind another value.
-    package static let fetchedBytesMax = TaskLocal<Int>(wrappedValue: 256 << 20)
-    /// For both pools. The share of a single account has room for the largest match. Only tests bind another value.
-    package static let matchBytesMax = TaskLocal<Int>(wrappedValue: 512 << 20)
+    /// Tests bind these in place of the arguments of `init`.
+    package static let fetchedBytesMax = TaskLocal<Int?>(wrappedValue: nil)
+    package static let matchBytesMax = TaskLocal<Int?>(wrappedValue: nil)
 
-    /// - Parameter virtual: runs the work in virtual time; nil in a real process.
-    package init(virtual: BlockingPool?) {
-        self.searches = Pool(threads: RemoteCallThreads(name: "search", virtual: virtual))
-        self.reads = Pool(threads: RemoteCallThreads(name: "records", virtual: virtual))
+    /// - Parameters:
+    ///   - fetchedBytes: the `FetchMemory` of each pool.
+    ///   - matchBytes: the `MatchMemory` of both pools.
+    ///   - virtual: runs the work in virtual time; nil in a real process.
+    package init(fetchedBytes: Int, matchBytes: Int, virtual: BlockingPool?) {
+        func pool(_ name: String) -> Pool {
+            Pool(
+                threads: RemoteCallThreads(name: name, virtual: virtual),
+                memory: FetchMemory(capacity: SearchThreads.fetchedBytesMax.get() ?? fetchedBytes))
+        }
+        self.searches = pool("search")
+        self.reads = pool("records")
+        self.matchMemory = MatchMemory(capacity: Self.matchBytesMax.get() ?? matchBytes)
     }
 
     func memory(isSearch: Bool) -> FetchMemory { (isSearch ? self.searches : self.reads).memory }

@@ -32,8 +32,11 @@ package struct UploadTicket: Sendable {
     /// The result, or the error, counts only if `PartitionLog.isCurrent` returns true for the ticket afterwards. Throws
     /// `corruptBatch` for a damaged batch, which must not become the only copy, and `batchTooLarge` if a batch or the
     /// producers have more bytes than their limit, because their object could not be read again.
+    ///
+    /// - Parameter objectBytesMax: the most bytes of batches in an object, unless it has only one.
     package func perform(
-        now: Timestamp, partBytesMax: Int = ObjectLimits.partBytesMax,
+        now: Timestamp, objectBytesMax: Int = RemoteSegment.batchBytesMax,
+        partBytesMax: Int = ObjectLimits.partBytesMax,
         producerBytesMax: Int = ObjectLimits.producerBytesMax
     ) throws(LogError) -> Upload {
         let log = try PartitionLog.settled(self.image)
@@ -48,7 +51,8 @@ package struct UploadTicket: Sendable {
         while offset < self.offsets.upperBound, byteCount < self.bytesMax, upload.objects.count < Self.objectCountMax {
             guard let index = log.segmentIndex(for: offset) else { preconditionFailure("the range is in the log") }
             let object = try self.object(
-                from: offset, in: log.segments[index], partBytesMax: partBytesMax, producers: &producers,
+                from: offset, in: log.segments[index], bytesMax: objectBytesMax, partBytesMax: partBytesMax,
+                producers: &producers,
                 epochs: &epochs, gapsEnd: gapsEnd)
             let end = object?.entry.endOffset ?? min(log.endOffset(ofSegment: index), self.offsets.upperBound)
             if offset < gapsEnd {
@@ -113,7 +117,8 @@ package struct UploadTicket: Sendable {
 
     /// The object with the next batches of a segment; nil if it has no more in the range.
     private func object(
-        from offset: Offset, in segment: LogSegment, partBytesMax: Int, producers: inout ProducerStateTable,
+        from offset: Offset, in segment: LogSegment, bytesMax: Int, partBytesMax: Int,
+        producers: inout ProducerStateTable,
         epochs: inout LeaderEpochCache, gapsEnd: Offset
     ) throws(LogError) -> SegmentObject? {
         guard let first = try segment.batch(atOrAfter: offset), first.baseOffset < self.offsets.upperBound else {
@@ -128,7 +133,7 @@ package struct UploadTicket: Sendable {
                 "the batch at offset \(offset) has more than the \(partBytesMax) bytes that fit into an object; delete "
                     + "the records of its segment, or switch tiering off")
         }
-        let count = max(first.size, min(available, RemoteSegment.batchBytesMax))
+        let count = max(first.size, min(available, bytesMax))
         let file = try segment.openFile()
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try file.readSlice(at: Int64(first.position), count: count)

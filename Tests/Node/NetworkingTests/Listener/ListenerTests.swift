@@ -62,7 +62,7 @@ struct ListenerTests {
             #expect(client.receiveFrame() == [1])
         }
         #expect(RawClient(port: listener.port).receive(1) == [])
-        #expect(observer.journal.entries == [.refused(.tooManyConnections)])
+        #expect(observer.journal.entries == [.refused(.tooFewDescriptors)])
         clients[0].disconnect()
         poll(until: "a connection is accepted again") {
             let client = RawClient(port: listener.port)
