@@ -17,6 +17,9 @@ pytestmark = needs(MOUNTS)
 MIB = 1 << 20
 # A quarter of it is the reserve.
 DISK = 128 * MIB
+# The batches of the tests have old timestamps.
+KEEPING = "log.retention.ms=-1"
+SMALL, LARGE = batch([b"x"]), batch([bytes(1_000_000)])
 
 
 @pytest.fixture
@@ -31,9 +34,9 @@ def admin(node):
     return AdminClient({"bootstrap.servers": f"127.0.0.1:{node.port}"})
 
 
-def write(node, topic, size=1):
+def write(node, topic, records=SMALL):
     with Wire(node.port) as wire:
-        return wire.produce(topic, batch([bytes(size)]))
+        return wire.produce(topic, records)
 
 
 def read(node, topic):
@@ -51,12 +54,12 @@ def fill(path):
 
 def test_a_producer_stops_at_the_reserve_and_a_node_starts_on_a_full_disk(disk, tmp_path):
     program, seen = disk
-    node = Node(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/disk/data"])
+    node = Node(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/disk/data", KEEPING])
     with serving(node):
         for name in ("large", "small"):
             create_topic(admin(node), NewTopic(name, 1, 1))
             wait_until(lambda name=name: write(node, name).error_code == 0, 20, f"{name} has a leader")
-        refusal = wait_until(lambda: (answer := write(node, "large", 1_000_000)).error_code and answer, 60, "a refusal", pause=0)
+        refusal = wait_until(lambda: (answer := write(node, "large", LARGE)).error_code and answer, 60, "a refusal", pause=0)
         assert (refusal.error_code, "disk is nearly full" in refusal.error_message) == (KafkaError.KAFKA_STORAGE_ERROR, True)
         assert DISK // 4 < shutil.disk_usage(seen).free < DISK // 2
         assert read(node, "large")
@@ -73,14 +76,14 @@ def test_a_producer_stops_at_the_reserve_and_a_node_starts_on_a_full_disk(disk, 
 
 def test_a_move_leaves_the_reserve_of_its_target(apus, disk, tmp_path):
     program, seen = disk
-    node = Node(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/data,{tmp_path}/disk/data"])
+    node = Node(program, tmp_path, free_port(), [f"log.dirs={tmp_path}/data,{tmp_path}/disk/data", KEEPING])
     with serving(node):
         create_topic(admin(node), NewTopic("large", 1, 1))
         assert (tmp_path / "data" / "large-0").exists()
         # The replica fits, but not beside the reserve.
         (seen / "filler").write_bytes(bytes(shutil.disk_usage(seen).free - DISK // 4 - 10 * MIB))
         for _ in range(20):
-            wait_until(lambda: write(node, "large", 1_000_000).error_code == 0, 20, "a record is written")
+            wait_until(lambda: write(node, "large", LARGE).error_code == 0, 20, "a record is written")
         subprocess.run([apus, "log-dirs", "move", "-b", f"127.0.0.1:{node.port}", "--broker", "1", "--to", tmp_path / "disk" / "data",
                         "large-0"], capture_output=True, timeout=60 * PATIENCE, check=False)
         assert "has only its reserve left" in (tmp_path / "server.log").read_text()

@@ -3,6 +3,7 @@
 import contextlib
 import selectors
 import socket
+import subprocess
 
 import pytest
 from cluster import PATIENCE, create_topic, free_port, wait_until
@@ -34,6 +35,11 @@ def check_peak(node, bound=LIMIT):
     peak = memory_bytes(node.process.pid, "VmHWM")
     print(f"peak: {peak >> 20} MiB")
     assert peak < bound
+
+
+def size_of(folder):
+    """Files may vanish meanwhile."""
+    return int(subprocess.run(["du", "--bytes", "--summarize", folder], capture_output=True, check=False).stdout.split()[0])
 
 
 def send_in_turns(sockets, data):
@@ -81,7 +87,7 @@ def test_a_cloud_topic_after_an_outage(program, tmp_path):
             away.rename(store)
             for topic in topics:
                 wait_until(lambda topic=topic: wire.produce(topic, RECORDS).error_code == 0, 60, "the store has the records")
-        wait_until(lambda: sum(file.stat().st_size for file in store.glob("**/segments/**/*")) > 128_000_000, 60, "segments are stored")
+        wait_until(lambda: size_of(store / "topics") > 128_000_000, 60, "segments are stored")
         # The other budgets must still fit.
         check_peak(node, LIMIT * 5 // 8)
 
