@@ -15,6 +15,7 @@ from client_releases import GENERATIONS, OLD_CODECS, JavaClient
 from cluster import wait_until
 from coordinator_keys import java_hash
 from tools import needs_java_clients
+from topics import create as create_with
 from topics import new_topic
 from wire import FetchRequest, ProduceRequest, Wire, batch, finds_coordinators, messages, produce_fields
 
@@ -190,7 +191,8 @@ def test_a_fetch_is_answered_in_the_format_of_its_version(cluster):
 
 def test_a_damaged_batch_gets_no_new_checksum_for_an_old_reader(own_cluster):
     corrupt_message = 2
-    name = create(own_cluster, 1)
+    # With more replicas, one that has the batch in memory would repair it.
+    name = create_with(AdminClient({"bootstrap.servers": own_cluster.plain}), replicas=1, **{"min.insync.replicas": "1"})
     with Wire(leader(own_cluster, name)) as wire:
         for value in (b"sound", b"value"):
             assert wire.produce(name, batch([value]), acks=-1).error_code == 0
@@ -202,7 +204,7 @@ def test_a_damaged_batch_gets_no_new_checksum_for_an_old_reader(own_cluster):
         def is_refused():
             answers = [fetch(wire, version, name, offset=1) for version in (0, 3)]
             # The leader serves its latest batches from memory at first.
-            assert all(answer.error_code or bytes(answer.records).endswith(b"value") for answer in answers)
+            assert all(answer.error_code or not answer.records or bytes(answer.records).endswith(b"value") for answer in answers)
             return [answer.error_code for answer in answers] == [corrupt_message] * 2
 
         wait_until(is_refused, 20, "the damaged batch is refused")

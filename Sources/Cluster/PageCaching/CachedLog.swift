@@ -17,6 +17,7 @@ package enum LogReader: Hashable, Sendable {
 /// | absent | cached | it is appended, read, uploaded or read ahead |
 /// | cached | absent | `trim` releases it, or the log loses it |
 package struct CachedLog: Sendable {
+    package var fresh = FreshTail()
     private var cached = RangeSet<Int>()
     private var blocks: Range<Int>
     private var upload: Int?
@@ -139,6 +140,7 @@ package struct CachedLog: Sendable {
         let kept = readsAhead ? wanted : wanted.intersection(self.cached)
         let (release, load) = (self.cached.subtracting(kept), kept.subtracting(self.cached))
         self.cached = kept
+        if let last = release.ranges.last { self.fresh.released(upTo: last.upperBound) }
         // A response that is not sent yet holds its pages, or reads them again.
         if !self.readers.isEmpty { self.doubtful.later.formUnion(release) }
         return OnTrim(release: Array(release.ranges), load: Array(load.ranges), kept: sizes)

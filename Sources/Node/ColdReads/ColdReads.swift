@@ -75,6 +75,7 @@ package final class ColdReads: Sendable {
         self.shareGroupWindow = min(configuration.readAheadBytesMax, 3 * sliceBytes)
         self.readers = Mutex(
             ReadAhead(sliceBytes: sliceBytes, windowMax: min(configuration.readAheadBytesMax, total / 2)))
+        self.startScrub(with: dependencies)
     }
 
     /// The memory in use, for downloads, slices, indexes and unsent responses.

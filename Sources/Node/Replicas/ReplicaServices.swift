@@ -29,6 +29,7 @@ package final class ReplicaServices: Sendable {
     package let seeds: SeedSource
     /// The state of log compaction for the metrics.
     package let compaction = CompactionStatus()
+    package let damage = DamageReports()
     /// DeleteRecords requests that wait for followers.
     package let recordDeletions = RecordDeletionWaits()
     /// The dynamic configuration of the broker. `ReplicaAssigner` updates it when the metadata changes.
@@ -78,7 +79,7 @@ package final class ReplicaServices: Sendable {
             delayedRequests: delayedRequests, recordDeletions: self.recordDeletions,
             proposals: ISRProposalSender(
                 controller: controller, localID: configuration.nodeID, brokerEpoch: self.brokerEpoch),
-            storageWork: storageWork)
+            storageWork: storageWork, damage: self.damage)
         storageWork.pageCache.configure(self.dynamic.withLock { $0 })
     }
 
@@ -138,6 +139,7 @@ package final class ReplicaServices: Sendable {
     /// The loops of the node were stopped. Releases all waiting requests.
     package func abandon() {
         self.store.withLock { $0 = nil }
+        self.damage.stop()
         self.recordDeletions.abandon()
         self.effects.proposals.abandon()
         for disk in self.storageWork.disks { disk.writer.abandon() }
@@ -150,11 +152,13 @@ final class EffectExecutor: ReplicaEffectHandler {
     private let recordDeletions: RecordDeletionWaits
     let proposals: ISRProposalSender
     private let storageWork: StorageWork
+    private let damage: DamageReports
 
     init(
         delayedRequests: any DelayedRequests, recordDeletions: RecordDeletionWaits, proposals: ISRProposalSender,
-        storageWork: StorageWork
+        storageWork: StorageWork, damage: DamageReports
     ) {
+        self.damage = damage
         self.delayedRequests = delayedRequests
         self.recordDeletions = recordDeletions
         self.proposals = proposals
@@ -165,6 +169,7 @@ final class EffectExecutor: ReplicaEffectHandler {
 
     func execute(_ effects: borrowing ReplicaEffects, of partition: Partition) {
         if effects.hasLogFailed { self.storageWork.failures.report(partition) }
+        if let offsets = effects.suspectedOffsets { self.damage.suspect(offsets, in: partition) }
         if effects.lowWatermark != nil { self.recordDeletions.wake(partition.id) }
         if let proposal = effects.proposal { self.proposals.enqueue(proposal, of: partition) }
         self.delayedRequests.wake(effects)

@@ -69,6 +69,7 @@ extension LogChunk {
             var reply = self.services.coldReads.fetch(self.fetch, from: self.partition, budget: budget, pass: &pass)
             if let signal = pass.signals.first { return signal.notify(UInt64.max) { self.enqueue() } }
             reply.findRecords()
+            guard !reply.awaitsRepair else { return self.end(.timedOut) }
             guard reply.error == .noError else { return self.end(.refused(reply.error)) }
             var bytes = ByteSlice.empty
             if case .file(let region) = reply.records, region.count > 0 {

@@ -19,6 +19,8 @@ package struct ReplicaEffects: Equatable, Sendable {
     package var proposal: ISRProposal?
     /// An I/O error occurred in the log, so its log directory must be marked as failed. Set by the driver.
     package var hasLogFailed = false
+    /// A reader has met a damaged batch among these offsets. Set by the driver.
+    package var suspectedOffsets: Range<Offset>?
     /// Records were appended on the leader, with this urgency. Set by the driver.
     package var urgency: AppendUrgency?
     /// Fetches wait for the last stable offset, which may have advanced. Pass it to `lastStableOffsetChecked`.
@@ -49,6 +51,7 @@ package struct ReplicaEffects: Equatable, Sendable {
         self.epochStart == nil && self.highWatermark == nil && self.lowWatermark == nil && self.proposal == nil
             && !self.hasLogFailed && !self.mustCheckLastStableOffset && self.completedProduces.isEmpty
             && self.wokenFetches.isEmpty && self.changedSessions.isEmpty && self.urgency == nil
+            && self.suspectedOffsets == nil
     }
 
     /// Removes all actions and keeps the capacity of the arrays.
@@ -58,6 +61,7 @@ package struct ReplicaEffects: Equatable, Sendable {
         self.lowWatermark = nil
         self.proposal = nil
         self.hasLogFailed = false
+        self.suspectedOffsets = nil
         self.urgency = nil
         self.mustCheckLastStableOffset = false
         self.completedProduces.removeAll(keepingCapacity: true)

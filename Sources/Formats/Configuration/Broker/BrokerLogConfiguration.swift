@@ -11,6 +11,8 @@ package struct BrokerLogConfiguration: Hashable, Sendable {
     package var directoryFailureTimeout: Interval
     /// How long stray partition directories are kept; nil keeps them forever.
     package var strayDeleteDelay: Interval?
+    /// The duration of a pass of the scrub, from 100 ms to ten years; nil if there is no scrub.
+    package var scrubInterval: Interval?
     package var producerExpirationCheckInterval: Interval
 
     init(_ settings: ConfigSettings, directories: [String]) {
@@ -23,6 +25,8 @@ package struct BrokerLogConfiguration: Hashable, Sendable {
         self.directoryFailureTimeout = settings.interval("log.dir.failure.timeout.ms")
         let strayDelay = settings.integer("apus.log.stray.delete.delay.ms")
         self.strayDeleteDelay = strayDelay < 0 ? nil : .milliseconds(strayDelay)
+        let scrub = settings.integer("apus.log.scrub.interval.ms")
+        self.scrubInterval = scrub < 0 ? nil : .milliseconds(min(max(scrub, 100), 3650 * 86_400_000))
         self.producerExpirationCheckInterval = settings.interval("producer.id.expiration.check.interval.ms")
     }
 }

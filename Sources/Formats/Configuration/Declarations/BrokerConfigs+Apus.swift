@@ -13,6 +13,9 @@ extension BrokerConfigs {
             "apus.log.stray.delete.delay.ms", .long, "604800000", valid: .atLeast(-1), .low,
             "How long stray partition directories and the tables of deleted topics are kept; -1 keeps them forever."),
         ConfigKey(
+            "apus.log.scrub.interval.ms", .long, "604800000", valid: .atLeast(-1), .low,
+            "The time in which a broker checks all its records once, also in the object store; -1 turns that off."),
+        ConfigKey(
             "apus.table.delete.delay.ms", .long, "3600000", valid: .atLeast(1000), .low,
             "How long a table keeps a replaced snapshot, and then its files. Set it above the time of the longest query."
         ),

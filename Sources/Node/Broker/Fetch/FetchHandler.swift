@@ -2,6 +2,7 @@ import ApusCore
 import EventLoop
 import KafkaProtocol
 import Networking
+import Replicas
 import Replication
 import Serving
 import Synchronization
@@ -43,9 +44,12 @@ struct FetchHandler: Sendable {
 
     private func serve(_ message: FetchRequest, of replicaID: NodeID, _ request: Request) {
         // A client that only claims to be a follower gets none of its privileges.
-        let access = FetchAccess(request, isFollower: replicaID >= 0)
+        let repairs = replicaID == .debuggingReplica && self.isFromBroker(request)
+        let access = FetchAccess(request, isFollower: replicaID >= 0 || repairs)
         var reader = FetchReader(
             message: message, version: request.apiVersion, replicaID: access.deniesAll ? -1 : replicaID)
+        // A leader's damaged batch is not committed while one follower lacks it, but another one may have it.
+        if repairs { reader.isolation = .logEnd }
         if request.throttle != nil { reader.limit(byQuotasOf: request) }
         if !reader.isFollower {
             reader.limit(to: self.source.fetchBytesMax)
@@ -83,6 +87,15 @@ struct FetchHandler: Sendable {
         self.begin(request, reader, access, context, partitions, on: loop)
     }
 
+    /// Whether the caller could fetch as a follower.
+    private func isFromBroker(_ request: Request) -> Bool {
+        guard request.envelope == nil else { return false }
+        guard request.caller.identity.access.isEnabled else {
+            return request.connection.listenerName == self.interBrokerListener
+        }
+        return request.clusterDenial() == nil
+    }
+
     private func begin(
         _ request: Request, _ reader: FetchReader, _ access: FetchAccess, _ context: FetchContext,
         _ partitions: [FetchSessionPartition], on loop: ServingLoop
@@ -101,7 +114,7 @@ struct FetchHandler: Sendable {
 struct FetchReader {
     let replicaID: NodeID
     let brokerEpoch: BrokerEpoch
-    let isolation: FetchIsolation
+    var isolation: FetchIsolation
     let session: FetchSessionRequest
     let maxWait: Interval
     private(set) var minBytes: Int

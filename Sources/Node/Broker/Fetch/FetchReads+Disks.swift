@@ -56,12 +56,12 @@ extension FetchReads {
         let triesAll = mayLeaveOut && self.source.disks.diskCount > 1
         var groups: [(queue: ReadQueue, parts: [DiskRead.Part])] = []
         for (index, reply) in self.replies.enumerated() where reply.records.needsDisk {
-            guard triesAll || reply.records.isPending || DiskRead.copies(reply.byteCount, usesTLS: usesTLS),
+            guard triesAll || reply.records.isUnfinished || DiskRead.copies(reply.byteCount, usesTLS: usesTLS),
                 case .here(let replica) = self.replicas[index]
             else { continue }
             let part = DiskRead.Part(index: index, key: self.key(of: reply, at: index, replica), reply: reply)
             // A late read has done all that it could for these records.
-            guard reply.records.isPending || self.late.replies[part.key] == nil else { continue }
+            guard reply.records.isUnfinished || self.late.replies[part.key] == nil else { continue }
             let queue = self.queue(of: replica)
             if let group = groups.firstIndex(where: { $0.queue === queue }) {
                 groups[group].parts.append(part)

@@ -140,7 +140,7 @@ extension FetchReads {
                 data.records = .file(self.queue(of: replica).adopt(region, share: self.memoryShare))
             }
         case .bytes(let bytes): data.records = .bytes(bytes)
-        case .none, .pending: data.records = .bytes(.empty)
+        case .none, .unchecked, .pending: data.records = .bytes(.empty)
         }
         data.abortedTransactions = reply.abortedTransactions?.map { aborted in
             var transaction = FetchResponse.AbortedTransaction()

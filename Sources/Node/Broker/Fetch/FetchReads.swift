@@ -121,6 +121,7 @@ struct FetchReads {
         var bytesLeft = self.reader.maxBytes
         var isEmpty = true
         var needsDisk = false
+        let time = self.loop.clock.wall
         var cold = ColdPass(account: self.access.account)
         for (index, partition) in self.partitions.enumerated() {
             var reply = FetchReply()
@@ -130,7 +131,7 @@ struct FetchReads {
                 reply.abortedTransactions = []
             case .here(let replica):
                 let budget = FetchBudget(
-                    bytesMax: min(bytesLeft, Int(max(0, partition.request.maxBytes))), minOneBatch: isEmpty)
+                    bytesMax: min(bytesLeft, Int(max(0, partition.request.maxBytes))), minOneBatch: isEmpty, time: time)
                 reply = self.read(partition.request, replica, budget: budget, isFirst: isFirst, cold: &cold)
                 if reply.records.needsDisk {
                     needsDisk = true
@@ -179,7 +180,10 @@ struct FetchReads {
     /// Takes the results of reads that have ended.
     mutating func add(_ reads: [DiskRead]) {
         for read in reads {
-            for part in read.results ?? [] { self.replies[part.index] = part.reply }
+            for part in read.results ?? [] {
+                self.replies[part.index] = part.reply
+                self.replies[part.index].waitForRepair()
+            }
         }
         // A first batch that is larger than its estimate leaves less room for the other partitions.
         var bytes = 0

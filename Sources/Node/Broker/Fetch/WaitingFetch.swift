@@ -317,6 +317,10 @@ final class WaitingFetch: DelayedFetch {
 
     private func answer() {
         self.cancelWaits()
+        // A pass that could still wait for more records has left their check for later.
+        guard !self.reads.replies.contains(where: \.records.isUnfinished) else {
+            return self.read(isFirst: false, then: .answer)
+        }
         if !self.reads.countHeldRecords(), !self.hasAwaitedRoom {
             self.hasAwaitedRoom = true
             _ = self.registered()

@@ -177,6 +177,9 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         if !self.isReady {
             self.isReady = true
             self.housekeeping.start()
+            LogScrubber.start(on: self.storage, services: self.replication, fetchers: self.fetchers) { [metadata] in
+                metadata.current.image
+            }
             self.perform(self.lifecycle.logsLoaded(now: self.control.now))
         }
         // Connections wait in the backlog of the listeners until the broker is first unfenced, and can name leaders.
@@ -389,6 +392,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.tier?.stop()
         self.storage.execute {
             self.housekeeping.stop()
+            self.replication.damage.stop()
             self.assigner.mover.stop()
             let partitions = self.replication.replicas.all
             for partition in partitions { partition.stop(refusal: .notLeaderOrFollower) }

@@ -36,6 +36,7 @@ package final class BrokerMetrics: NodeComponent {
         self.registerReplicas(registry)
         replication.compaction.register(in: registry, store: store, clock: replication.clock)
         replication.storageWork.pageCache.register(in: registry)
+        replication.damage.register(in: registry)
         registry.gauge("apus_log_open_files", "Open log files.") {
             // All log directories of a node share one cache.
             Double(store.directories.first?.directory.cache.openCount ?? 0)

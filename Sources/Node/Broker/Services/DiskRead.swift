@@ -7,7 +7,7 @@ import Replicas
 import Replication
 import Synchronization
 
-/// All that one fetch needs from one disk, as one piece of work for a thread: searches, conversions and copies.
+/// All that one fetch needs from one disk, as one piece of work for a thread: searches, checks, conversions and copies.
 ///
 /// A read is late when its fetch has gone on without it. A late read copies its records, so that a later response can have
 /// them without waiting for the disk again.
@@ -87,10 +87,11 @@ final class DiskRead: Sendable {
             if !parts[index].reply.records.needsDisk { copiedBytes += count }
         }
         for index in parts.indices {
-            parts[index].reply.findRecords()
+            parts[index].reply.locateRecords()
             if Self.copies(parts[index].reply.byteCount, usesTLS: self.usesTLS) {
                 copyRecords(at: index, bytesMax: Self.copiedBytesMax, share: self.share)
             }
+            parts[index].reply.findRecords()
             if self.loadsPages, case .file(let region) = parts[index].reply.records { region.load() }
         }
         let (isLate, memory) = self.lateness.withLock { $0 }

@@ -249,7 +249,8 @@ struct ShareFetch {
             fetchOffset: offset, currentLeaderEpoch: nil, lastFetchedEpoch: nil,
             isolation: self.settings.isolation, mayReadFollower: false)
         let budget = FetchBudget(
-            bytesMax: min(bytesMax, self.left.bytes, queue.bytesToRead(for: offer)), minOneBatch: self.isEmpty)
+            bytesMax: min(bytesMax, self.left.bytes, queue.bytesToRead(for: offer)), minOneBatch: self.isEmpty,
+            time: self.request.loop.clock.wall)
         return ShareRead(offer, self.source.fetch(fetch, from: queue.replica, budget: budget, pass: &self.cold))
     }
 

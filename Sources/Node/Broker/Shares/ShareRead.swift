@@ -39,11 +39,12 @@ struct ShareRead: Sendable {
 
     /// Scans records that are not in memory, on a thread of `queue`.
     mutating func scan(on queue: ReadQueue, share: SendMemory.Share) {
-        self.reply.findRecords()
+        self.reply.locateRecords()
         // Only records in memory can be joined to earlier ones.
         if self.reply.byteCount < FileRegion.sendfileBytesMin || !self.offer.batches.isEmpty {
             self.reply.copyRecords(within: share)
         }
+        self.reply.findRecords()
         self.scan()
         if case .file(let region) = self.reply.records { self.reply.records = .file(queue.adopt(region, share: share)) }
     }

@@ -40,11 +40,12 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
         var endOffset: Offset
         var lastEpoch = LeaderEpoch.unknown
 
-        /// Applies the batches from `endOffset` on, up to the first one that is incomplete or damaged.
+        /// Applies the batches from `endOffset` on, up to the first one that is incomplete.
         mutating func apply(_ bytes: ByteSlice, _ scratch: CompressionScratch) throws {
             let before = self.endOffset
             var entries = LogEntryScanner(bytes)
-            while let batch = CoordinatorLoader.nextIntactBatch(&entries, scratch) {
+            // Brokers before Kafka 0.11 stored offsets in the old message formats.
+            while let batch = try entries.next()?.asBatch(scratch: scratch) {
                 guard batch.header.nextOffset > before else { continue }
                 try CoordinatorLoader.apply(batch, to: &self.machine, from: before, scratch)
                 self.endOffset = batch.header.nextOffset
@@ -60,24 +61,14 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
     private static var readBytes: Int { 1 << 20 }
 
     /// The state machine after all records were applied. An error is logged and thrown.
-    ///
-    /// Only batches with a valid checksum are applied. A batch without one is read again, because a read can return wrong
-    /// bytes of an intact file.
     func load(into machine: consuming Machine) throws(CoordinatorLoadError) -> Loaded {
         var loaded = Loaded(machine: machine, endOffset: self.partition.logStartOffset)
         let scratch = CompressionScratch()
-        var isSecondRead = false
         do {
-            while let bytes = try self.partition.storedBatches(from: loaded.endOffset, bytesMax: Self.readBytes) {
+            while let bytes = try self.read(from: loaded.endOffset) {
                 let before = loaded.endOffset
                 try loaded.apply(bytes, scratch)
-                if loaded.endOffset > before {
-                    isSecondRead = false
-                } else if isSecondRead {
-                    throw LogError(.corruptBatch, "the batch at offset \(before) is damaged")
-                } else {
-                    isSecondRead = true
-                }
+                guard loaded.endOffset > before else { throw LogError(.corruptBatch, "no batch follows \(before)") }
             }
             return loaded
         } catch {
@@ -91,17 +82,13 @@ struct CoordinatorLoader<Machine: CoordinatorMachine>: Sendable {
         }
     }
 
-    /// Nil at the end, and for a damaged entry. Brokers before Kafka 0.11 stored offsets in the old message formats.
-    private static func nextIntactBatch(
-        _ entries: inout LogEntryScanner, _ scratch: CompressionScratch
-    ) -> RecordBatchView? {
+    /// A damaged batch is read again, because a read can return wrong bytes of an intact file.
+    private func read(from offset: Offset) throws(LogError) -> ByteSlice? {
         do {
-            return try entries.next().map { try $0.asBatch(scratch: scratch) }.flatMap {
-                $0.hasValidChecksum ? $0 : nil
-            }
+            return try self.partition.storedBatches(from: offset, bytesMax: Self.readBytes)
         } catch {
-            // The entry is read again.
-            return nil
+            guard error.code == .corruptBatch else { throw error }
+            return try self.partition.storedBatches(from: offset, bytesMax: Self.readBytes)
         }
     }
 

@@ -39,7 +39,7 @@ package final class FetcherPool: Sendable {
     private let state: Mutex<State>
     private let services: ReplicaServices
     private let tier: (any ReplicaTier)?
-    private let network: Network
+    let network: Network
     private let listener: String
     private let tls: TLSContextSource?
     private let login: ClientLogin?
@@ -146,24 +146,29 @@ package final class FetcherPool: Sendable {
         return self.state.withLock { state in
             if state.isStopped { return nil }
             if let fetcher = state.fetchers[seat] { return fetcher.fetcher }
-            var configuration = self.outgoing(endpoint)
-            configuration.tls = self.tls
-            configuration.login = self.login
             let loops = self.services.dataLoops
             // The fetchers of consecutive leaders get different loops, as long as there are enough loops.
             let place = seat.leader.place(among: loops.count) * state.fetcherCount + seat.index
             let fetcher = ReplicaFetcher(
-                leader: seat.leader, index: seat.index, endpoint: configuration, loop: loops[place % loops.count],
+                leader: seat.leader, index: seat.index, endpoint: self.outgoing(endpoint),
+                loop: loops[place % loops.count],
                 network: self.network, services: self.services, tier: self.tier)
             state.fetchers[seat] = Fetcher(fetcher: fetcher, endpoint: endpoint)
             return fetcher
         }
     }
 
+    /// How to connect to another broker; nil if it is not registered.
+    func endpoint(of broker: NodeID, image: MetadataImage) -> OutgoingConfiguration? {
+        image.brokers[broker]?.endpoint(listener: self.listener).map { self.outgoing($0) }
+    }
+
     private func outgoing(_ endpoint: Endpoint) -> OutgoingConfiguration {
         let configuration = self.services.configuration
         var outgoing = OutgoingConfiguration(host: endpoint.host, port: endpoint.port, limits: configuration.network)
         outgoing.receiveBufferBytes = configuration.replication.receiveBufferBytes.map { Int32(clamping: $0) }
+        outgoing.tls = self.tls
+        outgoing.login = self.login
         return outgoing
     }
 }

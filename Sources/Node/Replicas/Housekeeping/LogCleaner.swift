@@ -300,6 +300,7 @@ final class LogCleaner: Sendable {
                 "partition": LogValue(partition.topicPartition), "error": LogValue(error),
                 "retry_ms": LogValue(rest.milliseconds),
             ])
+        if error.code == .corruptBatch { partition.suspectDamage() }
         if error.code == .storage, !error.isDiskFull || partition.hasFailedLog {
             self.services.storageWork.failures.report(partition)
         }

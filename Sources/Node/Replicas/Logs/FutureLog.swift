@@ -151,6 +151,10 @@ package final class FutureLog: Sendable {
             } catch {
                 state.isOver = true
                 switch error {
+                case .source(let error) where error.code == .corruptBatch,
+                    .target(let error) where error.code == .corruptBatch || error.code == .offsetsOutOfOrder:
+                    self.partition.suspectDamage()
+                    return .failed(error)
                 case .source(let error):
                     return .failed(error)
                 case .target(let error):

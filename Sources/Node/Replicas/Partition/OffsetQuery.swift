@@ -113,6 +113,7 @@ extension Partition {
                         offset: found.offset, timestamp: found.timestamp, leaderEpoch: epoch ?? .unknown))
             }
         } catch {
+            if error.code == .corruptBatch { self.suspectDamage() }
             return .failure(OffsetQueryError(code: LogErrorCodes.code(of: error)))
         }
         if limit.isAwaitingHighWatermark { return .failure(OffsetQueryError(code: .offsetNotAvailable)) }

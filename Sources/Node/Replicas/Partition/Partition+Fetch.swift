@@ -14,6 +14,10 @@ package struct FetchReply: Sendable {
     package var records = ReplyRecords.none
     /// Where the records are in the local log; nil if they are not from there.
     fileprivate(set) var stored: (position: LogPosition, byteCount: Int)?
+    /// Nil unless the records may be in a file.
+    fileprivate var check: RecordCheck?
+    /// Whether the error stands for damage that is about to be repaired.
+    package private(set) var awaitsRepair = false
     /// Set if the records are only in the object store. Unless `ColdReads` reads them, the reply is an error.
     package var cold: ColdRead?
     /// The diverging epoch, if the reader's log differs from this one (KIP-595).
@@ -39,31 +43,89 @@ package struct FetchReply: Sendable {
 
     package var byteCount: Int { self.records.count }
 
-    /// Takes the result of the read.
-    fileprivate mutating func take(_ found: FoundRecords) {
-        self.records = found.records
-        if let position = found.position { self.stored = (position, found.records.count) }
-        if let bytes = found.availableBytes { self.availableBytes = bytes }
-        if self.abortedTransactions != nil { self.abortedTransactions = found.abortedTransactions }
+    /// Leaves out the front of a first batch. Clients take it for a record that they can never fetch, and fail or skip it.
+    fileprivate mutating func take(_ read: LogRead) {
+        self.records = .none
+        if let region = read.region, !read.isFirstBatchIncomplete {
+            let isTrusted = region.owner.isInMemory || self.check?.isNeeded(for: region) == false
+            self.records = isTrusted ? .file(region) : .unchecked(region)
+        }
+        self.stored = (read.position, self.records.count)
+        self.availableBytes = read.availableBytes
+        if self.abortedTransactions != nil {
+            self.abortedTransactions = read.isFirstBatchIncomplete ? nil : read.abortedTransactions
+        }
     }
 
-    /// Locates or converts pending records. Blocks on the disk. A failure becomes the error of the reply.
-    package mutating func findRecords() {
+    /// Locates or converts pending records, which may then be unchecked. Blocks on the disk. A failure becomes the error of the
+    /// reply.
+    package mutating func locateRecords() {
         guard case .pending(let pending) = self.records else { return }
-        switch pending.perform() {
-        case .success(let found): self.take(found)
-        case .failure(let error): self.fail(error.code)
+        switch pending {
+        case .search(let read):
+            do throws(LogError) {
+                self.take(try read.perform())
+            } catch {
+                self.fail(error)
+            }
+        case .conversion(let conversion, _):
+            switch conversion.perform() {
+            case .success(let bytes): self.records = .bytes(bytes)
+            case .failure(let error): self.fail(error.code)
+            }
         }
     }
 
-    /// Copies the records of a file into memory. Blocks on the disk. A failure becomes the error of the reply.
-    package mutating func copyRecords() {
-        guard case .file(let region) = self.records, !region.owner.isInMemory else { return }
+    /// Like `locateRecords`, and checks the records.
+    package mutating func findRecords() {
+        self.locateRecords()
+        guard case .unchecked(let region) = self.records else { return }
         do throws(LogError) {
-            self.records = .file(try region.copied())
+            try self.takeIntactPart(of: region)
         } catch {
-            self.fail(LogErrorCodes.code(of: error))
+            self.fail(error)
         }
+    }
+
+    /// Like `findRecords`, but copies the records of a file into memory, and checks the copy.
+    package mutating func copyRecords() {
+        self.locateRecords()
+        switch self.records {
+        case .file(let region), .unchecked(let region):
+            guard !region.owner.isInMemory else { return }
+            do throws(LogError) {
+                try self.takeIntactPart(of: try region.copied())
+            } catch {
+                self.fail(error)
+            }
+        case .none, .bytes, .pending: break
+        }
+    }
+
+    private mutating func takeIntactPart(of region: FileRegion) throws(LogError) {
+        var intact = region
+        if let check = self.check, let position = self.stored?.position, check.isNeeded(for: region) {
+            intact = try check.read.intactPart(of: region, at: position)
+        }
+        self.records = .file(intact)
+        self.stored?.byteCount = intact.count
+    }
+
+    /// A reader that meets damage gets an error after which it retries, until a repair has failed.
+    private mutating func fail(_ error: LogError) {
+        guard error.code == .corruptBatch, let check = self.check else {
+            return self.fail(LogErrorCodes.code(of: error))
+        }
+        check.partition.suspectDamage(in: check.read.offsets)
+        self.awaitsRepair = !check.read.lacksGoodCopy
+        self.fail(self.awaitsRepair ? .kafkaStorageError : .corruptMessage)
+    }
+
+    /// Lets a reader that can wait for records wait for their repair too, instead of getting an error.
+    package mutating func waitForRepair() {
+        guard self.awaitsRepair else { return }
+        self.error = .noError
+        self.availableBytes = 0
     }
 
     /// Takes the records of an earlier reply to the same fetch, with no truncation in between. The offsets stay current.
@@ -71,6 +133,7 @@ package struct FetchReply: Sendable {
         self.error = earlier.error
         self.records = earlier.records
         self.stored = earlier.stored
+        self.check = earlier.check
         self.abortedTransactions = earlier.abortedTransactions
         self.availableBytes = earlier.availableBytes
     }
@@ -119,8 +182,11 @@ package struct FetchBudget {
     package var bytesMax: Int
     /// The first batch is returned completely, even if it is larger than the limit. Otherwise the reply has no records then.
     package var minOneBatch: Bool
+    /// The time of the read, which spares it the check of a `FreshTail`; nil to have all records checked.
+    package var time: Timestamp?
 
-    package init(bytesMax: Int, minOneBatch: Bool) {
+    package init(bytesMax: Int, minOneBatch: Bool, time: Timestamp? = nil) {
+        self.time = time
         self.bytesMax = bytesMax
         self.minOneBatch = minOneBatch
     }
@@ -134,7 +200,7 @@ extension Partition {
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch), now: now, effects: &effects)
             // A follower serves consumers too, so it must learn the new start with the new high watermark.
             state.approachSourceStart(effects: &effects)
-            var reply = state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
+            var reply = state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
             reply.mayLinger = state.lingerStart.map { $0 <= fetch.fetchOffset } == true && !reply.records.needsDisk
             state.announced.isPostponed = false
             if reply.error == .offsetMovedToTieredStorage { state.agreement.skipping.sentToStore(fetch.replicaID) }
@@ -149,7 +215,7 @@ extension Partition {
             let refusal = state.replica.refusal(currentLeaderEpoch: fetch.currentLeaderEpoch, leaderOnly: true)
             let decision: FetchDecision =
                 refusal == .noError ? .read(upTo: state.log.logEndOffset) : .refuse(refusal)
-            return state.reply(to: decision, from: fetch.fetchOffset, budget: budget)
+            return state.reply(to: decision, of: self, from: fetch.fetchOffset, budget: budget)
         }
     }
 
@@ -162,7 +228,7 @@ extension Partition {
                 fetch, lastEpochEnd: state.epochEnd(of: fetch.lastFetchedEpoch),
                 lastStableOffset: state.lastStableOffset)
             let (offset, listsAborted) = (localOffset ?? fetch.fetchOffset, fetch.isolation == .lastStable)
-            var reply = state.reply(to: decision, from: offset, budget: budget, listsAborted: listsAborted)
+            var reply = state.reply(to: decision, of: self, from: offset, budget: budget, listsAborted: listsAborted)
             if reply.error == .offsetMovedToTieredStorage {
                 reply.cold = state.coldRead(from: offset, to: reply.endOffset, listsAborted: listsAborted)
                 reply.error = .kafkaStorageError
@@ -223,8 +289,9 @@ extension Partition {
 
 extension Partition.State {
     /// Reads the records that `decision` allows.
-    func reply(
-        to decision: FetchDecision, from offset: Offset, budget: FetchBudget, listsAborted: Bool = false
+    mutating func reply(
+        to decision: FetchDecision, of partition: Partition, from offset: Offset, budget: FetchBudget,
+        listsAborted: Bool = false
     ) -> FetchReply {
         var reply = FetchReply()
         reply.leader = self.leaderHint
@@ -248,8 +315,14 @@ extension Partition.State {
                     from: offset, maxBytes: budget.bytesMax, minOneBatch: budget.minOneBatch, endOffset: endOffset,
                     listsAborted: listsAborted)
                 {
-                case .ready(let read): reply.take(FoundRecords(read))
-                case .deferred(let read): reply.records = .pending(.search(read))
+                case .ready(let read):
+                    if read.region?.owner.isInMemory == false {
+                        reply.check = self.prepareCheck(of: partition, from: offset, time: budget.time)
+                    }
+                    reply.take(read)
+                case .deferred(let read):
+                    reply.check = self.prepareCheck(of: partition, from: offset, time: budget.time)
+                    reply.records = .pending(.search(read))
                 }
             } catch {
                 reply.error = LogErrorCodes.code(of: error)

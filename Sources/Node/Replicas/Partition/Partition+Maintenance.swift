@@ -91,13 +91,22 @@ extension Partition {
         self.changeBetweenTruncations { state, _ in state.log.completeFlush(flush) }
     }
 
-    /// Whole batches from the one that contains `offset`, up to the log end offset; nil at the end. Blocks on the disk.
+    /// Intact batches from the one that contains `offset`, up to the log end offset; nil at the end. The last one may be
+    /// incomplete. Blocks on the disk. Throws `corruptBatch` for damage, which is then repaired if possible.
     package func storedBatches(from offset: Offset, bytesMax: Int) throws(LogError) -> ByteSlice? {
-        let plan = try self.withState { (state) throws(LogError) in
-            try state.log.planRead(
+        let (plan, check) = try self.withState { (state) throws(LogError) in
+            let plan = try state.log.planRead(
                 from: offset, maxBytes: bytesMax, minOneBatch: true, endOffset: state.log.logEndOffset)
+            return (plan, state.log.prepareCheck(from: offset))
         }
-        return try plan.perform().region?.contents()
+        do throws(LogError) {
+            let read = try plan.perform()
+            guard let region = read.region, !region.owner.isInMemory else { return try read.region?.contents() }
+            return try check.intactPart(of: try region.copied(), at: read.position).contents()
+        } catch {
+            if error.code == .corruptBatch { self.suspectDamage(in: check.offsets) }
+            throw error
+        }
     }
 
     /// The header of the first batch that ends at or after `offset`; nil if this broker cannot read one. Blocks on the disk.

@@ -54,11 +54,10 @@ package struct RecordConversion: Sendable {
     /// The next part of the log; nil at the end of the visible records.
     private func read(_ fetch: ConsumerFetch) throws -> ByteSlice? {
         // The first batch is returned completely, even if it is larger than the client's limit.
-        let reply = self.source(fetch, FetchBudget(bytesMax: self.reader.bytesMax, minOneBatch: true))
+        var reply = self.source(fetch, FetchBudget(bytesMax: self.reader.bytesMax, minOneBatch: true))
+        reply.copyRecords()
         guard reply.error == .noError else { throw RecordsUnavailable(code: reply.error) }
-        var records = reply.records
-        if case .pending(let pending) = records { records = try pending.perform().get().records }
-        guard case .file(let region) = records else { return nil }
+        guard case .file(let region) = reply.records else { return nil }
         let storage = ByteStorage(capacity: region.count)
         let count = region.owner.readRegion(
             into: UnsafeMutableRawBufferPointer(start: storage.base, count: region.count), at: region.offset)

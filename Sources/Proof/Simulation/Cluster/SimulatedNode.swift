@@ -57,9 +57,11 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     /// How often the node has lost its metadata log together with a disk.
     package private(set) var emptiedCount = 0
 
-    /// Whether stored bits have changed since the last replacement of the disk. The replicas of such a node are not
-    /// compared with others.
-    package private(set) var isRotten = false
+    /// The batches with a changed bit that are still on the disk.
+    private(set) var rottenBatches: [RottenBatch] = []
+
+    /// The replicas of such a node are not compared with others.
+    package var isRotten: Bool { !self.rottenBatches.isEmpty }
 
     /// The first file call that would have stalled a loop, in words.
     private(set) var forbiddenFileCall: String?
@@ -336,7 +338,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
 
     /// Ends the faults of the disk that a new one for these directories replaces.
     func prepareNewDisk(for directories: [String]) {
-        if Set(directories).isSuperset(of: self.shape.logDirectories) { self.isRotten = false }
+        if Set(directories).isSuperset(of: self.shape.logDirectories) { self.rottenBatches = [] }
         self.tampering.forget(directories)
         for operation in [DiskOperation.read, .write, .synchronize] { self.failDisk(operation, false) }
         self.disk.limit(bytes: nil)
@@ -378,7 +380,6 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
 
     /// Changes one bit in a batch of about every second segment. Returns false if there are no batches.
     package func rot() -> Bool {
-        var turned = 0
         let paths = self.shape.logDirectories.flatMap { self.disk.files(under: $0 + "/") }
             .filter { $0.hasSuffix(".log") }
         let certain = paths.randomElement(using: &self.random)
@@ -386,13 +387,32 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
             guard path == certain || Bool.random(using: &self.random),
                 let place = StoredBit.choose(in: self.disk.content(of: path) ?? [], &self.random)
             else { continue }
-            self.disk.corrupt(path, at: place.offset, flipping: place.mask)
-            turned += 1
+            self.rot(path, at: place)
         }
-        guard turned > 0 else { return false }
-        self.isRotten = true
-        self.world.note(.fault, "\(self.machine.name) has \(turned) changed bits")
-        return true
+        return self.isRotten
+    }
+
+    /// Changes one bit in a batch of a segment.
+    package func rot(_ path: String, at bit: StoredBit) {
+        let content = self.disk.content(of: path) ?? []
+        guard let positions = StoredBit.batches(of: content).first(where: { $0.contains(bit.offset) }) else {
+            preconditionFailure("\(path) has no batch at \(bit.offset)")
+        }
+        var damaged = Array(content[positions])
+        damaged[bit.offset - positions.lowerBound] ^= bit.mask
+        self.disk.corrupt(path, at: bit.offset, flipping: bit.mask)
+        self.rottenBatches.append(
+            RottenBatch(path: path, positions: positions, original: Array(content[positions]), damaged: damaged))
+        self.world.note(.fault, "\(self.machine.name) has a changed bit in \(path) at \(bit.offset)")
+    }
+
+    /// Forgets the batches that were overwritten or removed.
+    func forgetRepairedBatches() {
+        let disk = self.disk
+        self.rottenBatches.removeAll { batch in
+            disk.content(of: batch.path)?.dropFirst(batch.positions.lowerBound).starts(with: batch.damaged) != true
+        }
+        if !self.isRotten { self.world.note(.fault, "\(self.machine.name) has no changed bits any more") }
     }
 
     /// From now on, about one of `interval` reads of records returns a wrong bit. Nil ends this.

@@ -7,6 +7,11 @@ package struct StoredBit: Hashable, Sendable {
     package var offset: Int
     package var mask: UInt8
 
+    package init(offset: Int, mask: UInt8) {
+        self.offset = offset
+        self.mask = mask
+    }
+
     /// The size of the fields before the checksum: base offset, length, leader epoch and magic.
     private static let unprotected = 17
     /// The size of the base offset and the length, which the length does not include.

@@ -33,7 +33,7 @@ package enum Fault: Hashable, Sendable {
     /// `kill -9`, unregistration, and a restart with the same id and empty disks in place of those with the log
     /// directories.
     case reinstall(NodeID)
-    /// Bits of flushed records change. In the end, an operator replaces the disk.
+    /// Bits of stored records change. In the end, an operator replaces the disk if some have no good copy.
     case rot(NodeID)
     /// `kill -9` and a restart with the log directories in this state.
     case tamper(NodeID, DiskState)

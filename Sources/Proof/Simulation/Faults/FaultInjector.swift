@@ -13,6 +13,8 @@ package final class FaultInjector {
     private var heldDown: [NodeID: Int] = [:]
     /// Nodes whose disk will be replaced soon, so their current data does not count.
     private var losingDisk: Set<NodeID> = []
+    /// The nodes whose latest `rot` has lasted its time.
+    var awaitingRepair: Set<NodeID> = []
     /// Unregisters a broker without waiting for the response.
     package var unregister: (NodeID) -> Void = { _ in }
     /// Answers the report that the store lacks records of a partition, after the newer objects were copied back.
@@ -395,17 +397,6 @@ package final class FaultInjector {
         }
     }
 
-    private func rot(_ node: SimulatedNode) -> (() -> Void)? {
-        guard self.model.mayReplaceDisk(node.shape), !node.isRotten, node.rot() else { return nil }
-        self.model.damage(node.id)
-        return { [weak self] in
-            guard node.isRotten else { return }
-            node.kill()
-            node.replaceDisk()
-            self?.supervise()
-        }
-    }
-
     private func failDisk(_ id: NodeID, _ operation: SimulatedNode.DiskOperation) -> () -> Void {
         let node = self.cluster.node(id)
         node.failDisk(operation, true)
@@ -426,6 +417,7 @@ package final class FaultInjector {
     private func watch() {
         self.world.schedule(after: Self.watchInterval, .check, label: Self.watchLabel) { [weak self] in
             guard let self else { return }
+            self.followRepairs()
             for id in self.model.damaged.sorted() where !self.losingDisk.contains(id) && self.cluster.hasCaughtUp(id) {
                 self.model.repaired(id)
             }

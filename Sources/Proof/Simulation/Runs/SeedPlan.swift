@@ -159,6 +159,9 @@ package struct SeedPlan: Sendable {
         self.drawTogether(RandomTree(seed: seed).branch("together"))
         self.drawApply(RandomTree(seed: seed).branch("apply"))
         self.drawTables(RandomTree(seed: seed).branch("tables"))
+        if self.plan.steps.contains(where: { if case .rot = $0.fault { true } else { false } }) {
+            self.shape.properties["apus.log.scrub.interval.ms"] = "5000"
+        }
     }
 
     /// Whether the faulty phase goes on.

@@ -27,6 +27,8 @@ package final class ClusterWatch {
     /// The value of `SimulatedNode.emptiedCount` at the start of each node's process.
     private var emptied: [NodeID: Int] = [:]
     private var replicaChanges: [NodeID: Int] = [:]
+    /// The nodes that had changed bits at the last look.
+    private var rotten: Set<NodeID> = []
     private var nextCacheChecks: [NodeID: Instant] = [:]
     private var states: [TopicIDPartition: PartitionState] = [:]
     private var metadata = CommittedMetadata()
@@ -199,6 +201,15 @@ package final class ClusterWatch {
 
     private func lookAtReplicas(of id: NodeID, _ process: Node) {
         let partitions = process.replicas
+        if self.cluster.node(id).isRotten {
+            self.rotten.insert(id)
+        } else if self.rotten.remove(id) != nil {
+            // The repaired logs are compared from their start.
+            self.memory.logs[id] = nil
+            for partition in partitions where self.memory.committed[partition.id] != nil {
+                self.follow(partition, partition.figures, of: id)
+            }
+        }
         if self.replicaChanges[id] != process.replicaChanges {
             self.replicaChanges[id] = process.replicaChanges
             let present = Set(partitions.map(\.id))

@@ -25,6 +25,7 @@ struct Convergence {
         let brokers = Set(running.filter(\.shape.isBroker).map(\.id))
         for node in running {
             guard node.node?.health.isServing == true else { return "node \(node.id) is fenced or stopped" }
+            if let batch = node.rottenBatches.first { return "node \(node.id) has not repaired \(batch.path)" }
             guard node.node?.metadata.endOffset == controllers[0].node?.metadata.endOffset else {
                 return "node \(node.id) does not have the latest metadata"
             }

@@ -92,7 +92,7 @@ final class ReadingClient: ConsumerHandler, @unchecked Sendable {
         consumer.assign(starts)
     }
 
-    /// After a corrupt batch or an error, an application restarts its consumer.
+    /// After an error, an application restarts its consumer.
     private func beginAnewSoon() {
         guard !self.topics.isEmpty, !self.isToBegin else { return }
         self.isToBegin = true
@@ -151,6 +151,9 @@ final class ReadingClient: ConsumerHandler, @unchecked Sendable {
             self.checkLoss(event, key)
         case .failed(let error):
             self.context.world.note(.client, host: self.client.host.number, "reading \(key) ended: \(error)")
+            if error.code == .malformed {
+                self.context.watch.report(Violation(.servedCommitted, "a damaged batch was served: \(error)"))
+            }
             self.beginAnewSoon()
         }
     }

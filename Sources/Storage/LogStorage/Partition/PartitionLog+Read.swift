@@ -105,7 +105,7 @@ extension PartitionLog {
     /// at `index`.
     ///
     /// - Parameter maySkip: whether the read leaves out `SpareHeaders`, which may be all that a segment has.
-    private func successors(of index: Int, maySkip: Bool) -> [Int] {
+    func successors(of index: Int, maySkip: Bool) -> [Int] {
         var found: [Int] = []
         for next in index + 1..<self.segments.count where self.segments[next].size > 0 {
             found.append(next)

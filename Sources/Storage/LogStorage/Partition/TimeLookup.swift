@@ -136,6 +136,8 @@ extension TimeLookup.Segment {
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try self.log.file().readSlice(at: Int64(batch.position), count: batch.size)
         }
+        var batches = CheckedBatches(bytes)
+        _ = try batches.next()
         do throws(RecordError) {
             var iterator = try EntryRecordIterator(at: bytes, scratch: CompressionScratch())
             while let record = try iterator.next() {

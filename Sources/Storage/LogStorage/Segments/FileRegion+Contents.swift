@@ -26,7 +26,8 @@ extension FileRegion {
             guard bytes.count == part.count else { throw LogError(.storage, "the log was truncated during a read") }
             pieces.append(bytes)
         }
-        return FileRegion(owner: HeldFile(pieces, at: 0), descriptor: -1, offset: 0, count: self.count)
+        return FileRegion(
+            owner: HeldFile(pieces, at: Int(self.offset)), descriptor: -1, offset: self.offset, count: self.count)
     }
 
     /// Reads the region into the page cache, unless its last byte is there. Blocks on the disk.

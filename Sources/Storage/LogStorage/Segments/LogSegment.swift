@@ -38,6 +38,8 @@ final class LogSegment {
     var lastBatch: OffsetIndexEntry?
     /// Whether the log file is a symbolic link.
     var isLink = false
+    /// Whether the last repair of a damaged batch has failed.
+    var lacksGoodCopy = false
 
     /// The whole state as a value, to pass it to another thread.
     struct Image: Sendable {

@@ -61,9 +61,9 @@ import Testing
             ], lasting: .milliseconds(300))
     }
 
-    @Test("Acknowledged records survive a corrupt disk that is replaced")
+    @Test("Acknowledged records survive changed bits, which the broker repairs")
     func diskCorruption() {
-        let (world, cluster, client) = self.serving(11)
+        let (world, cluster, client) = self.serving(11, .combined(3).with("apus.log.scrub.interval.ms", "1000"))
         client.write(1_000_000, to: "numbers")
         world.run(for: .milliseconds(500))
         let step = FaultStep(time: .zero, fault: .rot(2), lasting: .milliseconds(400))
@@ -71,8 +71,8 @@ import Testing
         injector.begin()
         world.run(for: .milliseconds(200))
         #expect(cluster.node(2).isRotten && cluster.faultModel.damaged == [2])
-        world.run(for: .milliseconds(500))
-        #expect(!cluster.node(2).isRotten)
+        #expect(world.run(atMost: .seconds(60)) { !cluster.node(2).isRotten })
+        #expect(cluster.node(2).starts == 1)
         client.stopWriting()
         injector.heal()
         #expect(world.run(atMost: .seconds(120)) { cluster.hasConverged && client.isIdle })

@@ -2,6 +2,7 @@ package import ApusCore
 import ClusterMetadata
 import FileSystem
 import History
+import KafkaPrimitives
 import KafkaProtocol
 import KafkaRecords
 import NodeAssembly
@@ -97,6 +98,15 @@ extension Scenario {
     /// Fetches from offset 0 at a broker that need not be the leader. The fetch may wait for ten seconds.
     package func beginRead(of partition: TopicPartition, at broker: NodeID) -> PendingRequest<ErrorCode> {
         self.fetch(partition, at: broker, epoch: .unknown) { $0?.errorCode ?? .networkException }
+    }
+
+    /// Like `beginRead`. Also tells whether the response has batches, all with the right checksum.
+    package func beginCheckedRead(of partition: TopicPartition, at broker: NodeID) -> PendingRequest<(ErrorCode, Bool)>
+    {
+        self.fetch(partition, at: broker, epoch: .unknown) { data in
+            guard let data, case .bytes(let bytes) = data.records else { return (.networkException, false) }
+            return (data.errorCode, !bytes.isEmpty && RecordBatchSequence(bytes).allSatisfy(\.hasValidChecksum))
+        }
     }
 
     /// The leader and the epoch that a broker names when it refuses a fetch of epoch 0, and then a write.
