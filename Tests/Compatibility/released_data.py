@@ -12,7 +12,6 @@ replication cannot hide a loss. One node is killed with SIGKILL, and the others 
 import contextlib
 import itertools
 import pathlib
-import re
 import shutil
 import socket
 import subprocess
@@ -34,7 +33,6 @@ NODES, KILLED = range(3), 2
 DATA = [f"{node}/data" for node in NODES]
 # The metadata log keeps the ports of the nodes that wrote it. These are below the range of `free_port`.
 STORED_PORT = 10_400
-OTHER_BOOT = "boot 00000000-0000-0000-0000-000000000000"
 INT_MAX = 2**31 - 1
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 # The records before this offset are deleted from the topic `records`.
@@ -179,20 +177,12 @@ def write_security(cluster, admin):
     run(cluster, "quotas", "set", "--ip", "192.0.2.7", "connection_creation_rate=10")
 
 
-def change_boot(folder):
-    """Replaces the boot id in all log directories of a folder. A killed node then assumes a power loss."""
-    for file in folder.rglob("log-incidents"):
-        file.write_text(re.sub(r"\Aboot .*", OTHER_BOOT, file.read_text()))
-
-
 def pack(folder, names, archive, shift=0):
     """Writes entries of a folder without the names of this machine's users and directories. `shift` is added to their times."""
     def anonymous(entry):
         entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = 0, 0, "", "", int(entry.mtime + shift)
         return entry
 
-    # The archive must open on this machine as it does on any other.
-    change_boot(folder)
     for file in (file for name in names for file in [folder / name, *(folder / name).rglob("*")]):
         assert file.is_dir() or bytes(folder) not in file.read_bytes(), file
     with tarfile.open(archive, "x:xz") as tar:

@@ -28,7 +28,7 @@ from messages import Connection
 from mirrors import Broker, Mirror
 from records import deliver
 from registries import Registry, avro, framed, json_schema, protobuf, referring
-from released_data import STORED_PORT, change_boot, new_archive, pack, stored_ports_refuse
+from released_data import STORED_PORT, new_archive, pack, stored_ports_refuse
 from released_store import members, shift_clock, shifted_program
 from secured import AUTHORIZER
 from share_groups import ACCEPT, REJECT, RELEASE, Session
@@ -248,12 +248,13 @@ def write_connector(sites):
     wait_until(lambda: scalings(sites.west), 20, "the connector is scaled", 0.2)
 
 
-def write_power_loss(west):
+def write_lost_end(west):
     """Leaves an incident in the file `log-incidents`."""
-    with west.running(signal.SIGKILL):
+    with west.running():
         west.create("lossy")
         west.append("lossy", b"record")
-    change_boot(west.folder)
+    (west.folder / "data" / ".kafka_cleanshutdown").unlink()
+    (west.folder / "data" / "lossy-0" / f"{0:020}.log").write_bytes(b"")
 
 
 def shown(sites):
@@ -299,7 +300,7 @@ def main(program, version):
         folder = pathlib.Path(name)
         sites = Sites(program, folder, worker, (STORED_PORT, STORED_PORT + 50))
         east, west = sites.east, sites.west
-        write_power_loss(west)
+        write_lost_end(west)
         with west.running(), east.running(signal.SIGKILL):
             for site in east, west:
                 site.shell.run("features upgrade --feature share.version=2")

@@ -7,7 +7,7 @@ import fastavro
 import pytest
 from cluster import wait_until
 from registries import avro
-from released_data import ARCHIVES, OTHER_BOOT
+from released_data import ARCHIVES
 from released_features import (
     CONNECTOR,
     DEAD_LETTERS,
@@ -162,8 +162,3 @@ def test_a_connector_keeps_its_history(sites, west):
     west.api("PUT", "connect/shop", {"urls": [sites.worker.url], "tasks_per_worker": 2})
     [(time, reason)] = wait_until(lambda: scalings(west), 20, "the history is shown", 0.2)
     assert (time < OPENED, "from 1 to 2" in reason) == (True, True)
-
-
-def test_an_incident_is_kept_when_its_file_is_written_again(west):
-    text = (west.folder / "data" / "log-incidents").read_text()
-    assert (OTHER_BOOT in text, " lost-end lossy 0 1 " in text) == (False, True)

@@ -204,7 +204,7 @@ def test_a_retry_of_a_deleted_batch_cannot_be_compared_and_is_a_warning(new_clus
     [line] = wait_until(lines, 20, "the leader logs the retry")
     assert "WARN" in line and "offset=0" in line, line
     assert cluster.leave(2) == 0
-    assert "doubtful-retry" not in (cluster.folder / "2" / "data" / "log-incidents").read_text()
+    assert "doubtful-retry" not in "".join(file.read_text() for file in cluster.folder.glob("2/data/log-incidents"))
 
 
 @pytest.mark.long

@@ -54,7 +54,7 @@ def test_an_unclean_election_reports_what_is_lost(own_cluster: Cluster) -> None:
                           text=True, check=True).stdout
     assert dump.count("lost") == 3 and "kept" not in dump, dump
     wait_until(lambda: "offsets 2 to 4 are lost" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
-    assert "shorter-leader" not in (own_cluster.folder / "1" / "data" / "log-incidents").read_text()
+    assert "shorter-leader" not in "".join(file.read_text() for file in own_cluster.folder.glob("1/data/log-incidents"))
 
 
 @pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
@@ -85,19 +85,19 @@ def test_the_only_replica_reports_a_lost_disk_but_no_crash(own_cluster: Cluster,
 
 
 @pytest.mark.parametrize("own_cluster", [["apus.inspection.enable=true"]], indirect=True)
-def test_a_power_loss_of_the_only_replica_is_a_finding_after_another_restart(own_cluster: Cluster) -> None:
+def test_a_lost_end_of_the_only_replica_is_a_finding_after_another_restart(own_cluster: Cluster) -> None:
     shell = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port}")
     shell.run("topics create -t orders --replica-assignment 1 -c min.insync.replicas=1")
     own_cluster.await_topic("orders")
     shell.run("produce -t orders", input="record\n")
-    own_cluster.kill(1)
-    file = own_cluster.folder / "1" / "data" / "log-incidents"
-    file.write_text(file.read_text().replace("boot ", "boot earlier"))
+    assert own_cluster.leave(1) == 0
+    (own_cluster.folder / "1" / "data" / ".kafka_cleanshutdown").unlink()
+    (own_cluster.folder / "1" / "data" / "orders-0" / f"{0:020}.log").write_bytes(b"")
     own_cluster.start(1)
     shell.run("produce -t orders", input="record\n")
     assert own_cluster.leave(1) == 0
     own_cluster.start(1)
-    wait_until(lambda: "'orders'[0]: from offset 1" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
+    wait_until(lambda: "'orders'[0]: from offset 0" in shell.run("inspect", code=None).stdout, 60, "the finding", pause=0.5)
 
 
 def restore_older_leader(own_cluster: Cluster, policy: str) -> Shell:

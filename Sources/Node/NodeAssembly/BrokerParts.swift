@@ -75,7 +75,8 @@ package struct BrokerParts: Sendable {
             replicas: LocalReplicas(replicas: replication.replicas, metadata: metadata), producerIDs: producerIDs,
             topicCreation: self.topicCreation, threads: threads, access: access, calls: self.calls,
             storage: platform.storage, seeds: replication.seeds, log: logs.logger("groups"), metrics: node.metrics)
-        self.schemaGate = SchemaGate(registry: self.coordinators.schemas, access: node.access, threads: threads)
+        self.schemaGate = SchemaGate(
+            registry: self.coordinators.schemas, access: node.access, threads: threads, memory: configuration.memory)
         self.shares = ShareLeader(
             source: records.source, coordinators: self.coordinators.shareState, calls: self.calls,
             access: access, topicCreation: self.topicCreation, log: logs.logger("groups"), registry: node.metrics)
@@ -123,7 +124,7 @@ package struct BrokerParts: Sendable {
         guard let tier = records.tier else { return nil }
         return TableService(
             tier: tier, coordinators: coordinators, metadata: records.node.metadata, calls: calls, creation: creation,
-            pool: records.node.platform.tableCommits, memoryBytes: records.node.platform.memoryBytes / 8,
+            pool: records.node.platform.tableCommits, memoryBytes: records.node.configuration.memory[.tableFiles],
             seed: seed ^ 0x7461_626c_6573)
     }
 

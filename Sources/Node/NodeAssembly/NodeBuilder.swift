@@ -160,7 +160,7 @@ package struct NodeBuilder {
                 directories: disks.logDirectories, offlinePaths: disks.offlinePaths, clusterID: disks.clusterID,
                 nodeID: self.configuration.nodeID,
                 hasNoMetadata: isOnlyVoter && quorum.metadataLog.log.logEndOffset == 0,
-                bootID: self.platform.bootID, log: self.logs.logger("storage"))
+                log: self.logs.logger("storage"))
         } catch {
             throw StartError(.storage, error.message)
         }

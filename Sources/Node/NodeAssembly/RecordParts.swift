@@ -34,7 +34,7 @@ struct RecordParts: Sendable {
             fetchSessionsMax: configuration.network.fetchSessionSlots, linger: configuration.replication.linger,
             seed: random.next())
         let storageWork = Self.storageWork(
-            on: platform, diskCount: configuration.log.directories.count, log: node.logs.logger("storage"))
+            on: platform, for: configuration, log: node.logs.logger("storage"))
         self.threads = RequestThreads(storage: storageWork, computing: platform.computing, clock: platform.clock)
         let replication = ReplicaServices(
             configuration: configuration, controller: channel, dataLoops: loops.loops.map(\.loop),
@@ -78,11 +78,17 @@ struct RecordParts: Sendable {
         ]
     }
 
-    private static func storageWork(on platform: NodePlatform, diskCount: Int, log: Logger) -> StorageWork {
+    private static func storageWork(on platform: NodePlatform, for configuration: BrokerConfiguration, log: Logger)
+        -> StorageWork
+    {
+        let diskCount = configuration.log.directories.count
+        let memoryBytes = configuration.memory[.unwrittenRecords] / diskCount
         let clock = platform.clock
         let pools =
             platform.diskPools ?? (0..<diskCount).map { _ in DiskPools(host: clock.host, shared: platform.pool) }
-        let disks = pools.map { Disk(pools: $0, clock: clock, dataLoops: platform.dataNetwork.loops.loops) }
+        let disks = pools.map {
+            Disk(pools: $0, memoryBytes: memoryBytes, clock: clock, dataLoops: platform.dataNetwork.loops.loops)
+        }
         let pageCache = PageCache(
             pool: platform.pool, disks: disks, clock: clock, blockBytes: platform.fileSystem.cacheBlockBytes,
             memoryBytes: platform.memoryBytes, freeBytes: platform.freeBytes)

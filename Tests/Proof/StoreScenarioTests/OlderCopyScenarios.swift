@@ -108,7 +108,6 @@ struct OlderCopyScenarios {
             s.expectLoss(in: events)
             try s.node(1).disk.remove("/logs/events-0/store-mark")
             try s.node(1).disk.remove("/logs/store-stamp")
-            s.node(1).bootNumber = 0
             try s.heal()
             let line = "0 missing-records events 0 \(isTiered ? 0 : 5) "
             try s.wait(until: "the loss is reported") {
@@ -132,7 +131,6 @@ struct OlderCopyScenarios {
             try s.inflict(.kill(1))
             let checkpoint = "/logs/log-start-offset-checkpoint"
             if s.node(1).disk.content(of: checkpoint) != nil { try s.node(1).disk.remove(checkpoint) }
-            s.node(1).bootNumber = 0
             try s.release(reading)
             try s.heal()
             try s.wait(until: "the manifest has passed the gap") { s.manifest(of: events)?.logStartOffset ?? 0 > 0 }

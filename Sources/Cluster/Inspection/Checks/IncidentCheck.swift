@@ -32,7 +32,7 @@ enum IncidentCheck {
         case .lostEnd:
             return (
                 "acknowledged records may be lost",
-                "The machine of the only replica stopped before a flush. New records reuse the lost offsets.",
+                "The only replica lacks records that it had. New records reuse the lost offsets.",
                 "Reset the groups that had read beyond these offsets, or they skip new records. Add replicas."
             )
         case .missingRecords:

@@ -12,7 +12,7 @@ extension BrokerConfigs {
             "The maximum bytes that compaction reads and writes per second."),
         ConfigKey(
             "log.cleaner.dedupe.buffer.size", .long, "134217728", .medium, update: .clusterWide,
-            "Memory for keys, for all compaction threads together."),
+            "Memory for keys, for all compaction threads together. The default is less on a node with little memory."),
         ConfigKey(
             "log.cleaner.io.buffer.size", .int, "524288", valid: .atLeast(0), .medium, update: .clusterWide,
             "Memory for I/O, for all compaction threads together."),

@@ -204,7 +204,9 @@ final class DeadLetterWriter: Sendable {
         let budget = FetchBudget(bytesMax: Self.readBytesMax, minOneBatch: true)
         var pass = ColdPass(account: account)
         var reply = self.source.fetch(fetch, from: replica, budget: budget, pass: &pass)
+        let isLocal = reply.records.needsDisk
         reply.findRecords()
+        if isLocal, reply.error == .corruptMessage { return batch.addBare(through: offset, .unreadable) }
         guard reply.error == .noError else { throw DeadLetterError(unreadable: "\(reply.error)") }
         if case .file(let region) = reply.records { try batch.addCopies(from: region) }
     }

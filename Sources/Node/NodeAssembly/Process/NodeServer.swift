@@ -89,7 +89,6 @@ package final class NodeServer: Sendable {
         platform.memoryBytes = configuration.memory.totalBytes
         platform.freeBytes = { ControlGroups.freeMemory }
         platform.diskPools = self.diskPools
-        platform.bootID = Self.bootID
         if let cloud = configuration.cloud { platform.objectStore = try ObjectStore.open(cloud, log: self.log) }
         self.objectStore = platform.objectStore
         let ending = NodeEnding()
@@ -139,16 +138,6 @@ package final class NodeServer: Sendable {
         }
         self.node.metrics.gauge("apus_io_threads", "Threads for blocking disk I/O.") {
             Double(sizing.counts.ioThreadCount)
-        }
-    }
-
-    private static var bootID: String {
-        do {
-            let bytes = try InputFile.contents(of: "/proc/sys/kernel/random/boot_id", bytesMax: 100)
-            return String(decoding: bytes.prefix(while: { $0 != UInt8(ascii: "\n") }), as: UTF8.self)
-        } catch {
-            // Only the checkpoints can then show a power loss.
-            return ""
         }
     }
 

@@ -15,10 +15,13 @@ package final class Disk: Sendable {
     /// Deletes the files of logs, so that changes of leadership do not wait for it.
     let deletions: WorkInTurn
 
-    package init(pools: DiskPools, clock: NodeClock, dataLoops: [EventLoop]) {
+    /// - Parameter memoryBytes: the disk's share of the memory for unwritten records.
+    package init(pools: DiskPools, memoryBytes: Int, clock: NodeClock, dataLoops: [EventLoop]) {
         self.reads = pools.reads
         self.upkeep = pools.upkeep
-        self.writer = LogWriter(pools: (pools.writes, pools.journal, pools.upkeep), clock: clock, dataLoops: dataLoops)
+        self.writer = LogWriter(
+            pools: (pools.writes, pools.journal, pools.upkeep), memoryBytes: memoryBytes, clock: clock,
+            dataLoops: dataLoops)
         self.readAhead = WorkInTurn(pool: pools.upkeep)
         self.releases = WorkInTurn(pool: pools.upkeep)
         self.deletions = WorkInTurn(pool: pools.upkeep)

@@ -4,13 +4,10 @@ import LogStorage
 import Synchronization
 import Telemetry
 
-/// The file `log-incidents` of each log directory, which Kafka ignores. It has a line `boot ID` for the run of the kernel that
-/// last opened the logs, and the `LogIncidents`.
+/// The file `log-incidents` of each log directory, which Kafka ignores. It has the `LogIncidents`.
 extension LogStore {
     struct IncidentState: Sendable {
         var incidents = LogIncidents()
-        /// Whether the page cache of the previous process may be gone.
-        var hasRebooted = false
         var isUnsaved = false
         var mayHaveLostMetadata = false
     }
@@ -22,26 +19,16 @@ extension LogStore {
 
     /// Blocks on the disk.
     func readIncidents() {
-        guard let bootID = self.bootID else { return }
-        let texts = self.readTexts(named: Self.incidentsName)
-        // A directory that was offline at the first start after a power loss still names the earlier boot.
-        let others = texts.filter { !$0.hasPrefix("boot \(bootID)\n") }
-        // Kafka and earlier releases name no boot, so their crash may have been a power loss.
-        let hasRebooted = others.count == texts.count || others.contains { $0.hasPrefix("boot ") }
         let state = IncidentState(
-            incidents: LogIncidents(text: texts.joined(separator: "\n")),
-            hasRebooted: hasRebooted, isUnsaved: !others.isEmpty,
+            incidents: LogIncidents(text: self.readTexts(named: Self.incidentsName).joined(separator: "\n")),
             mayHaveLostMetadata: self.hasFile(named: LogDirectory.metadataLossName))
         self.incidentState.withLock { $0 = state }
-        // The marks of the clean shutdown are gone, so a kill before the logs are open would look like a power loss.
-        if self.directories.allSatisfy({ $0.isClean }) { self.saveIncidents() }
     }
 
     /// Uses no file. Returns whether a call of `saveIncidents` has become due.
     @discardableResult
     func note(_ incident: LogIncident) -> Bool {
-        guard self.bootID != nil else { return false }
-        return self.incidentState.withLock { state -> Bool in
+        self.incidentState.withLock { state -> Bool in
             guard state.incidents.add(incident), !state.isUnsaved else { return false }
             state.isUnsaved = true
             return true
@@ -50,25 +37,22 @@ extension LogStore {
 
     /// Blocks on the disk if there is news. In each directory that works, it survives a power loss when this returns.
     func saveIncidents() {
-        guard let bootID = self.bootID, self.incidentState.withLock({ $0.isUnsaved }) else { return }
+        guard self.incidentState.withLock({ $0.isUnsaved }) else { return }
         self.savingIncidents.withLock { _ in
             let incidents = self.incidentState.withLock { state -> LogIncidents in
                 state.isUnsaved = false
                 return state.incidents
             }
-            self.writeText("boot \(bootID)\n\(incidents.text)", named: Self.incidentsName)
+            self.writeText(incidents.text, named: Self.incidentsName)
         }
     }
 
-    /// Notes that the only replica of a partition may have lost its end. `kill -9` alone loses no acknowledged record.
-    func checkEnd(of partition: Partition, _ configuration: LogConfiguration, in place: Opened, at time: Timestamp) {
-        guard self.bootID != nil, configuration.storage != .cloud, let end = partition.recoveredEnd else { return }
+    /// Notes that the only replica of a partition ends before records that were committed.
+    func checkEnd(of partition: Partition, _ storage: LogConfiguration.Storage, in place: Opened, at time: Timestamp) {
         let name = partition.topicPartition
-        let committed: Offset = place.highWatermarks[name] ?? 0
-        let hasRebooted = self.incidentState.withLock { $0.hasRebooted }
-        guard end < committed || (hasRebooted && configuration.flushMessages > 1) else { return }
+        guard storage != .cloud, let end = partition.recoveredEnd, end < place.highWatermarks[name] ?? 0 else { return }
         self.log.warn(
-            "the only replica may have lost its last records; reset the groups that had read them",
+            "the only replica has lost its last records; reset the groups that had read them",
             ["partition": LogValue(name), "from": LogValue(end)])
         self.note(LogIncident(.lostEnd, in: name, from: end, at: time))
     }

@@ -14,8 +14,6 @@ package final class LogStore: Sendable {
     /// unless all log directories contain the same epoch.
     package let previousBrokerEpoch: BrokerEpoch
     let log: Logger
-    /// Identifies the run of the kernel. If it is nil, no incidents are kept.
-    let bootID: String?
     let incidentState = Mutex(IncidentState())
     /// Held while the incidents are written, and acquired before their state.
     let savingIncidents = Mutex(())
@@ -68,7 +66,7 @@ package final class LogStore: Sendable {
     /// - Throws: if no log directory works, one is not formatted for this node, or their contents are ambiguous.
     package init(
         directories: [LogDirectory], offlinePaths: [String] = [], clusterID: String, nodeID: NodeID,
-        hasNoMetadata: Bool = false, bootID: String? = nil, log: Logger
+        hasNoMetadata: Bool = false, log: Logger
     ) throws(LogError) {
         var offline = offlinePaths
         var failure: LogError?
@@ -91,6 +89,7 @@ package final class LogStore: Sendable {
         var opened: [Opened] = []
         for place in found {
             do throws(LogError) {
+                try place.directory.replayJournal()
                 try place.directory.removeCleanShutdownMark()
                 opened.append(place)
             } catch {
@@ -104,7 +103,6 @@ package final class LogStore: Sendable {
         let isComplete = offline.isEmpty && !Self.hasLostLogs(opened, log: log) && !Self.hasOrphanedFuture(opened)
         let logs = opened.map(\.logs)
         self.log = log
-        self.bootID = bootID
         self.directories = opened
         self.checkpointing = opened.map { _ in CheckpointLock() }
         self.offlinePaths = offline
@@ -220,7 +218,7 @@ package final class LogStore: Sendable {
             highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
             log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
         partition.directoryIndex.store(index, ordering: .relaxed)
-        if isOnlyReplica { self.checkEnd(of: partition, policy.log, in: place, at: time) }
+        if isOnlyReplica { self.checkEnd(of: partition, policy.log.storage, in: place, at: time) }
         return partition
     }
 
@@ -437,22 +435,28 @@ package final class LogStore: Sendable {
         }
     }
 
-    /// Performs a follower's truncation. If that removes committed records and leaves no tail for `trustedHighWatermark`, as in a
-    /// compacted log, it lowers the checkpointed high watermark. That survives a power loss unless an error is logged.
+    /// Performs a follower's truncation, and lowers the checkpoints that would otherwise mislead after a crash: the log start
+    /// offset, and the high watermark if no tail is left for `trustedHighWatermark`, as in a compacted log. That survives a power
+    /// loss unless an error is logged.
     func truncate(_ partition: Partition, failures: LogFailures, _ work: () -> FollowerProgress) -> FollowerProgress {
-        let before = partition.checkpoint.highWatermark
+        let before = partition.checkpoint
         let progress = work()
-        guard progress.tail == nil, progress.highWatermark < before else { return progress }
+        var lowered: [(OffsetCheckpoint, Offset)] = []
+        if progress.log.startOffset < before.logStartOffset { lowered.append((.logStart, progress.log.startOffset)) }
+        if progress.tail == nil, progress.highWatermark < before.highWatermark {
+            lowered.append((.highWatermark, progress.highWatermark))
+        }
+        guard !lowered.isEmpty else { return progress }
         do throws(LogError) {
             try self.forEachInService { (index, place) throws(LogError) in
                 guard self.directoryIndex(of: partition.id) == index else { return }
                 try self.checkpointing[index].edit { () throws(LogError) in
-                    var offsets = try place.directory.offsets(.highWatermark, reportingTo: self.log)
-                    guard let stored = offsets[partition.topicPartition], stored > progress.highWatermark else {
-                        return
+                    for (checkpoint, offset) in lowered {
+                        var offsets = try place.directory.offsets(checkpoint, reportingTo: self.log)
+                        guard let stored = offsets[partition.topicPartition], stored > offset else { continue }
+                        offsets[partition.topicPartition] = offset
+                        try place.directory.write(offsets, checkpoint)
                     }
-                    offsets[partition.topicPartition] = progress.highWatermark
-                    try place.directory.write(offsets, .highWatermark)
                 }
             }
         } catch {

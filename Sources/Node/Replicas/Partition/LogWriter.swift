@@ -32,17 +32,20 @@ package final class LogWriter: Sendable {
         }
     }
 
-    /// Above these sizes of unwritten records, in a log or on the disk, the sender must wait for the write.
+    /// Above this size of unwritten records in a log, the sender must wait for the write.
     private static let logBytesMax = 2 << 20
-    private static let diskBytesMax = 16 << 20
-    /// Each new connection may append once more, so leaders refuse records above this size.
-    private static let refusalBytes = 256 << 20
     private static let holdingCountMax = 256
     /// A checkpoint of the journal flushes a segment of each busy log, and must end before the next one is due.
     private static let checkpointThreadCount = 4
     /// How often `tick` must be called.
     static let tickInterval = Interval.seconds(1)
 
+    /// The room on the disk, which every queued record takes.
+    let space = DiskSpace()
+    /// Above this size of unwritten records on the disk, the sender must wait for the write.
+    private let diskBytesMax: Int
+    /// Each new connection may append once more, so leaders refuse records above this size.
+    private let refusalBytes: Int
     private let pools: Pools
     private let clock: NodeClock
     private let dataLoops: [EventLoop]
@@ -50,7 +53,10 @@ package final class LogWriter: Sendable {
     /// The queue's count, to be read without the lock.
     private let byteCount = Atomic(0)
 
-    init(pools: Pools, clock: NodeClock, dataLoops: [EventLoop] = []) {
+    /// - Parameter memoryBytes: the disk's share of the memory for unwritten records.
+    init(pools: Pools, memoryBytes: Int = .max, clock: NodeClock, dataLoops: [EventLoop] = []) {
+        self.refusalBytes = min(256 << 20, memoryBytes)
+        self.diskBytesMax = min(16 << 20, self.refusalBytes / 4)
         self.dataLoops = dataLoops
         self.pools = pools
         self.clock = clock
@@ -61,6 +67,7 @@ package final class LogWriter: Sendable {
         _ partition: Partition, byteCount: Int, lane: WriteLane,
         then body: (@Sendable (_ isWritten: Bool) -> Void)? = nil
     ) {
+        self.space.take(byteCount)
         let workers = self.state.withLock { state in
             state.queue.add(partition, byteCount: byteCount, lane: lane, waiter: body)
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
@@ -142,7 +149,7 @@ package final class LogWriter: Sendable {
             self.byteCount.store(state.queue.byteCount, ordering: .relaxed)
             if holdsBatches { state.holding.insert(turn.log) }
             let pings = exchange(&state.pings, with: [])
-            return (pings + Self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
+            return (pings + self.unpark(&state, written: turn.byteCount), state.holding.count > Self.holdingCountMax)
         }
         for waiter in turn.waiters { waiter(isWritten) }
         for resume in resumed { resume() }
@@ -159,7 +166,7 @@ package final class LogWriter: Sendable {
     /// Whether a follower may append so many bytes now.
     func hasRoom(for byteCount: Int) -> Bool {
         self.byteCount.load(ordering: .relaxed)
-            <= (byteCount > Queue.smallBytesMax ? Self.diskBytesMax : Self.refusalBytes)
+            <= (byteCount > Queue.smallBytesMax ? self.diskBytesMax : self.refusalBytes)
     }
 
     /// Whether leaders must refuse records.
@@ -170,17 +177,17 @@ package final class LogWriter: Sendable {
     func awaitRoom(for byteCount: Int, _ resume: @escaping @Sendable () -> Void) {
         let resumed = self.state.withLock { state in
             state.parked.append((byteCount, resume))
-            return Self.unpark(&state)
+            return self.unpark(&state)
         }
         for resume in resumed { resume() }
     }
 
-    private static func unpark(_ state: inout State, written: Int = 0) -> [@Sendable () -> Void] {
+    private func unpark(_ state: inout State, written: Int = 0) -> [@Sendable () -> Void] {
         guard !state.parked.isEmpty else { return [] }
         // Followers get half of each large write, or the producers of leaders could keep all room to themselves. With the
         // whole write, the unwritten records of followers could only grow.
         if written > Queue.smallBytesMax { state.followerCredit += written / 2 }
-        var room = Self.diskBytesMax - state.queue.byteCount
+        var room = self.diskBytesMax - state.queue.byteCount
         var resumed: [@Sendable () -> Void] = []
         for follower in state.parked {
             guard room > 0 || state.followerCredit > 0 else { break }
@@ -196,7 +203,7 @@ package final class LogWriter: Sendable {
     /// Frees written batches, and passes on the room that resumed followers have not used.
     func tick() {
         self.releaseWrittenBatches()
-        for resume in self.state.withLock({ Self.unpark(&$0) }) { resume() }
+        for resume in self.state.withLock({ self.unpark(&$0) }) { resume() }
     }
 
     private func releaseWrittenBatches() {

@@ -50,7 +50,7 @@ extension Partition {
                 try state.advanceLogStart(to: start, effects: &effects)
                 reply.requiredOffset = start
                 // The log of a follower that has not fetched yet starts at 0 or later. Its first fetch is not a change.
-                reply.lowWatermark = max(state.storedLowWatermark ?? 0, 0)
+                reply.lowWatermark = max(state.lowWatermark ?? 0, 0)
             } catch {
                 reply.error = state.fail(error, effects: &effects)
             }
@@ -63,12 +63,8 @@ extension Partition {
         self.withState { state in
             var reply = deletion
             reply.error = state.replica.refusal(currentLeaderEpoch: nil, leaderOnly: true)
-            reply.lowWatermark = state.storedLowWatermark ?? .unknown
+            reply.lowWatermark = state.lowWatermark ?? .unknown
             return reply
         }
     }
-}
-
-extension Partition.State {
-    fileprivate var storedLowWatermark: Offset? { self.lowWatermark.map { min($0, self.log.storedLogStartOffset) } }
 }

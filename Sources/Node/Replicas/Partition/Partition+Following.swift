@@ -176,7 +176,7 @@ extension Partition.State {
     var progress: FollowerProgress {
         FollowerProgress(
             log: self.bounds, latestEpoch: self.log.epochs.latest, highWatermark: self.replica.highWatermark,
-            isWriteOwed: !self.log.changes.isSettled, isFlushOwed: self.replica.dueFlush != nil)
+            isWriteOwed: !self.log.isStored, isFlushOwed: self.replica.dueFlush != nil)
     }
 
     /// Where the log must restart before it takes a response: at its end if it may diverge unnoticed, or at the first

@@ -289,8 +289,9 @@ extension Partition.State {
 
     /// The lowest log start offset that no failure can undo: that of the live replicas, or of a cloud partition's manifest.
     var lowWatermark: Offset? {
-        guard self.policy.log.storage == .cloud else { return self.replica.lowWatermark }
-        return self.replica.lowWatermark.map { min($0, self.agreement.manifest?.logStartOffset ?? 0) }
+        let isCloud = self.policy.log.storage == .cloud
+        let stored = isCloud ? self.agreement.manifest?.logStartOffset ?? 0 : self.log.storedLogStartOffset
+        return self.replica.lowWatermark.map { min($0, stored) }
     }
 
     fileprivate mutating func restarted(_ outcome: LogTruncation.Outcome, effects: inout ReplicaEffects)

@@ -39,13 +39,15 @@ extension Partition {
     ///
     /// - Returns: nil if the replica does not lead in `epoch`, or if the log has changed meanwhile.
     package func readUpload(
-        of offsets: Range<Offset>, after draft: Manifest, in epoch: LeaderEpoch, bytesMax: Int, time: Timestamp
+        of offsets: Range<Offset>, after draft: Manifest, in epoch: LeaderEpoch, bytesMax: Int, objectBytesMax: Int,
+        time: Timestamp
     ) throws(LogError) -> UploadTicket.Upload? {
         let ticket = self.withState { state in
             state.leads(in: epoch) ? state.log.prepareUpload(of: offsets, after: draft, bytesMax: bytesMax) : nil
         }
         guard let ticket else { return nil }
-        let result = Result { () throws(LogError) in try ticket.perform(now: time) }
+        let result = Result { () throws(LogError) in try ticket.perform(now: time, objectBytesMax: objectBytesMax) }
+        if case .failure(let error) = result, error.code == .corruptBatch { self.suspectDamage(in: offsets) }
         return self.withState { $0.log.isCurrent(ticket) && !$0.isRetired } ? try result.get() : nil
     }
 

@@ -44,8 +44,6 @@ package struct NodePlatform: Sendable {
     package var memoryBytes = 1 << 30
     /// Returns the unused part of `memoryBytes`. Must not be called on a loop.
     package var freeBytes: @Sendable () -> Int = { 1 << 29 }
-    /// Identifies the run of the kernel; empty if it is unknown. If it is nil, the broker keeps no `LogIncident`s.
-    package var bootID: String?
     /// The threads for each log directory; nil in virtual time.
     package var diskPools: [DiskPools]?
     /// Terminates the process immediately, because the metadata log cannot be written. In a simulation it returns, and

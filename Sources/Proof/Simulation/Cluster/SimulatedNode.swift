@@ -52,8 +52,6 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     var quorumChoice = QuorumChoice.fixed
     /// The number of starts.
     package private(set) var starts = 0
-    /// Counts the power losses. Set it to make the node keep `LogIncident`s, whose writes change the run of a seed.
-    package var bootNumber: Int?
     /// How often the node has lost its metadata log together with a disk.
     package private(set) var emptiedCount = 0
 
@@ -206,7 +204,6 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
         platform.onMetadataThread = { work in metadataThread.execute(work) }
         self.objectStore = self.cluster.store?.objects.connect(client: Int(self.id.rawValue))
         platform.objectStore = self.objectStore
-        platform.bootID = self.bootNumber.map { String($0) }
         return platform
     }
 
@@ -457,7 +454,6 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     }
 
     private func loseUnsynchronized() {
-        self.bootNumber = self.bootNumber.map { $0 + 1 }
         self.tampering.lostPower()
         self.disk.restartAfterPowerLoss(
             seed: self.random.next(), misdirecting: self.cluster.faultModel.misdirectsWrites)

@@ -32,7 +32,6 @@ extension SeedPlan {
         self.adminPause = nil
         self.accessPause = nil
         self.shape = self.shape.withFailback
-        if Bool.random(using: &random) { self.shape.properties["log.flush.interval.messages"] = "1" }
         let flushes = self.shape.flushesEachRecord
         self.plan.steps.removeAll { step in
             switch step.fault {

@@ -242,6 +242,7 @@ package struct SeedPlan: Sendable {
         ("log.flush.interval.messages", ["1", "1", "50"]),
         ("leader.imbalance.check.interval.seconds", ["1", "5"]),
         ("max.incremental.fetch.session.cache.slots", ["0", "1"]),
+        ("apus.durability", ["memory"]),
     ]
 
     /// In one seed of four, some nodes stay down.

@@ -157,7 +157,6 @@ package final class LogDirectory: Sendable {
     /// Deletes the clean shutdown file. Call it after reading the file and before opening a log, so that a later crash
     /// is detected. The deletion survives a power loss when this returns.
     package func removeCleanShutdownMark() throws(LogError) {
-        try self.replayJournal()
         try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.removeIfPresent("\(self.path)/\(CleanShutdownMark.name)")
             try self.fileSystem.synchronizeDirectory(self.path)

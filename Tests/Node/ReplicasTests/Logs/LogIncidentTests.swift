@@ -24,48 +24,33 @@ struct LogIncidentTests {
     }
 
     /// Starts as after a crash.
-    private func start(boot: String, isOnlyReplica: Bool = false, at time: Timestamp = 7) throws -> (
+    private func start(isOnlyReplica: Bool = false) throws -> (
         store: LogStore, partition: Partition
     ) {
-        let store = try LogStore(directories: [self.directory], clusterID: "c", nodeID: 1, bootID: boot, log: .disabled)
+        let store = try LogStore(directories: [self.directory], clusterID: "c", nodeID: 1, log: .disabled)
         let policy = TopicPolicy(
             log: LogConfiguration(), replica: ReplicaPolicy(minInSyncReplicas: 1),
             validation: BatchValidator(rules: TopicRecordRules()))
         let partition = try store.open(
             self.id, name: self.name, directoryID: nil, localID: 1, policy: policy, isOnlyReplica: isOnlyReplica,
-            time: time, seed: 1, effectHandler: RecordedEffects())
+            time: 7, seed: 1, effectHandler: RecordedEffects())
         store.saveIncidents()
         return (store, partition)
     }
 
-    @Test("A power loss of the only replica is kept across restarts, and a kill is none")
-    func powerLoss() throws {
-        let loss = LogIncident(.lostEnd, in: self.name, from: 0, at: 7)
-        #expect(try self.start(boot: "a").store.incidents.isEmpty)
-        #expect(try self.start(boot: "a", isOnlyReplica: true).store.incidents.isEmpty)
-        #expect(try self.start(boot: "b").store.incidents.isEmpty)
-        #expect(try self.start(boot: "c", isOnlyReplica: true).store.incidents == [loss])
-        #expect(try self.start(boot: "c", isOnlyReplica: true, at: 900_000).store.incidents == [loss])
-    }
-
-    @Test("The crash of a broker that names no boot counts as a power loss")
-    func unknownBoot() throws {
-        let loss = LogIncident(.lostEnd, in: self.name, from: 0, at: 7)
-        #expect(try self.start(boot: "a", isOnlyReplica: true).store.incidents == [loss])
-    }
-
-    @Test("A log that ends before its checkpoints is reported without a reboot")
+    @Test("A crash is no incident, but an only replica that ends before its checkpoints is, also after restarts")
     func shortLog() throws {
-        _ = try self.start(boot: "a")
+        #expect(try self.start(isOnlyReplica: true).store.incidents.isEmpty)
         try self.directory.write([(self.name, 9)], .highWatermark)
         try self.directory.write([(self.name, 9)], .recoveryPoint)
-        let kinds: [LogIncident.Kind] = try self.start(boot: "a", isOnlyReplica: true).store.incidents.map(\.kind)
-        #expect(kinds == [.missingRecords, .lostEnd])
+        let incidents = try self.start(isOnlyReplica: true).store.incidents
+        #expect(incidents.map(\.kind) == [.missingRecords, .lostEnd])
+        #expect(try self.start().store.incidents == incidents)
     }
 
     @Test("Another replica repairs what a crash takes, except for the first snapshot", arguments: [false, true])
     func notices(isRepaired: Bool) throws {
-        let store = try self.start(boot: "a").store
+        let store = try self.start().store
         let report = store.reporter(of: self.name, storage: .tiered, repairedFrom: isRepaired ? Offset(9) : nil, at: 7)
         let notices: [RecoveryNotice.Kind] = [.removesRecords, .forgetsProducers, .showsDeletedRecords]
         for kind in notices { report(RecoveryNotice(kind, [], cause: "", firstOffset: 3)) }
@@ -83,12 +68,12 @@ struct LogIncidentTests {
         var incidents = LogIncidents()
         for incident in added { _ = incidents.add(incident) }
         added.remove(at: 1)
-        #expect(LogIncidents(text: "0 lost-end t\n" + incidents.text).all == added)
+        #expect(LogIncidents(text: "boot a\n0 lost-end t\n" + incidents.text).all == added)
     }
 
-    @Test("A truncation of committed records that sets nothing aside lowers the checkpoint")
+    @Test("A truncation of committed records that sets nothing aside lowers the checkpoints")
     func staleWatermark() throws {
-        let (store, partition) = try self.start(boot: "a")
+        let (store, partition) = try self.start()
         let assignment = PartitionAssignment(leader: 2, leaderEpoch: 2, partitionEpoch: 2, replicas: [1, 2], isr: [2])
         _ = partition.apply(assignment, brokers: [], now: Instant(nanoseconds: 0))
         #expect(partition.truncate(.restart(at: 9), endOffset: 0, leaderEpoch: 2).highWatermark == Offset(9))
@@ -97,11 +82,12 @@ struct LogIncidentTests {
             partition.truncate(.restart(at: 4), endOffset: 9, leaderEpoch: 2)
         }
         #expect(try self.directory.offsets(.highWatermark)[self.name] == Offset(4))
+        #expect(try self.directory.offsets(.logStart)[self.name] == Offset(4))
     }
 
     @Test("Another replica repairs a missing end, but no gap between flushed segments")
     func gap() throws {
-        let store = try self.start(boot: "a").store
+        let store = try self.start().store
         let report = store.reporter(of: self.name, storage: .local, repairedFrom: Offset(9), at: 7)
         report(RecoveryNotice(.missesRecords, [], cause: "", firstOffset: 1, lastOffset: 8))
         report(RecoveryNotice(.missesRecords, ["2.log"], cause: "", firstOffset: 2, lastOffset: 9))

@@ -177,35 +177,4 @@ import Testing
         client.close()
         cluster.close()
     }
-
-    @Test("A power loss of an only replica is an incident, but a kill after an orderly reboot is none")
-    func incidents() throws {
-        let world = World(seed: 9)
-        let cluster = SimulatedCluster(.combined(1), in: world)
-        let node = cluster.nodes[0]
-        node.bootNumber = 0
-        cluster.start()
-        #expect(world.run(atMost: .seconds(30)) { cluster.isWhole }, self.last(world))
-        let client = TestClient(cluster)
-        #expect(client.createTopic("numbers", partitions: 1, replicas: 1) == .noError)
-        func incidentsOnceOpen() throws -> String {
-            #expect(world.run(atMost: .seconds(60)) { node.node?.replicas.count == 1 }, self.last(world))
-            world.run(for: .seconds(1))
-            let bytes = try node.disk.contents(of: "/logs/log-incidents", maxBytes: 1000)
-            return String(decoding: bytes?.array ?? [], as: UTF8.self)
-        }
-        #expect(try incidentsOnceOpen() == "boot 0\n")
-        node.shutDown()
-        #expect(world.run(atMost: .seconds(60)) { !node.isRunning }, self.last(world))
-        node.losePower()
-        node.start()
-        node.kill()
-        node.start()
-        #expect(try incidentsOnceOpen() == "boot 1\n")
-        node.losePower()
-        node.start()
-        #expect(try incidentsOnceOpen().hasPrefix("boot 2\n0 lost-end numbers 0 0 "))
-        client.close()
-        cluster.close()
-    }
 }

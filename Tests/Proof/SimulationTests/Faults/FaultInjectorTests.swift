@@ -109,12 +109,9 @@ import Testing
         self.survive(2, [.losePower(1), .losePowerWithinWrite(1, operations: 20)], lasting: .milliseconds(300))
     }
 
-    @Test("Nothing acknowledged is lost where all lose their power and each record is flushed")
+    @Test("Nothing acknowledged is lost where all lose their power")
     func totalPowerLoss() {
-        var shape = ClusterShape.combined(3)
-        shape.properties["log.flush.interval.messages"] = "1"
-        self.survive(
-            3, [.losePowerEverywhere, .losePower(2), .losePowerEverywhere], on: shape, lasting: .milliseconds(200))
+        self.survive(3, [.losePowerEverywhere, .losePower(2), .losePowerEverywhere], lasting: .milliseconds(200))
     }
 
     @Test("Nothing acknowledged is lost where the network is cut, slow or breaks")
@@ -200,7 +197,7 @@ import Testing
 
     @Test("A second copy may not be lost before the first is there again")
     func oneLostCopy() {
-        let (world, cluster, client) = self.serving(6)
+        let (world, cluster, client) = self.serving(6, ClusterShape.combined(3).with("apus.durability", "memory"))
         let plan = FaultSchedule(steps: [
             FaultStep(time: .milliseconds(10), fault: .losePower(1), lasting: .seconds(5)),
             FaultStep(time: .milliseconds(100), fault: .losePower(2), lasting: .seconds(1)),

@@ -68,8 +68,8 @@ struct DurabilityScenarios {
         "Below min.insync.replicas, acks=1 is refused unless the topic is not durable",
         arguments: [("disk", ErrorCode.notEnoughReplicas), ("memory", .noError)])
     func belowMinimum(durability: String, answer: ErrorCode) throws {
-        try Scenario.run(.brokers(3)) { s in
-            let events = try s.topic("events", on: [1, 2], ["apus.durability": durability])
+        try Scenario.run(ClusterShape.brokers(3).with("apus.durability", durability)) { s in
+            let events = try s.topic("events", on: [1, 2])
             try s.write(to: events)
             try s.inflict(.kill(2))
             try s.wait(until: "the leader is alone") { s.replica(of: events, on: 1)?.isr == [1] }

@@ -125,7 +125,7 @@ struct FailoverScenarios {
             // An active controller whose writes work has read its own demotion.
             let status = try #require(s.node(node).node?.status)
             #expect((status.image.partition(events)?.leader == node) == (hangsWrites || !isActive))
-            #expect(status.broker?.standsAside == (hangsWrites || !isActive))
+            #expect(status.broker?.standsAside == true)
             try s.heal()
             try s.wait(until: "it serves again") { s.node(node).node?.status.broker?.standsAside == false }
         }

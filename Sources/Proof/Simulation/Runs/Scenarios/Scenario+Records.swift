@@ -173,6 +173,7 @@ extension Scenario {
             value, key: key, padding: Self.padding, to: partition, at: self.client.host.wallClock, options: options)
         request.acks = acks
         let isFirst = value.map { self.sentValues.insert($0).inserted } ?? false
+        let isPromised = acks == -1 || context.cluster.shape.isDurable
         let began = context.world.now
         let open = self.start { _ in OpenRequest() }
         return self.send(
@@ -180,7 +181,7 @@ extension Scenario {
         ) { response in
             open.isQuiet = true
             let result = response?.responses.first?.partitionResponses.first
-            let offset = result?.errorCode == .noError ? result?.baseOffset : nil
+            let offset = result?.errorCode == .noError && isPromised ? result?.baseOffset : nil
             // The history knows topics by name, and a deleted one may be created again.
             if let value, isFirst, !context.doomed.contains(partition.topic) {
                 context.record(
