@@ -13,7 +13,7 @@ from stores import StoreNode
 from topics import send
 from wire import batch
 
-NOT_ENOUGH_REPLICAS = 19
+NOT_LEADER_OR_FOLLOWER = 6
 
 
 def test_records_in_s3_survive_a_kill_and_the_loss_of_the_cache(apus, tmp_path):
@@ -223,7 +223,7 @@ def test_a_node_with_an_older_disk_takes_no_records_that_a_restart_would_drop(ap
         shutil.rmtree(node.folder / "data")
         copy.rename(node.folder / "data")
         assert "older copy of their disks" in wait_until(node.start().problem, 20, "/health fails")
-        wait_until(lambda: send(node, topic, batch([b"refused"]), node=0).error_code == NOT_ENOUGH_REPLICAS, 20, "it refuses")
+        assert send(node, topic, batch([b"refused"]), node=0).error_code == NOT_LEADER_OR_FOLLOWER
         for _ in range(2):
             node.stop()
             node.start()

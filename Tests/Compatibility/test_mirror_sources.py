@@ -444,7 +444,7 @@ def test_a_failed_topic_is_a_finding_until_it_fails_over(source, target, mirror)
     assert target.values(topic) == [b"old"]
 
 
-def test_deleted_records_that_may_not_be_copies_are_a_finding(source, target, mirror):
+def test_the_status_names_deleted_records_that_may_not_be_copies(source, target, mirror):
     plain, proven = mirror.topic("plain"), mirror.topic("proven")
     source.write(plain, [b"old"], enable_idempotence=False)
     source.write(proven, [b"old"], enable_idempotence=True)
@@ -456,25 +456,9 @@ def test_deleted_records_that_may_not_be_copies_are_a_finding(source, target, mi
         source.delete_records(topic, 0, 1)
     target.node.start()
 
-    def findings(aspect="uncompared"):
-        return open_findings(target, mirror, aspect)
-
     wait_until(lambda: target.offsets(proven, EARLIEST) == [1], 15, "the deletion is copied", pause=0.3)
     wait_until(lambda: target.offsets(plain, EARLIEST) == [1], 15, "the uncompared deletion is copied", pause=0.3)
     assert f"without a comparison:\n  {plain}: " in mirror.run("status").stdout
-    source.shell.run(f"topics delete -t {proven}")
-    mirror.topic("proven")
-    wait_until(lambda: findings("failed"), 30, "the mirror is inspected after the deletion", pause=0.3)
-    assert findings() == [], "there is no sign of lost metadata"
-
-    target.node.stop(signal.SIGKILL)
-    mark = target.node.folder / "data" / ".apus_metadata_loss"
-    mark.touch()
-    target.node.start()
-
-    [finding] = wait_until(findings, 30, "the deletion is a finding", pause=0.3)
-    mark.unlink()
-    assert [topic in finding["value"] for topic in (plain, proven)] == [True, False]
 
 
 def test_a_failed_topic_stays_behind_after_a_restart(source, target, mirror):

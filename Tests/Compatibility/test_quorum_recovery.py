@@ -174,17 +174,6 @@ def test_a_topic_that_only_a_returned_node_has_is_a_finding(site):
     wait_until(lambda: any("later" in one for one in findings()), 20, "a finding names the topic", 0.5)
 
 
-@pytest.mark.parametrize("site", ["static"], indirect=True)
-def test_an_emptied_static_voter_reports_its_vote(site):
-    for node in (0, 1, 2):
-        site.end(node)
-    shutil.rmtree(site.disk(1, 1) / "__cluster_metadata-0")
-    site.start(0, 1)
-    wait_until(lambda: site.reason(1, "/health") is None, 20, "the two have a leader")
-    assert "committed metadata may be lost" in (site.folder / "1.log").read_text()
-    wait_until((site.disk(1, 1) / ".apus_metadata_loss").exists, 20, "the finding is stored")
-
-
 def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
     with contextlib.closing(Site(apus, tmp_path, "static")) as site:
         for node in (0, 1, 2):
@@ -202,11 +191,10 @@ def test_a_late_first_vote_and_a_torn_write_are_no_loss(apus, tmp_path):
         # Of one more batch, only the start has reached the disk.
         segment.write_bytes(batches + struct.pack(">qiib", base + delta + 1, 100, epoch, 2) + bytes(95))
         site.start(0, 2)
-        wait_until(lambda: "has voted before it caught up" in (tmp_path / "2.log").read_text(), 20, "the late node votes")
+        wait_until(lambda: site.reason(2, "/health") is None, 20, "the late node votes")
         site.start(1)
         site.await_ready()
         assert "recovery removes records" in (tmp_path / "0.log").read_text()
-        assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
 
 
 def test_hidden_files_of_an_earlier_cluster_are_no_loss(apus, tmp_path):
@@ -218,7 +206,7 @@ def test_hidden_files_of_an_earlier_cluster_are_no_loss(apus, tmp_path):
         site.run("rm -r data-0*/*")
         assert list(tmp_path.glob("data-*/.kafka_cleanshutdown"))
         site.found(*CONFIGS)
-        assert not list(tmp_path.glob("data-*/.apus_metadata_loss"))
+        site.create("orders")
 
 
 @pytest.mark.parametrize("remedy", ["recovery", "newest disk"])
@@ -243,42 +231,16 @@ def test_a_backup_of_the_whole_metadata_directory_is_refused(apus, tmp_path, rem
             refused = subprocess.run([apus, "server", site.file(0)], capture_output=True, text=True, timeout=60, check=False)
             assert refused.returncode == 1 and "metadata is older than" in refused.stdout + refused.stderr
         assert before and logs() == before
-        [mark] = tmp_path.glob("data-*/metadata-refused")
         if remedy == "recovery":
             site.kind = "dynamic"
             recover(site, 0, f"metadata.log.dir={metadata}")
-            assert not mark.exists() and has(site, 0, "later-*-stray/*.log", "kept")
+            assert has(site, 0, "later-*-stray/*.log", "kept")
         else:
             shutil.rmtree(metadata)
             newest.rename(metadata)
-            mark.unlink()
             site.start(0)
         write(site, "orders", "new")
         assert site.run("apus consume --topic orders --from-beginning -n 2").split() == ["kept", "new"]
-
-
-def test_a_later_leader_epoch_alone_is_a_lasting_finding(apus, tmp_path):
-    with contextlib.closing(Site(apus, tmp_path, "static")) as site:
-        site.first_voters, metadata = (0,), tmp_path / "metadata"
-        site.found(*CONFIGS, f"metadata.log.dir={metadata}", "apus.inspection.enable=true", "apus.inspection.interval.ms=2000",
-                   "offsets.topic.replication.factor=1")
-        site.run("apus topics create --topic orders --replica-assignment 0")
-        older = copy_live(metadata, tmp_path / "older")
-        for _ in range(3):
-            site.end(0)
-            site.start(0)
-            write(site, "orders", "later")
-        site.end(0)
-        for path in tmp_path.glob("data-*/metadata-applied"):
-            path.unlink()
-        assert not list(tmp_path.glob("*/.apus_metadata_loss"))
-        shutil.rmtree(metadata)
-        older.rename(metadata)
-        site.start(0)
-        site.await_ready()
-        site.end(0)
-        site.start(0)
-        wait_until(lambda: "committed metadata may be lost" in site.attempt("apus inspect --json").stdout, 60, "a finding", 0.5)
 
 
 def test_a_majority_that_a_mistaken_recovery_has_ended_can_go_on(site):

@@ -96,9 +96,12 @@ package struct NodeBuilder {
         var broker: BrokerParts?
         if self.configuration.roles.contains(.broker) {
             let store = try self.openStore(disks, quorum, isOnlyVoter: location.isOnlyVoter)
-            broker = try BrokerParts(
+            if let position = store.storedPosition(in: quorum.lineage) { quorum.noteStored(position) }
+            let parts = try BrokerParts(
                 node, store: store, quorum: quorum, channel: channel, controllers: self.access(to: location),
                 seed: brokerSeed, ended: ended)
+            components.add(MetadataPositionWriter(store: store, work: parts.records.replication.storageWork))
+            broker = parts
         }
         for component in broker?.components ?? [ImmediatePublisher(metadata)] { components.add(component) }
         let calls = broker?.calls ?? components.add(self.callsOfController(node, location))

@@ -17,4 +17,6 @@ package enum QuorumError: Error, Sendable {
     /// The leader belongs to a recovered or restored quorum, and this node has the metadata of the one before. It would
     /// take the logs that the new metadata lacks for those of deleted topics.
     case replacedQuorum
+    /// The leader's records or snapshot do not continue the committed metadata of this node.
+    case otherHistory
 }

@@ -1,5 +1,4 @@
 import ApusCore
-import ClusterMetadata
 import EventLoop
 import LogStorage
 import Replicas
@@ -10,32 +9,29 @@ import Tiering
 /// A new leader of a tiered partition announces, reads the manifest, and follows the `StoreAgreement`. While the log and the
 /// store disagree, it reads again from time to time, because an operator may mend the store.
 extension TierLeader {
-    /// How long a restarted leader waits for the store before it serves its own log.
-    private static let precautionMax = Interval.seconds(5)
+    /// How long a held leader waits for the store before it reports that.
+    private static let silenceMax = Interval.seconds(5)
 
     func announce() {
-        if self.partition.withAgreement({ $0.hold?.isPrecaution == true }) {
-            self.tier.objects.after(Self.precautionMax, for: self.scope) {
-                let isVerified = self.partition.withAgreement { $0.comparison == .agrees(self.epoch) }
-                let isReleased = self.partition.release(self.epoch, isVerified: isVerified, now: self.tier.loop.now)
-                guard isReleased, !isVerified else { return }
-                self.tier.services.log.warn(
-                    "serving a log that the object store has not confirmed; if the disk is an older copy, offsets are used again",
-                    ["partition": self.name])
-            }
+        let unanswered = CancellationScope(within: self.scope)
+        self.tier.objects.after(Self.silenceMax, for: unanswered) {
+            guard self.partition.withAgreement({ $0.hold != nil }) else { return }
+            self.report(Disagreement.uncompared(topic: self.partition.topicPartition.topic).problem)
         }
-        self.tier.announce(for: self.scope) { self.read() }
+        self.tier.announce(for: self.scope) { self.read(ending: unanswered) }
     }
 
-    private func read(isRepeated: Bool = false) {
+    /// - Parameter unanswered: nil if the read is repeated.
+    private func read(ending unanswered: CancellationScope? = nil) {
         let blank = Manifest(partition: self.partition.id)
         self.tier.readManifest(of: self.partition.id, lane: self.lane, for: self.scope) { result in
+            unanswered?.cancel()
             let found: Result<Manifest, DamagedObject> = result.map { $0 ?? blank }
             let manifest = if case .success(let stored) = found { stored } else { blank }
             let action = self.partition.compare(
                 with: found, in: self.epoch, store: self.tier.storeID, isPurging: self.purpose == .purge,
-                isOnlyReplica: self.tier.image.partition(self.partition.id)?.replicas.count == 1, isRepeated: isRepeated
-            )
+                isRepeated: unanswered == nil)
+            if action.endsHold(after: manifest) { _ = self.partition.release(self.epoch, now: self.tier.loop.now) }
             switch action {
             case .resume(let requiredEnd, let wantedEnd):
                 self.resume(after: manifest, requiredEnd: requiredEnd, wantedEnd: wantedEnd)
@@ -50,7 +46,7 @@ extension TierLeader {
     }
 
     private func readLater() {
-        self.tier.objects.after(Self.retryDelay, for: self.scope) { self.read(isRepeated: true) }
+        self.tier.objects.after(Self.retryDelay, for: self.scope) { self.read() }
     }
 
     private func stop(for disagreement: Disagreement) {
@@ -71,7 +67,7 @@ extension TierLeader {
                 self.tier.services.log.warn(
                     "replaced the log of a new leader by the records in the object store",
                     ["partition": self.name, "cause": LogValue(cause), "old_end": LogValue(oldEnd)])
-                self.partition.withAgreement { $0.logReplaced(in: self.epoch) }
+                self.partition.withAgreement { $0.logReplaced() }
                 self.resume(after: manifest)
             case .success(false):
                 if self.view != nil { self.stop(for: .servesOlderLog(cause: cause)) }
@@ -81,16 +77,11 @@ extension TierLeader {
         }
     }
 
-    /// The log continues the manifest. Its mark must say so durably before the store gets any of its unverified records.
+    /// The log continues the manifest.
     private func resume(after manifest: Manifest, requiredEnd: Offset = 0, wantedEnd: Offset = 0, anew: Bool = false) {
         var writer = ManifestWriter(after: manifest, epoch: self.epoch, writeAheadLog: nil)
         writer.require(upTo: requiredEnd, anew: anew)
         writer.want(upTo: wantedEnd)
-        guard self.view?.log.unverifiedOffset != nil else { return self.begin(writer) }
-        self.tier.offLoop(on: self.partition, for: self.scope) {
-            self.tier.changeLog(of: self.partition) { () throws(LogError) in try self.partition.noteVerified() } != nil
-        } then: { [writer] isNoted in
-            if isNoted { self.begin(writer) }
-        }
+        self.begin(writer)
     }
 }

@@ -208,10 +208,8 @@ private struct MirrorFindings: FindingSource {
     let checks = [MirrorChecks.name]
 
     func observe(at time: Timestamp) -> [Observation]? {
-        let mayHaveLostMetadata = self.service.replication.mayHaveLostMetadata
-        return self.service.figures.withLock { $0 }.flatMap {
-            MirrorChecks($0.link, pace: self.pace).observe(
-                $0.report, image: self.service.mirrors.image, mayHaveLostMetadata: mayHaveLostMetadata, at: time)
+        self.service.figures.withLock { $0 }.flatMap {
+            MirrorChecks($0.link, pace: self.pace).observe($0.report, image: self.service.mirrors.image, at: time)
         }
     }
 }

@@ -307,7 +307,6 @@ struct NodeHealthChecksTests {
             ("disk critical", { $0.directories[0].silence = .seconds(30) }),
             ("compaction warning", { $0.directories[0].uncompactableLogs = 1 }),
             ("data-loss warning", { $0.directories[0].unknownLogs = [late.partition] }),
-            ("data-loss warning", { $0.metadataLossPath = "/mark" }),
             ("event-loops warning", { $0.loopShare = 0.8 }),
             (nil, { $0.certificates = ["L": 2_678_400_000] }),
             ("certificate warning", { $0.certificates = ["L": 2_592_000_000] }),

@@ -92,7 +92,7 @@ private final class Driver: CopyView {
         try image.apply(.topic(topic), at: 0, epoch: 0)
         try image.apply(.config(self.mirror.record(topic: "t")), at: 1, epoch: 0)
         let checks = MirrorChecks(self.machine.link, pace: Pace(interval: .seconds(60)))
-        let found = checks.observe(MirrorReport(), image: image, mayHaveLostMetadata: false, at: self.time)
+        let found = checks.observe(MirrorReport(), image: image, at: self.time)
         return found.map { $0.subject }
     }
 

@@ -107,13 +107,11 @@ struct PartitionCopyTests {
         #expect(copier.log.allSatisfy { $0.hasValidChecksum })
     }
 
-    @Test(
-        "after a recovery or with older metadata, the source must have our last record",
-        arguments: [true, false], [true, false])
-    func recovered(hasRecord: Bool, isMetadataOlder: Bool) throws {
+    @Test("after a recovery, the source must have our last record", arguments: [true, false])
+    func recovered(hasRecord: Bool) throws {
         var copier = Copier()
         copier.answer(try batch(0, "ab"), end: 2)
-        if isMetadataOlder { copier.rules.mayHaveLostMetadata = true } else { copier.rules.leaderEpoch = 100_003 }
+        copier.rules.leaderEpoch = 100_003
         try copier.restart()
         copier.answer(try batch(0, hasRecord ? "ab" : "a") + batch(2, "c"), end: 3)
         #expect(copier.ranges.count == (hasRecord ? 2 : 1))

@@ -29,7 +29,7 @@ private func stored(wasLocal: Bool = false) -> Manifest {
 
 struct StoreAgreementTests {
     private func verdict(
-        _ log: LocalLog, storage: TopicStorage = .tiered, epoch: LeaderEpoch = 5, isOnlyReplica: Bool = false,
+        _ log: LocalLog, storage: TopicStorage = .tiered, epoch: LeaderEpoch = 5,
         isUnclean: Bool = false, wasLocal: Bool = false, leads: Bool = true, isRepeated: Bool = true
     ) -> String {
         var policy = TierPolicy()
@@ -37,7 +37,7 @@ struct StoreAgreementTests {
         var agreement = StoreAgreement(storage: storage)
         let verdict = agreement.compare(
             log, with: .success(stored(wasLocal: wasLocal)), in: epoch, policy: leads ? policy : nil,
-            isPurging: storage == .local, isOnlyReplica: isOnlyReplica, isRepeated: isRepeated)
+            isPurging: storage == .local, isRepeated: isRepeated)
         return switch verdict {
         case .resume(let end, let wanted): wanted > end ? "resume \(end), then \(wanted)" : "resume \(end)"
         case .uploadAgain: "upload again"
@@ -54,27 +54,25 @@ struct StoreAgreementTests {
     }
 
     /// Elects the leaders in turn, and says how broker 1 is held after the last election.
-    private func hold(_ storage: TopicStorage, leaders: [NodeID], isUnclean: Bool = false, end: Offset = 9) -> String {
+    private func hold(_ storage: TopicStorage, leaders: [NodeID], isUnclean: Bool = false) -> String {
         var agreement = StoreAgreement(storage: storage)
         let replica = PartitionReplica(
-            localID: 1, policy: ReplicaPolicy(minInSyncReplicas: 1), log: LogBounds(startOffset: 0, endOffset: end),
-            highWatermark: end)
+            localID: 1, policy: ReplicaPolicy(minInSyncReplicas: 1), log: LogBounds(startOffset: 0, endOffset: 9),
+            highWatermark: 9)
         for (index, leader) in leaders.enumerated() {
             let assignment = PartitionAssignment(
                 leader: leader, leaderEpoch: LeaderEpoch(Int32(index + 1)), partitionEpoch: 1, replicas: [1, 2],
                 isr: [leader], recoveryState: isUnclean ? .recovering : .recovered)
-            _ = agreement.assigned(
-                assignment, brokers: [], to: replica, logEndOffset: end, now: Instant(nanoseconds: 0))
+            _ = agreement.assigned(assignment, brokers: [], to: replica, now: Instant(nanoseconds: 0))
         }
-        return agreement.hold.map { $0.isPrecaution ? "precaution" : "held" } ?? "free"
+        return agreement.hold == nil ? "free" : "held"
     }
 
     @Test("A leader is held if the store may have more than its log")
     func holds() {
         #expect(self.hold(.local, leaders: [1], isUnclean: true) == "free")
         #expect(self.hold(.cloud, leaders: [2, 1]) == "held")
-        #expect(self.hold(.tiered, leaders: [1]) == "precaution")
-        #expect(self.hold(.tiered, leaders: [1], end: 0) == "held")
+        #expect(self.hold(.tiered, leaders: [1]) == "held")
         #expect(self.hold(.tiered, leaders: [1, 2, 1]) == "free")
         #expect(self.hold(.tiered, leaders: [2, 1], isUnclean: true) == "held")
     }
@@ -87,16 +85,16 @@ struct StoreAgreementTests {
         var found: [StoreAgreement.Comparison] = []
         for own in [log(0..<120, [2: 0]), log(110..<120, [2: 10]), log(0..<140, [4: 0]), log(0..<50, [2: 0])] {
             _ = agreement.compare(
-                own, with: .success(stored()), in: 5, policy: TierPolicy(), isPurging: false, isOnlyReplica: false,
+                own, with: .success(stored()), in: 5, policy: TierPolicy(), isPurging: false,
                 isRepeated: false)
             found.append(agreement.comparison)
         }
         #expect(agreement.manifest == nil)
-        agreement.logReplaced(in: 5)
-        found.append(agreement.comparison)
-        agreement.storageChanged(to: .local)
-        found.append(agreement.comparison)
-        let expected: [StoreAgreement.Comparison] = [.agrees(5), .open, .disputed(5), .disputed(5), .agrees(5), .open]
+        var switched = agreement
+        agreement.logReplaced()
+        switched.storageChanged(to: .local)
+        found += [agreement.comparison, switched.comparison]
+        let expected: [StoreAgreement.Comparison] = [.open, .open, .disputed(5), .disputed(5), .open, .open]
         #expect(found == expected)
     }
 
@@ -161,15 +159,13 @@ struct StoreAgreementTests {
         }
     }
 
-    @Test("Records that were taken without a look at the store diverge, also if their leader epoch is used twice")
-    func unverifiedRecords() {
-        var logs = [
-            log(0..<40, [0: 0, 2: 10]), log(0..<140, [0: 0, 2: 10]), log(0..<40, [0: 0, 1: 10]), log(0..<10, [0: 0]),
+    @Test("A hold ends before the first manifest only if the store is older than the log")
+    func earlyRelease() {
+        let verdicts: [StoreAgreement.OnManifest] = [
+            .resume(requiredEnd: 101, wantedEnd: 101), .uploadAgain, .stop(.storeLacks(100..<110, storedEnd: 100)),
+            .resume(requiredEnd: 100, wantedEnd: 150), .replaceLog(cause: ""), .stop(.diverged(cause: "")), .wait,
         ]
-        for index in logs.indices { logs[index].unverifiedOffset = 10 }
-        #expect(logs.map { self.verdict($0, isOnlyReplica: true) } == ["diverged", "diverged", "diverged", "replace"])
-        // Another replica may have uploaded them.
-        #expect(logs.map { self.verdict($0) } == ["replace", "resume 0", "diverged", "replace"])
+        #expect(verdicts.map { $0.endsHold(after: stored()) } == [true, true, true, false, false, false, false])
     }
 
     @Test("What the store has had, or has in an outdated version, is uploaded before the first manifest")

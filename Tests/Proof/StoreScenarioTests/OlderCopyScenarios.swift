@@ -3,6 +3,7 @@ import FileSystem
 import KafkaPrimitives
 import NodeAssembly
 import ObjectStore
+import RemoteTier
 import Replicas
 import SimulatedStorage
 import Simulation
@@ -368,46 +369,47 @@ struct OlderCopyScenarios {
         }
     }
 
-    @Test("A leader that has served without the store and has followed since can become the only replica")
-    func verifiedAsFollower() throws {
-        try Scenario.run(self.pair) { s in
-            let events = try s.topic("events", on: [1, 2], WorkloadTopic.tiered)
-            try s.write(5, to: events)
-            try s.inflict(.cutFromStore(1), .kill(2))
-            try s.wait(until: "broker 1 is alone") { s.replica(of: events, on: 1)?.isr == [1] }
-            try s.restart(1)
-            try s.leader(of: events)
-            try s.undo(.kill(2))
-            try s.wait(until: "both are in sync") { s.replica(of: events, on: 1)?.isr.count == 2 }
-            try s.elect(2, for: events)
-            try s.heal()
-            try s.write(20, to: events)
-            try s.wait(until: "broker 2 has uploaded") { s.manifest(of: events)?.endOffset ?? 0 > 5 }
-            try s.reassign(events, to: [1])
-            try s.wait(until: "broker 1 leads") { s.replica(of: events, on: 1)?.role == .leader }
-            try s.pass(.seconds(1))
-            try s.write(to: events)
-        }
+    /// Broker 1 has started from a disk with 5 records while the store is down. Returns the store's manifest.
+    private func startedFromOlderDisk(_ events: TopicPartition, _ s: Scenario) throws -> Manifest {
+        try s.write(5, to: events)
+        let copy = DiskCopy(of: s.node(1))
+        try s.write(35, to: events)
+        try s.waitForLocalDeletion(of: events, on: 1, beyond: 20)
+        let stored = try #require(s.manifest(of: events))
+        s.expectLoss(in: events)
+        try s.inflict(.kill(1), .storeDown)
+        copy.restore(on: s.node(1))
+        try s.undo(.kill(1))
+        try s.pass(.seconds(30))
+        #expect(s.node(1).node?.storeSubjects.contains(.partition(stored.partition)) == true)
+        #expect(try s.result(of: s.beginWrite(to: events, at: 1)) != .noError)
+        return stored
     }
 
-    @Test("What a leader with an older disk takes while the store is down stays, until an operator gives it up")
+    @Test("A leader with an older disk waits while the store is down, and uses no offset again")
     func olderDisk() throws {
         try Scenario.run(self.lone) { s in
             let events = try s.topic("events", on: [1], self.trimmed)
-            try s.write(5, to: events)
-            let copy = DiskCopy(of: s.node(1))
-            try s.write(35, to: events)
-            try s.waitForLocalDeletion(of: events, on: 1, beyond: 20)
-            let stored = try #require(s.manifest(of: events))
-            s.expectLoss(in: events)
-            try s.inflict(.kill(1), .storeDown)
-            copy.restore(on: s.node(1))
-            try s.undo(.kill(1))
-            try s.write(3, to: events)
+            let stored = try self.startedFromOlderDisk(events, s)
             try s.heal()
-            for _ in 0..<3 {
+            try s.write(to: events)
+            #expect(s.replica(of: events, on: 1)?.logEndOffset == stored.endOffset + 1)
+            try s.wait(until: "the problem has ended") { s.node(1).node?.storeProblem == nil }
+        }
+    }
+
+    @Test("What such a leader takes after tiering was switched off stays, until an operator gives it up")
+    func olderDiskWithoutTiering() throws {
+        try Scenario.run(self.lone) { s in
+            let events = try s.topic("events", on: [1], self.trimmed)
+            let stored = try self.startedFromOlderDisk(events, s)
+            try s.configure(events, ["remote.storage.enable": "false", "remote.log.delete.on.disable": "true"])
+            try s.write(3, to: events)
+            try s.configure(events, ["remote.storage.enable": "true"])
+            try s.heal()
+            for _ in 0..<2 {
                 try self.waitForProblem(on: 1, ending: "to give up those in the log", s)
-                #expect(try s.result(of: s.beginWrite(to: events, at: s.leader(of: events))) == .notEnoughReplicas)
+                #expect(try s.result(of: s.beginWrite(to: events, at: 1)) != .noError)
                 #expect(s.replica(of: events, on: 1)?.logEndOffset == 8)
                 #expect(s.manifest(of: events) == stored)
                 try s.restart(1)

@@ -142,7 +142,7 @@ struct TieredScenarios {
         }
     }
 
-    @Test("The log start stays through a restart, and the leader serves while the store is down")
+    @Test("The log start stays through a restart while the store is down")
     func restartWithoutStore() throws {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.tiered())
@@ -151,10 +151,11 @@ struct TieredScenarios {
             let localStart = try #require(s.replica(of: events, on: 1)?.localStartOffset)
             try s.inflict(.storeDown)
             try s.strike(.kill(1))
-            try s.write(20, to: events)
+            try s.wait(until: "the log is open") { s.replica(of: events, on: 1) != nil }
             try s.pass(.milliseconds(500))
             #expect(s.replica(of: events, on: 1).map { [$0.logStartOffset, $0.localStartOffset] } == [0, localStart])
             try s.heal()
+            try s.write(20, to: events)
             try s.waitForLocalDeletion(of: events, on: 1, beyond: localStart)
             #expect(s.manifest(of: events)?.logStartOffset == 0)
         }

@@ -135,6 +135,21 @@ extension QuorumLineage: ConfigPart {
     }
 }
 
+extension QuorumTerm: ConfigPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.number = try Int64(from: &reader)
+        self.id = try Int64(from: &reader)
+        self.previousID = try Int64(from: &reader)
+        self.previousEnd = try Offset(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.number as Int64).encode(into: &writer)
+        (self.id as Int64).encode(into: &writer)
+        (self.previousID as Int64).encode(into: &writer)
+        (self.previousEnd as Offset).encode(into: &writer)
+    }
+}
+
 extension RegistryMark: ConfigPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.floorID = try Int32(from: &reader)

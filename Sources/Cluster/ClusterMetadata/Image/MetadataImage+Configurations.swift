@@ -28,6 +28,10 @@ extension MetadataImage {
             self.decodedMirrorLinks[key] = digits.map(Decoded<MirrorLink>.init(hexadecimal:))
         } else if resource == QuorumLineage.resource, key == QuorumLineage.key {
             self.quorumLineage = text.flatMap(QuorumLineage.init(hexadecimal:)) ?? QuorumLineage()
+        } else if resource == QuorumLineage.resource, key.hasPrefix(QuorumTerm.keyPrefix) {
+            // A snapshot has the terms in the order of their keys.
+            let term = text.flatMap(QuorumTerm.init(hexadecimal:))
+            if let term, term.number > self.term?.number ?? 0 { self.term = term }
         } else if resource == RoleMember.resource {
             self.decodeRoleMember(text, key: key)
         } else if resource == LossReportStore.resource {

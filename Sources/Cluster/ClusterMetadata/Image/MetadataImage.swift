@@ -30,6 +30,8 @@ package struct MetadataImage: Equatable, Sendable {
 
     package internal(set) var lossReports = LossReportStore()
     package internal(set) var quorumLineage = QuorumLineage()
+    /// The latest term; nil before the first.
+    package internal(set) var term: QuorumTerm?
     package internal(set) var registryMark: RegistryMark?
     /// By `MirrorLink.key`.
     var decodedMirrorLinks: [String: Decoded<MirrorLink>] = [:]

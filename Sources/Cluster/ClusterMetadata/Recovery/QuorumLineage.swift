@@ -30,7 +30,7 @@ package struct QuorumLineage: Equatable, Sendable {
 
     /// That many of the longest addresses fit into a config.
     package static let controllersMax = 48
-    static let resource = ConfigResource.broker(-3)
+    package static let resource = ConfigResource.broker(-3)
     static let key = "apus.quorum.lineage"
 
     package init(

@@ -31,9 +31,11 @@ package struct MetadataDelta: Equatable, Sendable {
 
     package var isEmpty: Bool { self == MetadataDelta() }
 
-    /// Whether the configs of a broker or their defaults have changed. Loss reports are not such configs.
+    /// Whether the configs of a broker or their defaults have changed. Loss reports and terms are not such configs.
     package var hasChangedBrokerConfigurations: Bool {
-        self.changedConfigurations.contains { $0.kind == .broker && $0 != LossReportStore.resource }
+        self.changedConfigurations.contains {
+            $0.kind == .broker && $0 != LossReportStore.resource && $0 != QuorumLineage.resource
+        }
     }
 
     /// Adds the changes that `record` will make.

@@ -39,7 +39,6 @@ package struct NodeHealthChecks: Sendable {
                     broker: self.node, path: directory.path, totalBytes: total, usableBytes: usable,
                     millisecondsLeft: self.disks.timeLeft(of: directory, now: now)))
         }
-        if let path = sample.metadataLossPath { health.observations.append(self.metadataLoss(markedBy: path)) }
         health.observations += self.limits(sample) + self.certificates(sample, at: time)
         health.observations += IncidentCheck.observations(
             of: sample.incidents, on: self.subject, at: time, pace: self.pace)
@@ -88,16 +87,6 @@ package struct NodeHealthChecks: Sendable {
         seen.consequences = shown.map { "\(Wording.partition($0)): this log is not served" }
         seen.topics = Set(shown.map(\.topic)).sorted()
         return seen
-    }
-
-    private func metadataLoss(markedBy path: String) -> Observation {
-        Observation(
-            check: LossCheck.name, subject: "\(self.subject) metadata log", severity: .warning,
-            value: "committed metadata may be lost",
-            cause: "The node has seen newer metadata than the controllers have, or it has voted after it lost its "
-                + "metadata log. Its log says which.",
-            remedy: "If it has seen newer metadata, or recent changes of topics, configs or ACLs are missing, stop all "
-                + "nodes and use apus quorum recover. Delete \(path) to end this finding.")
     }
 
     private func limits(_ sample: NodeSample) -> [Observation] {

@@ -90,8 +90,6 @@ package struct NodeSample: Sendable {
     /// When the certificates expire, by listener.
     package var certificates: [String: Timestamp] = [:]
     package var totals = Totals()
-    /// The file that says that the quorum may have forgotten committed metadata; nil if it does not exist.
-    package var metadataLossPath: String?
 
     package init() {}
 }

@@ -16,8 +16,6 @@ package struct CopyRules: Sendable {
     package var retentionMilliseconds: Int64 = -1
     /// The producers with an open transaction at the end of our log. Only a link that has turned needs them.
     package var openProducers: [ProducerID] = []
-    /// Whether the broker has seen a sign that the metadata is older than its logs.
-    package var mayHaveLostMetadata = false
 
     package init(link: MirrorLink, leaderEpoch: LeaderEpoch, fillsGaps: Bool, tombstoneMilliseconds: Int64?) {
         self.link = link

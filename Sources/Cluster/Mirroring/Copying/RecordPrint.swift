@@ -51,15 +51,14 @@ extension MirrorLink {
 
 extension CopyRules {
     /// Whether a client may have written the first batch of `bytes` to our log, after a failover that the metadata has lost.
-    /// Without a producer id, or after a turn, that holds for any batch from before a recovery of the quorum, and for
-    /// every batch while the metadata may be older than the log.
+    /// Without a producer id, or after a turn, that holds for any batch from before a recovery of the quorum.
     package func mayBeLocal(_ bytes: ByteSlice, scratch: CompressionScratch) throws(RecordError) -> Bool {
         var scanner = LogEntryScanner(bytes)
         guard let batch = try scanner.next()?.asBatch(scratch: scratch) else { return false }
         if batch.header.producerID >= ProducerID.firstMirrored { return false }
         if batch.header.producerID >= 0, self.link.formerIDs.isEmpty { return true }
         let age = Int64(self.leaderEpoch.rawValue) - Int64(batch.header.leaderEpoch.rawValue)
-        return self.mayHaveLostMetadata || age >= Int64(MetadataLeap.epochs / 2)
+        return age >= Int64(MetadataLeap.epochs / 2)
     }
 }
 

@@ -14,11 +14,7 @@ package struct MirrorChecks {
 
     package init(_ link: MirrorLink, pace: Pace) { (self.link, self.pace) = (link, pace) }
 
-    /// - Parameter mayHaveLostMetadata: without a sign of that, uncompared records count as copies. The status still names them.
-    package func observe(_ report: MirrorReport, image: MetadataImage, mayHaveLostMetadata: Bool, at time: Timestamp)
-        -> [Observation]
-    {
-        let uncompared: Observation? = mayHaveLostMetadata ? self.uncompared(image, at: time) : nil
+    package func observe(_ report: MirrorReport, image: MetadataImage, at time: Timestamp) -> [Observation] {
         let failed = image.mirrorTopics(of: self.link.name).filter { $0.mirror.state == .failed }
         // A failed topic falls behind because it has failed, which is a finding of its own.
         let failedIDs = Set(failed.map(\.topic.id))
@@ -27,7 +23,7 @@ package struct MirrorChecks {
         return [
             self.failure(failed.map { ($0.topic.name, $0.mirror.reason ?? "") }), self.brokers(image), self.turn(image),
             self.progress(copying), report.round.flatMap(self.omissions), report.round.flatMap(self.lateWrites),
-            uncompared, self.skipped(image, at: time), self.lateStart(image, at: time),
+            self.skipped(image, at: time), self.lateStart(image, at: time),
         ].compactMap(\.self)
     }
 
@@ -86,18 +82,6 @@ package struct MirrorChecks {
                 + "the mirror began.",
             remedy: "Find the offsets in the log line 'a mirror cannot tell'. If you do not need the records below "
                 + "them, do nothing.", topics: topics)
-    }
-
-    private func uncompared(_ image: MetadataImage, at time: Timestamp) -> Observation? {
-        let topics = self.topics(in: image, at: time) { $0.uncomparedAt }
-        guard !topics.isEmpty else { return nil }
-        return self.observation(
-            "uncompared", .warning, value: "records of \(Self.listed(topics)) deleted without a comparison",
-            cause:
-                "The source had deleted all their offsets, and metadata may be lost, so they may not have been copies.",
-            remedy: "If older metadata has undone a failover, the records written here since then are lost: fail over "
-                + "again, and find their offsets in the log line 'a mirror deletes records'. Otherwise do nothing.",
-            topics: topics)
     }
 
     private func brokers(_ image: MetadataImage) -> Observation? {

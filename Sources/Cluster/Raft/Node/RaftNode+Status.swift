@@ -32,12 +32,6 @@ package struct RaftStatus: Hashable, Sendable {
 extension RaftNode {
     package var status: RaftStatus { RaftStatus(leaderID: self.leaderInContact, membership: self.membership) }
 
-    /// Whether this replica follows a leader, and has all records that it knows to be committed.
-    package var hasCaughtUp: Bool {
-        guard case .follower(let follower) = self.role else { return false }
-        return follower.leaderHighWatermark >= 0 && self.log.endOffset >= follower.leaderHighWatermark
-    }
-
     /// A voter that cannot win an election keeps following its lost leader, so `leaderID` does not show that one is alive.
     private var leaderInContact: NodeID? {
         switch self.role {

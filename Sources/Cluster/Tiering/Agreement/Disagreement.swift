@@ -5,6 +5,8 @@ package import StoredObjects
 ///
 /// Either copy may be the right one, so the rule is always the same: stop, keep both, and tell the operator how to choose.
 package enum Disagreement: Error, Equatable {
+    /// The store does not answer a held leader, whose disk may be an older copy.
+    case uncompared(topic: String)
     /// The manifest of a tiered partition cannot be read.
     case damagedManifest(DamagedObject)
     /// Another leader has followed the leader in `epoch`, or the metadata is older than the store.
@@ -36,7 +38,7 @@ package enum Disagreement: Error, Equatable {
         switch self {
         case .diverged, .onlyInStore, .lostRecords, .onlyInCache, .rolledBack, .olderStore: !allowsUncleanElection
         case .damagedManifest, .laterLeader, .servesOlderLog, .storeLacks, .notRetrieved, .damagedCloudManifest,
-            .laterOwner:
+            .laterOwner, .uncompared:
             true
         }
     }
@@ -44,6 +46,10 @@ package enum Disagreement: Error, Equatable {
     /// What is wrong and how to choose, for the log and the health check.
     package var problem: String {
         switch self {
+        case .uncompared(let topic):
+            "it is offline until its log can be compared with the store. Mend the store. To give up the records that only "
+                + "the store has, run 'apus configs set --topic \(topic) remote.storage.enable=false "
+                + "remote.log.delete.on.disable=true'"
         case .damagedManifest(let damage):
             "\(damage); restore it, or switch tiering off to give up the records in the store"
         case .laterLeader(let key, let epoch):

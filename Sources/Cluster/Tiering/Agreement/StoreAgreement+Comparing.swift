@@ -21,6 +21,15 @@ extension StoreAgreement {
         case stop(Disagreement)
         /// The leader has no work in the store.
         case end
+
+        /// Whether a held leader serves before its first manifest. Its log is ahead of an older store, whose repair may be slow.
+        package func endsHold(after manifest: Manifest) -> Bool {
+            switch self {
+            case .resume(let requiredEnd, _): requiredEnd > manifest.endOffset
+            case .uploadAgain, .stop(.storeLacks): true
+            case .replaceLog, .purge, .wait, .stop, .end: false
+            }
+        }
     }
 
     /// The leader in `epoch` has read the current manifest, which is blank if the store has none.
@@ -28,7 +37,7 @@ extension StoreAgreement {
     /// - Parameter policy: nil if the replica has another role or storage than at the read, or is being truncated.
     package mutating func compare(
         _ log: LocalLog, with found: Result<Manifest, DamagedObject>, in epoch: LeaderEpoch, policy: TierPolicy?,
-        isPurging: Bool, isOnlyReplica: Bool, isRepeated: Bool
+        isPurging: Bool, isRepeated: Bool
     ) -> OnManifest {
         switch found {
         case .failure(let damage):
@@ -49,7 +58,7 @@ extension StoreAgreement {
             return loss.stops(allowsUncleanElection: policy.allowsUncleanElection) ? .stop(loss) : .purge
         case .success(let manifest):
             guard let policy else { return .end }
-            if let cause = log.divergence(from: manifest, isOnlyReplica: isOnlyReplica) {
+            if let cause = log.divergence(from: manifest) {
                 self.conclude(.disputed(epoch))
                 let divergence = Disagreement.diverged(cause: cause)
                 let stops = divergence.stops(allowsUncleanElection: policy.allowsUncleanElection)
@@ -59,12 +68,9 @@ extension StoreAgreement {
                 self.conclude(.disputed(epoch))
                 return .replaceLog(cause: cause)
             }
-            if let gap = log.gap(after: manifest) {
-                // New records contradict nothing in a store that ends before the log.
-                self.conclude(.open)
-                return .stop(.storeLacks(gap, storedEnd: manifest.endOffset))
-            }
-            self.conclude(.agrees(epoch))
+            // New records contradict nothing in a store that ends before the log.
+            self.conclude(.open)
+            if let gap = log.gap(after: manifest) { return .stop(.storeLacks(gap, storedEnd: manifest.endOffset)) }
             if manifest.isOfLocalTopic, log.outdates(manifest) { return .uploadAgain }
             // Segments before the first manifest would pass for a store that has lost its manifests.
             // So wanted records are uploaded only after the first manifest.
@@ -73,8 +79,8 @@ extension StoreAgreement {
         }
     }
 
-    /// The leader in `epoch` has carried out `OnManifest.replaceLog`.
-    package mutating func logReplaced(in epoch: LeaderEpoch) { self.conclude(.agrees(epoch)) }
+    /// The leader has carried out `OnManifest.replaceLog`.
+    package mutating func logReplaced() { self.conclude(.open) }
 
     private mutating func conclude(_ comparison: Comparison) {
         guard self.storage == .tiered else { return }
@@ -93,14 +99,7 @@ extension LocalLog {
     /// Why the log has records that were written without knowledge of those in `manifest`; nil if it has none.
     ///
     /// Records of an earlier leader epoch than the store's do not count: their successor has truncated them.
-    fileprivate func divergence(from manifest: Manifest, isOnlyReplica: Bool) -> String? {
-        let end = min(self.endOffset, manifest.endOffset)
-        if let offset = self.unverifiedOffset, offset < end,
-            // With an older copy of the metadata, a leader epoch is used twice.
-            isOnlyReplica || self.epochs.epoch(before: end) != manifest.epochs.epoch(before: end)
-        {
-            return "the log has taken records from offset \(offset) on, where the store has others"
-        }
+    fileprivate func divergence(from manifest: Manifest) -> String? {
         guard self.segments[0].offsets.lowerBound < self.endOffset, self.contradiction(to: manifest) != nil,
             let own = self.epochs.last(where: { $0.startOffset < self.endOffset }),
             let stored = manifest.epochs.last?.epoch, own.epoch > stored

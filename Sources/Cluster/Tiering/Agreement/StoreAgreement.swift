@@ -5,14 +5,14 @@ package import StoredObjects
 
 /// How far the log of a replica is known to agree with the object store, and what the replica may do because of that.
 ///
-/// A leader whose log may lack records of the store is *held*: it stays offline until its first manifest is confirmed.
+/// A leader whose log may lack records of the store is *held*: it stays offline until its first manifest is confirmed,
+/// however long the store is down.
 /// Every tiered leader, held or not, compares its log with the manifest that it finds:
 ///
 /// | From | To | Cause |
 /// |---|---|---|
-/// | any | `agrees` | the log continues the manifest, or was replaced by it |
 /// | any | `disputed` | the log contradicts the manifest, or the manifest is of a later leader |
-/// | any | `open` | the store lacks records before the log, or tiering is switched on or off |
+/// | any | `open` | the log does not contradict the manifest, was replaced by it, or tiering is switched on or off |
 package struct StoreAgreement: Sendable {
     var storage: TopicStorage
     package private(set) var hold: Hold?
@@ -33,8 +33,6 @@ package struct StoreAgreement: Sendable {
     package struct Hold: Sendable {
         package let assignment: PartitionAssignment
         package fileprivate(set) var brokers: [BrokerStatus]
-        /// Whether the log is most likely complete, so that it need not wait for a store that is down.
-        package let isPrecaution: Bool
         /// When the replica learned of its leader epoch.
         let beganAt: Instant
     }
@@ -42,7 +40,6 @@ package struct StoreAgreement: Sendable {
     /// What the leader of an epoch has found in the store.
     package enum Comparison: Equatable, Sendable {
         case open
-        case agrees(LeaderEpoch)
         /// The leader takes no records, because they could be dropped later.
         case disputed(LeaderEpoch)
     }
@@ -59,8 +56,7 @@ package struct StoreAgreement: Sendable {
     ///
     /// - Returns: nil unless the replica is held, and so goes offline in the epoch of the assignment.
     package mutating func assigned(
-        _ assignment: PartitionAssignment, brokers: [BrokerStatus], to replica: PartitionReplica,
-        logEndOffset: Offset, now: Instant
+        _ assignment: PartitionAssignment, brokers: [BrokerStatus], to replica: PartitionReplica, now: Instant
     ) -> AssignmentOutcome? {
         precondition(self.hold == nil || !replica.isLeader, "a held replica does not serve")
         let isCurrent =
@@ -80,11 +76,8 @@ package struct StoreAgreement: Sendable {
             if assignment.leader != .none { self.hasHadLeader = true }
             return nil
         }
-        // The only replica is elected uncleanly after every crash, but it has flushed all that it has uploaded.
-        let isLikelyWhole = logEndOffset > 0 && (!isUnclean || assignment.replicas.count == 1)
-        let isPrecaution = self.storage == .tiered && (previous?.isPrecaution ?? isLikelyWhole)
         let beganAt = isNewEpoch ? now : previous?.beganAt ?? now
-        self.hold = Hold(assignment: assignment, brokers: brokers, isPrecaution: isPrecaution, beganAt: beganAt)
+        self.hold = Hold(assignment: assignment, brokers: brokers, beganAt: beganAt)
         return isNewEpoch || previous == nil ? .newEpoch : .sameEpoch
     }
 

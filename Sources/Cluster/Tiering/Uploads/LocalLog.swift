@@ -21,8 +21,6 @@ package struct LocalLog: Equatable, Sendable {
     package var epochs: [Manifest.EpochStart]
     /// The end of what the replica has seen in this store.
     package var storedEnd: Offset = 0
-    /// From here on, it has taken records as a leader before it could compare its log with the store.
-    package var unverifiedOffset: Offset?
     /// The records below were compacted on the disk.
     package var compactedEnd: Offset = 0
     /// The records below were compacted before the replica copied them. An epoch that began in one of their gaps is

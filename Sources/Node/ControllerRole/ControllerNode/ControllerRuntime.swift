@@ -113,7 +113,7 @@ package final class ControllerRuntime: NodeComponent, @unchecked Sendable {
     }
 
     package func committed(_ publication: MetadataPublication, controller: NodeID) {
-        self.quorum.noteRegistration(in: publication.image, ownIncarnation: self.incarnationID)
+        if publication.image.term == nil, !publication.delta.isEmpty { self.service.beginFirstTerm() }
         self.registrar.metadataApplied(publication.image)
         guard publication.delta.changedConfigurations.contains(.defaultBroker) else { return }
         let failover = FailoverConfiguration(self.layers, cluster: publication.image.configuration(of: .defaultBroker))

@@ -22,6 +22,7 @@ package final class ControllerService {
     private let bootstrap: [MetadataRecord]
     private let probe: BrokerProbe
     private var random: SeededRandom
+    private var termIDs: SeededRandom
     let runtime: CoordinatorRuntime<Controller, QuorumRuntime>
     /// The connection of the last request of each broker.
     private var connections: [NodeID: UInt64] = [:]
@@ -40,6 +41,7 @@ package final class ControllerService {
         self.droppedReports = metrics.counter(
             "apus_loss_reports_dropped_total", "Loss reports that the active controller had no room for.")
         self.random = SeededRandom(seed: seed)
+        self.termIDs = SeededRandom(seed: ~seed)
         let verdicts = VerdictLog(log: log, metrics: metrics)
         self.runtime = CoordinatorRuntime(
             loop: quorum.loop, journal: quorum, commitTimeout: nil,
@@ -65,10 +67,11 @@ package final class ControllerService {
                 configuration: self.configuration, rules: self.rules, image: image,
                 random: SeededRandom(seed: self.random.next()), leaderHeardAt: leaderHeardAt, now: self.loop.now))
         self.runtime.run { controller, context in
-            let result = controller.activate(
+            var result = controller.activate(
                 openTransactionOffset: openTransactionOffset, bootstrap: self.bootstrap,
                 context: ControllerContext(
                     now: context.now, time: context.time, appendOffset: context.appendOffset))
+            result.records += controller.image.recordsOfNewTerm(random: self.termIDs.next())
             self.log.info(
                 "became active controller",
                 [
@@ -79,6 +82,19 @@ package final class ControllerService {
         }
         self.probeBrokers(image)
         self.responded()
+    }
+
+    /// Begins the first term as soon as the metadata allows it. Each later one begins with `activate`.
+    func beginFirstTerm() {
+        _ = self.loop.schedule(after: .zero) { [weak self] in
+            guard let self, let image = self.image, image.term == nil else { return }
+            let records = image.recordsOfNewTerm(random: self.termIDs.next())
+            guard !records.isEmpty else { return }
+            self.runtime.run { _, _ in
+                CommandResult(records: records, response: NoResponse())
+            } conclude: { _, _ in
+            }
+        }
     }
 
     /// Tells the controller that it is responsive, and checks again with an empty command. Like a heartbeat, the command

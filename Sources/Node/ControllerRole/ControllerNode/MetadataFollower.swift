@@ -25,12 +25,17 @@ package final class MetadataFollower: QuorumFollower {
 
     package var image: MetadataImage { self.replay.image }
 
+    package var activeImage: MetadataImage? { self.controller?.image }
+
     /// Records were committed. `endOffset` is the offset after the last of them.
     ///
     /// - Throws: if a record contradicts the metadata. The process must exit then, because its metadata would differ from
     ///   that of the other nodes.
     package func committed(_ records: [CommittedRecord], endOffset: Offset) throws(QuorumError) {
         for record in records {
+            if let term = QuorumTerm(record: record.record), term.previousID != self.replay.image.term?.id ?? 0 {
+                throw .otherHistory
+            }
             do throws(MetadataError) {
                 try self.replay.apply(record.record, at: record.offset, epoch: record.epoch)
             } catch {
@@ -51,6 +56,7 @@ package final class MetadataFollower: QuorumFollower {
                 throw .inconsistent(at: endOffset, reason: error.message)
             }
         }
+        guard image.contains(self.replay.image.position, before: endOffset) else { throw .otherHistory }
         self.replay.load(image)
         self.publish()
     }

@@ -14,6 +14,8 @@ package struct CommittedRecord {
 package protocol QuorumFollower: AnyObject {
     /// The metadata after all committed records.
     var image: MetadataImage { get }
+    /// The metadata after all appended records; nil unless this node is the active controller.
+    var activeImage: MetadataImage? { get }
 
     func committed(_ records: [CommittedRecord], endOffset: Offset) throws(QuorumError)
     func loaded(_ records: [MetadataRecord], endOffset: Offset, epoch: LeaderEpoch) throws(QuorumError)

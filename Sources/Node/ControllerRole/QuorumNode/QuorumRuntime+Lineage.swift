@@ -56,6 +56,7 @@ extension QuorumRuntime {
     func showsFork(_ response: QuorumResponse) -> Bool {
         let state = self.driver.state
         guard state.isOnlyVoter, state.log.lastEpoch == self.leaderEpoch else { return false }
+        if response.refusesHistory { return true }
         let translator = QuorumTranslator(clusterID: self.disks.clusterID, listenerName: "")
         guard case .fetch(let header, _)? = translator.raft(response)?.response else { return false }
         return header.error == .noError && header.epoch > self.leaderEpoch

@@ -29,7 +29,7 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     private let onMetadataThread: NodePlatform.Executor
     /// Terminates the process immediately.
     let halt: @Sendable () -> Void
-    private let follower: any QuorumFollower
+    let follower: any QuorumFollower
     /// After the start, only the jobs of the driver may use it.
     package let metadataLog: LogStorage.MetadataLog
     let disks: MetadataDirectory
@@ -38,12 +38,9 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     package private(set) var lineage = QuorumLineage()
     /// Whether this node is the only voter of a recovered quorum, and `begin` was not called yet.
     private(set) var isWaiting = false
-    /// Whether this node has started with an empty log, and has not caught up since.
-    var mayHaveForgotten = false
-    /// Whether it has voted in that state, and no finding says so yet.
-    var hasUnreportedVote = false
-    /// Whether the metadata has shown an earlier process of this controller.
-    var hasRunBefore = false
+    /// See `noteStored`.
+    var storedPosition: MetadataPosition?
+    var historyCheck = HistoryCheck(epoch: .unknown)
     private var made: QuorumDriver?
     private let peers: QuorumPeers
     private let location: ControllerLocation
@@ -100,7 +97,6 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
         self.peers.plan = self.lineage.plans.last
         let state = self.driver.state
         self.isWaiting = state.isOnlyVoter && state.isDynamic && QuorumLineage.hasLeapt(to: self.endOffset)
-        self.mayHaveForgotten = self.endOffset == 0
         self.driver.setSilenceMax(FailoverConfiguration(self.layers).quorumSilence)
         self.publishVoters()
     }
@@ -288,13 +284,11 @@ package final class QuorumRuntime: NodeComponent, Journal, QuorumPort, @unchecke
     }
 
     private func handle(_ message: QuorumRequest, _ request: Request) {
-        if let refusal = self.refusal(of: message, from: request.caller.clientID) {
+        if let refusal = self.refusal(of: message, from: request.caller.clientID) ?? self.historyRefusal(of: message) {
             return request.respond(quorum: refusal)
         }
         let id = self.expect { request.respond(quorum: $0) }
-        let election = self.driver.state.election
         self.driver.receive(message, id: id, listenerName: request.connection.listenerName)
-        if self.mayHaveForgotten, self.driver.state.election != election { self.noteVote(for: message) }
     }
 
     /// The id for a request to the driver, which passes its response to `completion`.
@@ -345,12 +339,13 @@ extension QuorumRuntime {
     var wallClock: Timestamp { self.loop.clock.wall }
 
     func send(_ request: QuorumRequest, id: OutboundRequestID, to node: NodeID, at endpoint: QuorumEndpoint) {
-        self.peers.send(request, to: node, at: endpoint) { [weak self] result in
+        self.peers.send(self.namingPosition(request), to: node, at: endpoint) { [weak self] result in
             guard let self else { return }
             switch result {
             case .success(let response):
                 self.driver.whenIdle { driver in
                     if self.showsFork(response) { return self.endAsFork() }
+                    if response.refusesHistory { return self.endForLostMetadata() }
                     self.noteRefusal(in: response)
                     driver.receive(response, to: id)
                 }
@@ -434,7 +429,6 @@ extension QuorumRuntime {
 
     func committed(_ batch: MetadataBatch) throws(QuorumError) {
         if let begun = batch.records.first.flatMap(QuorumLineage.init(record:)) { self.adopt(begun) }
-        if self.mayHaveForgotten { self.noteProgress() }
         let records = batch.records.enumerated().map { index, record in
             CommittedRecord(record: record, offset: batch.baseOffset + Int64(index), epoch: batch.epoch)
         }
@@ -472,6 +466,7 @@ extension QuorumRuntime {
 
     func leadershipEstablished(_ epoch: LeaderEpoch) {
         self.leaderEpoch = epoch
+        self.historyCheck = HistoryCheck(epoch: epoch)
         self.follower.established(leaderHeardAt: self.driver.state.leaderHeardAt)
     }
 
@@ -481,6 +476,8 @@ extension QuorumRuntime {
 
     func snapshotIsDue(_ id: SnapshotID, lastContainedTimestamp: Timestamp) {
         let image = self.follower.image
+        // The end of a snapshot becomes a `MetadataPosition`, which the next term must inherit. A control record is none.
+        guard image.term == nil || image.lastOffset + 1 == id.offset else { return self.driver.snapshotAbandoned(id) }
         let plan = self.driver.planSnapshot(id, lastContainedTimestamp: lastContainedTimestamp)
         self.log.info("writing a metadata snapshot", ["end": LogValue(id.offset)])
         let work: @Sendable () -> Void = {
@@ -513,6 +510,7 @@ extension QuorumRuntime {
         guard !self.hasFailed else { return }
         self.hasFailed = true
         if case .replacedQuorum = error { return self.endAsReplaced(by: "a recovered or restored quorum") }
+        if case .otherHistory = error { return self.endForLostMetadata() }
         // The records on disk remain valid, but a node that cannot write the metadata log must neither vote nor lead.
         self.log.error("shutting down because of an error in the metadata log", ["error": LogValue("\(error)")])
         self.halt()

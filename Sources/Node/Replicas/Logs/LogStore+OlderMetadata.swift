@@ -1,49 +1,79 @@
 import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import LogStorage
+import Synchronization
 import Telemetry
 
+/// Each log directory notes the metadata under which its logs were written. They are served only under metadata that
+/// contains it.
 extension LogStore {
+    /// The latest metadata that the logs were written under, in the quorum with this lineage.
+    package func storedPosition(in lineage: QuorumLineage) -> MetadataPosition? {
+        let positions = self.directories.compactMap { $0.position(in: lineage) }
+        return positions.filter { $0.term != .unreachable }.max { $0.offset < $1.offset }
+    }
+
     /// Whether the broker must not start, because the controllers have lost metadata that it has applied. Logs the cause
-    /// and changes no log. The refusal survives a power loss if the disk works: older metadata keeps growing, so a
-    /// later start could not recognize it.
+    /// and changes no log.
     ///
     /// - Parameter image: has the registration of this process, which follows all that was committed before the start.
     func refuseIfOlder(_ image: MetadataImage) -> Bool {
-        let used = self.directories.filter { !$0.logs.isEmpty && $0.origin(image) == .same }
-        let marked = used.first(where: { $0.hasRefused(image) })
-        guard let place = marked ?? used.first(where: { $0.hasApplied(beyond: image) }) else { return false }
-        let path = MetadataPosition.File.refused.path(in: place.directory.path)
-        do throws(LogError) {
-            if marked == nil { try place.directory.setMetadataPosition(image.position, .refused) }
-        } catch {
-            self.log.error("cannot keep this node from starting again", ["error": LogValue(error)])
+        for (index, place) in self.directories.enumerated() {
+            guard var position = place.position(in: image.quorumLineage),
+                !image.contains(position, before: image.lastOffset)
+            else { continue }
+            var remedy = MetadataPosition.remedy
+            if position.term == nil || position.term == .unreachable {
+                // Without a term, the older metadata would seem to contain the position once it has grown.
+                position.term = .unreachable
+                self.note(position, in: index)
+                remedy += ". With the newest disks, also delete \(place.directory.appliedMetadataPath)"
+            }
+            self.log.error(
+                "shutting down because the cluster's metadata is older than this broker's logs, as after controllers got "
+                    + "a backup or empty disks; no log was changed",
+                ["directory": LogValue(place.directory.path), "remedy": LogValue(remedy)])
+            return true
         }
-        let remedy: String =
-            "stop all nodes. If the controllers' newest disks exist, put them back and delete \(path). Otherwise use "
-            + "'apus quorum recover', which also works with only the older metadata"
-        self.log.error(
-            "shutting down because the cluster's metadata is older than this broker's logs, as after controllers got "
-                + "a backup or empty disks; no log was changed",
-            ["directory": LogValue(place.directory.path), "remedy": LogValue(remedy)])
-        return true
+        return false
+    }
+
+    /// Replaces the positions of other histories, whose logs are gone or set aside. That survives a power loss before any log
+    /// is opened.
+    func forgetOtherHistories(than image: MetadataImage) {
+        for (index, place) in self.directories.enumerated() {
+            guard let position = place.appliedMetadata, !image.contains(position, before: image.lastOffset) else {
+                continue
+            }
+            self.note(image.position, in: index)
+        }
+    }
+
+    /// Notes the metadata that the replicas follow. Blocks on the disk. Calls for one log directory must not overlap.
+    ///
+    /// - Returns: whether that survives a power loss. Otherwise the log directory has failed, or descriptors are lacking.
+    package func noteAppliedMetadata(in index: Int) -> Bool {
+        self.appliedMetadata.withLock { $0 }.map { self.note($0, in: index) } ?? true
+    }
+
+    @discardableResult
+    private func note(_ position: MetadataPosition, in index: Int) -> Bool {
+        do throws(LogError) {
+            try self.forEachInService { (other, place) throws(LogError) in
+                if other == index { try place.directory.setAppliedMetadata(position.text, plan: position.plan) }
+            }
+            return true
+        } catch {
+            self.log.error("cannot note the applied metadata", ["error": LogValue(error)])
+            return false
+        }
     }
 }
 
 extension LogStore.Opened {
-    /// Unlike `isAhead`, this is proof. Broker and leader epochs are not: they may be damaged, or come from another cluster.
-    fileprivate func hasApplied(beyond image: MetadataImage) -> Bool {
-        guard let applied = self.appliedMetadata, applied.plan == image.position.plan else { return false }
-        return applied.offset >= image.lastOffset
+    /// Nil without logs, and if they are from another recovery, which has its own rules.
+    fileprivate func position(in lineage: QuorumLineage) -> MetadataPosition? {
+        guard !self.logs.isEmpty, lineage.relation(of: self.recoveryPlan) == .same else { return nil }
+        return self.appliedMetadata?.plan == lineage.plans.last ? self.appliedMetadata : nil
     }
-
-    /// Whether an earlier start has refused this metadata, which was neither recovered nor restored since.
-    fileprivate func hasRefused(_ image: MetadataImage) -> Bool {
-        guard let refused = self.refusedMetadata, refused.plan == image.position.plan else { return false }
-        return !MetadataLeap.separates(refused.offset, from: image.lastOffset)
-    }
-}
-
-extension MetadataImage {
-    var position: MetadataPosition { MetadataPosition(offset: self.lastOffset, plan: self.quorumLineage.plans.last) }
 }

@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 package import LogStorage
 import Telemetry
 
@@ -11,9 +12,7 @@ extension LogStore {
         let mark: CleanShutdownMark?
         /// See `LogDirectory.recoveryPlan`.
         let recoveryPlan: String?
-        /// See `MetadataPosition.File`.
         let appliedMetadata: MetadataPosition?
-        let refusedMetadata: MetadataPosition?
         let recoveryPoints: [TopicPartition: Offset]
         let highWatermarks: [TopicPartition: Offset]
         let logStarts: [TopicPartition: Offset]
@@ -43,8 +42,8 @@ extension LogStore {
             self.id = try Self.id(of: directory, clusterID: clusterID, nodeID: nodeID)
             self.mark = try directory.cleanShutdownMark()
             self.recoveryPlan = try directory.recoveryPlan()
-            self.appliedMetadata = try directory.metadataPosition(.applied)
-            self.refusedMetadata = try directory.metadataPosition(.refused)
+            let applied = try directory.appliedMetadata()
+            self.appliedMetadata = applied.flatMap { MetadataPosition(text: $0.position, plan: $0.plan) }
             self.recoveryPoints = try directory.offsets(.recoveryPoint, reportingTo: log)
             self.highWatermarks = try directory.offsets(.highWatermark, reportingTo: log)
             self.logStarts = try directory.offsets(.logStart, reportingTo: log)

@@ -71,7 +71,7 @@ extension LogStore {
         self.findClosedCaches(image, isOnlyVoter: isOnlyVoter)
         let undecided = self.reconcileFutures(with: image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         self.withheld.withLock { $0.formUnion(undecided) }
-        self.checkMetadataOffsets(image)
+        self.forgetOtherHistories(than: image)
         self.noteRecoveryPlan(image.quorumLineage.plans.last)
         if image.mayLackTopics { self.findUnknownLogs(image, localID: localID) }
         let missing = self.missingReplicas(image, localID: localID)
@@ -147,37 +147,8 @@ extension LogStore {
         }
     }
 
-    /// Reports signs of older metadata once, and ends an earlier refusal. The offsets of a rival quorum prove nothing.
-    private func checkMetadataOffsets(_ image: MetadataImage) {
-        // `rm -r DIR/*` leaves the hidden files of an earlier cluster.
-        let used = self.directories.filter { !$0.logs.isEmpty || !$0.recoveryPoints.isEmpty }
-        if let place = used.first(where: { $0.isAhead(of: image) && $0.origin(image) == .same }) {
-            self.reportOlderMetadata(shownBy: place.directory.path)
-        }
-        for (index, place) in self.directories.enumerated() where !self.isFailed(directory: index) {
-            do throws(LogError) {
-                if place.isAhead(of: image) { try place.directory.setMetadataPosition(image.position, .applied) }
-                if place.refusedMetadata != nil { try place.directory.setMetadataPosition(nil, .refused) }
-            } catch {
-                self.fail(index, error)
-            }
-        }
-    }
-
-    /// Inspection reports the mark, also after a power loss. Blocks on the disk.
     func reportOlderMetadata(shownBy witness: String) {
-        self.incidentState.withLock { $0.mayHaveLostMetadata = true }
-        self.log.warn(
-            "this broker has seen newer metadata than the controllers have, so committed metadata is lost",
-            ["evidence": LogValue(witness), "remedy": "stop all nodes, and use 'apus quorum recover'"])
-        for (index, place) in self.directories.enumerated() where !self.isFailed(directory: index) {
-            do throws(LogError) {
-                try place.directory.writeMetadataLossMark()
-                return
-            } catch {
-                self.fail(index, error)
-            }
-        }
+        self.log.warn("a log has a later leader epoch than the metadata", ["evidence": LogValue(witness)])
     }
 
     /// The logs that are left belong to the current quorum. That survives a power loss before any of them is opened.
@@ -355,17 +326,7 @@ extension LogStore.Opened {
     /// Whether a topic that the metadata lacks may never have been deleted.
     func mayHaveLostMetadata(_ image: MetadataImage, isOnlyVoter: Bool) -> Bool {
         // The only voter sees every deletion while it runs.
-        isOnlyVoter || self.isAhead(of: image)
-            || self.origin(image) != .same
-            || self.mayPrecedeLeap(image)
-    }
-
-    /// Whether an earlier process has seen the last offset of `image`, although that has the registration of this process.
-    func isAhead(of image: MetadataImage) -> Bool {
-        // A broker epoch is an offset in the metadata log.
-        let registered: Int64 = self.mark?.brokerEpoch.rawValue ?? -1
-        let applied: Int64 = self.appliedMetadata?.offset.rawValue ?? -1
-        return max(registered, applied) >= image.lastOffset.rawValue
+        isOnlyVoter || self.origin(image) != .same || self.mayPrecedeLeap(image)
     }
 
     /// A restore, or a recovery by Apus 0.3.0, leaves no lineage. After a crash, no mark shows that the logs are newer.

@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 import FileSystem
 package import LogStorage
 import Synchronization
@@ -391,9 +392,6 @@ package final class LogStore: Sendable {
             }
         }
         try Self.write(entries, in: self.directories[index].directory)
-        if let position = self.appliedMetadata.withLock({ $0 }) {
-            try self.directories[index].directory.setMetadataPosition(position, .applied)
-        }
         self.outdated.withLock { $0[index].subtract(plan.outdated) }
         return entries
     }

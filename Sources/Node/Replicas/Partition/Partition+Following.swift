@@ -78,7 +78,6 @@ extension Partition {
                         _ = state.noteDueFlush()
                         cached = state.noteCachedBytes()
                     }
-                    try state.log.noteVerified()
                     state.replica.replicated(
                         endOffset: state.log.logEndOffset, leaderHighWatermark: data.highWatermark, effects: &effects)
                     if data.logStartOffset > state.log.logStartOffset,

@@ -14,8 +14,7 @@ extension Partition {
         _ assignment: PartitionAssignment, brokers: [BrokerStatus], now: Instant
     ) -> AssignmentOutcome {
         self.changeBetweenTruncations { (state, effects) -> AssignmentOutcome in
-            let held = state.agreement.assigned(
-                assignment, brokers: brokers, to: state.replica, logEndOffset: state.log.logEndOffset, now: now)
+            let held = state.agreement.assigned(assignment, brokers: brokers, to: state.replica, now: now)
             guard let held else { return state.take(assignment, brokers: brokers, now: now, effects: &effects) }
             var leaderless = assignment
             leaderless.leader = .none

@@ -103,14 +103,10 @@ extension Partition {
     ///
     /// A cloud log first notes this epoch's manifest in its mark, to show that this broker has served the partition. A change
     /// of the mark reaches the disk before any later append.
-    ///
-    /// - Parameter isVerified: false if the log was not compared with the store, which its mark then says.
-    package func release(_ epoch: LeaderEpoch, isVerified: Bool = true, now: Instant) -> Bool {
+    package func release(_ epoch: LeaderEpoch, now: Instant) -> Bool {
         self.change { state, effects in
             guard state.isHeld(in: epoch), !state.log.isBeingTruncated else { return false }
             do throws(LogError) {
-                let end = state.log.logEndOffset
-                if !isVerified { try state.log.changeStoreMark { $0.unverifiedOffset = $0.unverifiedOffset ?? end } }
                 if state.policy.log.storage == .cloud, let manifest = state.agreement.manifest,
                     manifest.id.epoch == epoch
                 {
@@ -125,23 +121,16 @@ extension Partition {
         }
     }
 
-    /// The log continues the store's. Blocks on the disk. Its mark says so after a power loss when this returns.
-    package func noteVerified() throws(LogError) {
-        try self.changeBetweenTruncations { (state, _) throws(LogError) in try state.log.noteVerified() }
-        try self.flush()
-    }
-
     /// Calls `StoreAgreement.compare` with what was found in the store with the identity `store`.
     package func compare(
         with found: Result<Manifest, DamagedObject>, in epoch: LeaderEpoch, store: KafkaUUID, isPurging: Bool,
-        isOnlyReplica: Bool, isRepeated: Bool
+        isRepeated: Bool
     ) -> StoreAgreement.OnManifest {
         self.withState { state -> StoreAgreement.OnManifest in
             let view = state.tierView(in: epoch, store: store, isLocal: isPurging)
             let log = view?.log ?? state.localLog
             return state.agreement.compare(
-                log, with: found, in: epoch, policy: view?.policy, isPurging: isPurging, isOnlyReplica: isOnlyReplica,
-                isRepeated: isRepeated)
+                log, with: found, in: epoch, policy: view?.policy, isPurging: isPurging, isRepeated: isRepeated)
         }
     }
 
@@ -213,7 +202,6 @@ extension Partition.State {
         log.copiedGapsEnd = self.log.copiedGapsEnd
         guard let mark = self.log.storeMark, !mark.isOfOtherStore(than: store) else { return log }
         log.storedEnd = mark.endOffset
-        log.unverifiedOffset = mark.unverifiedOffset
         return log
     }
 

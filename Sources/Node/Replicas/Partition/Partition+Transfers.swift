@@ -142,7 +142,7 @@ extension Partition.State {
         }
         // What is left before the first segment has no records: retention or compaction has removed them.
         try self.advanceLogStart(to: localStart, effects: &effects)
-        try self.log.leaveStore(start: localStart, keepsUnverified: manifest.endOffset > 0)
+        try self.log.setStoreMark(nil)
         self.agreement.leftStore()
         return .complete
     }

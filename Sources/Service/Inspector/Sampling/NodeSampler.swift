@@ -4,7 +4,6 @@ package import EventLoop
 import FileSystem
 import Glibc
 package import Inspection
-import LogStorage
 import Networking
 package import Serving
 import Synchronization
@@ -135,8 +134,6 @@ package final class NodeSampler: Sendable {
             self.metrics.sum("process_open_fds"), of: Int64(sysconf(Int32(_SC_OPEN_MAX))))
         sample.memory = NodeSample.Use(Int64(ProcessMetrics.residentBytes), of: Int64(ControlGroups.usableMemory))
         self.broker?.read(into: &sample)
-        let marks: [String] = self.paths.map { LogDirectory.metadataLossPath(in: $0) }
-        sample.metadataLossPath = marks.first(where: { Glibc.access($0, F_OK) == 0 })
         if let path = self.metadataPath {
             sample.directories.append(NodeSample.Directory(path: path, volume: self.volume(of: path)))
         }

@@ -72,7 +72,6 @@ final class LinkCopier: ClusterObserver, CopyView, @unchecked Sendable {
             tombstoneMilliseconds: log.cleanupPolicy.contains(.compact) ? log.deleteRetentionMilliseconds : nil)
         // The log of a copy has no retention of its own, but the topic has the source's config.
         if log.cleanupPolicy.contains(.delete) { rules.retentionMilliseconds = partition.retentionMilliseconds }
-        rules.mayHaveLostMetadata = self.services.replication.mayHaveLostMetadata
         self.input { $0.lead(name, id: partition.id, mirror: mirror, rules: rules, self) }
     }
 

@@ -12,16 +12,36 @@ extension LogDirectory {
     /// The last plan of the quorum under which the partition logs were written; nil without a valid file.
     ///
     /// Format: like the checkpoints, with one line `plan`.
-    package func recoveryPlan() throws(LogError) -> String? { try self.word(at: Self.planPath(in: self.path)) }
+    package func recoveryPlan() throws(LogError) -> String? { try self.words(at: Self.planPath(in: self.path)).first }
 
     /// The last plan under which this node has elected itself, in the same format. It outlasts the metadata log.
-    package func begunPlan() throws(LogError) -> String? { try self.word(at: self.begunPlanPath) }
+    package func begunPlan() throws(LogError) -> String? { try self.words(at: self.begunPlanPath).first }
 
-    private func word(at path: String) throws(LogError) -> String? {
+    /// The file is not hidden, so that `rm -r DIR/*` cannot leave it to the logs of another cluster.
+    package var appliedMetadataPath: String { "\(self.path)/metadata-applied" }
+
+    /// The metadata that the broker has last applied; nil without a valid file.
+    ///
+    /// Format: like the checkpoints, with one line `position position [plan]`. The second position shows damage.
+    package func appliedMetadata() throws(LogError) -> (position: String, plan: String?)? {
+        let words = try self.words(at: self.appliedMetadataPath)
+        return words.count >= 2 && words[0] == words[1] ? (words[0], words.dropFirst(2).first) : nil
+    }
+
+    /// Survives a power loss when it returns.
+    package func setAppliedMetadata(_ position: String, plan: String?) throws(LogError) {
+        let line = "\(position) \(position)" + (plan.map { " \($0)" } ?? "")
+        try LogError.storage { () throws(FileSystemError) in
+            try self.fileSystem.replaceContents(of: self.appliedMetadataPath, with: CheckpointText.encode([line]))
+        }
+    }
+
+    private func words(at path: String) throws(LogError) -> [String] {
         let bytes = try LogError.storage { () throws(FileSystemError) in
             try self.fileSystem.contents(of: path, maxBytes: Self.wordBytesMax)
         }
-        return bytes.flatMap { CheckpointText.decode($0)?.first?.first }.map { String($0) }
+        let line: [Substring] = bytes.flatMap { CheckpointText.decode($0)?.first } ?? []
+        return line.map { String($0) }
     }
 
     /// Survives a power loss when it returns.
@@ -51,15 +71,6 @@ extension LogDirectory {
 
     /// An empty file that says that the quorum may have forgotten committed metadata. Only an operator deletes it.
     package static let metadataLossName = ".apus_metadata_loss"
-
-    package static func metadataLossPath(in directory: String) -> String { "\(directory)/\(Self.metadataLossName)" }
-
-    /// Survives a power loss when it returns.
-    package func writeMetadataLossMark() throws(LogError) {
-        try LogError.storage { () throws(FileSystemError) in
-            try self.fileSystem.replaceContents(of: Self.metadataLossPath(in: self.path), with: [])
-        }
-    }
 
     /// An empty file that keeps a node from starting after another quorum has ended its own. It goes with the metadata log.
     package var replacedMarkPath: String { "\(self.path)/\(MetadataLog.folderName)/quorum-replaced" }

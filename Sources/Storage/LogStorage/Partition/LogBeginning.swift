@@ -20,7 +20,6 @@ extension PartitionLog {
     ///
     /// After a crash during the call, the log has a prefix of its old records or none; it never has the new end without the
     /// producers. Afterwards the new state survives a power loss, except in a cloud partition, whose log is only a cache.
-    /// Only the effect of `noteVerified` is not durable.
     func restart(at beginning: LogBeginning) throws(LogError) {
         let (end, isDurable) = (beginning.endOffset, self.configuration.storage != .cloud)
         let hadRecords = self.size > 0
@@ -52,7 +51,6 @@ extension PartitionLog {
             self.producers = ProducerStates(table: beginning.producers, snapshots: [end])
             self.epochs = beginning.epochs
             try self.truncated()
-            try self.noteVerified()
             // The file lacks the times of some batches, and a truncation drops an epoch without records.
             (self.producers.table, self.epochs) = (beginning.producers, beginning.epochs)
             try self.writeSpareSnapshot()

@@ -75,9 +75,7 @@ extension PartitionLog {
         precondition(count >= 0 && count <= self.segments.count)
         guard count > 0 else { return 0 }
         // With a mark, the deleted records would seem to be in the store after a crash.
-        if self.configuration.storage == .local {
-            try self.leaveStore(start: self.endOffset(ofSegment: count - 1), keepsUnverified: true)
-        }
+        if self.configuration.storage == .local { try self.setStoreMark(nil) }
         return try self.changing { () throws(LogError) in
             if count == self.segments.count { try self.roll(at: self.logEndOffset, now: now) }
             let count = try self.keepProducers(ofOldest: count)

@@ -20,8 +20,6 @@ package struct StoreMark: Hashable, Sendable {
     package var expiredEnd: Offset = 0
     /// Whether the topic was compacted when it was last seen tiered. A later `cleanup.policy` must not give its records up.
     package var wasCompacted = false
-    /// From here on, a leader has taken records before it could compare its log with the store.
-    package var unverifiedOffset: Offset?
     /// Whether this is the closed log of a cloud partition, and whether it has no acknowledged record from `endOffset` on.
     package var isClosed = false
     package var isFinal = false
@@ -47,7 +45,6 @@ package struct StoreMark: Hashable, Sendable {
         mark.endOffset = offset("end") ?? 0
         mark.expiredEnd = offset("expired") ?? 0
         mark.wasCompacted = values["compacted"] == "true"
-        mark.unverifiedOffset = offset("unverified")
         mark.isClosed = values["closed"] == "true"
         mark.isFinal = values["final"] == "true"
         return mark
@@ -61,8 +58,7 @@ package struct StoreMark: Hashable, Sendable {
             guard let mark else { return try fileSystem.removeIfPresent(path) }
             let lines = [
                 "store \(mark.store)", "epoch \(mark.epoch)", "end \(mark.endOffset)", "expired \(mark.expiredEnd)",
-                "unverified \(mark.unverifiedOffset ?? .unknown)", "closed \(mark.isClosed)", "final \(mark.isFinal)",
-                "compacted \(mark.wasCompacted)",
+                "closed \(mark.isClosed)", "final \(mark.isFinal)", "compacted \(mark.wasCompacted)",
             ]
             try fileSystem.replaceContents(of: path, with: CheckpointText.encode(lines), durable: false)
         }
@@ -105,23 +101,6 @@ extension PartitionLog {
     package func changeStoreMark(_ change: (inout StoreMark) -> Void) throws(LogError) {
         var mark = self.storeMark ?? StoreMark()
         change(&mark)
-        try self.setStoreMark(mark)
-    }
-
-    /// The log continues a leader's or the store's. That has the durability of `setStoreMark`.
-    package func noteVerified() throws(LogError) {
-        if self.storeMark?.unverifiedOffset != nil { try self.changeStoreMark { $0.unverifiedOffset = nil } }
-    }
-
-    /// A local log has all its records from `start` on, and needs no mark. That has the durability of `setStoreMark`.
-    ///
-    /// - Parameter keepsUnverified: whether the store still has records that unverified ones may contradict if tiering is
-    ///   switched on again.
-    package func leaveStore(start: Offset, keepsUnverified: Bool) throws(LogError) {
-        guard keepsUnverified, let offset = self.storeMark?.unverifiedOffset else { return try self.setStoreMark(nil) }
-        var mark = StoreMark()
-        mark.expiredEnd = start
-        mark.unverifiedOffset = offset
         try self.setStoreMark(mark)
     }
 

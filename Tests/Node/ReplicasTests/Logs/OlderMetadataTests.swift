@@ -11,16 +11,21 @@ import Testing
 
 @testable import Replicas
 
-@Suite("A broker that has applied the metadata up to offset 100")
+@Suite("A broker that has applied the metadata up to offset 100 of its first term")
 struct OlderMetadataTests {
     private let disk = SimulatedFileSystem(observer: nil)
 
     init() throws {
         try self.directory().write(MetaProperties(clusterID: "c", nodeID: 1, directoryID: KafkaUUID(high: 5, low: 1)))
         try self.createLog()
+        try self.apply(self.image(at: 100, terms: [1]))
+    }
+
+    private func apply(_ image: MetadataImage) throws {
         let store = try self.start()
-        store.appliedMetadata.withLock { $0 = MetadataPosition(offset: 100, plan: nil) }
-        try store.writeCheckpoints([])
+        store.appliedMetadata.withLock { $0 = image.position }
+        #expect(store.noteAppliedMetadata(in: 0))
+        self.disk.restartAfterPowerLoss(seed: 1)
     }
 
     private func directory() throws -> LogDirectory {
@@ -39,54 +44,72 @@ struct OlderMetadataTests {
             log: LogSink(levels: LogLevels(.error)) { _ in }.logger("test"))
     }
 
-    private func image(at offset: Int64, plans: [String] = []) throws -> MetadataImage {
+    /// - Parameter terms: their ids. Each begins after `end`.
+    private func image(at offset: Int64, terms: [UInt64] = [], end: Offset = 0, plans: [String] = []) throws
+        -> MetadataImage
+    {
         var image = MetadataImage()
         if !plans.isEmpty { try image.apply(QuorumLineage(plans: plans).record, at: 0, epoch: 1) }
+        let broker = BrokerRegistration(
+            id: 1, epoch: 0, incarnationID: .zero, features: [ReleaseFeature.name: ReleaseFeature.range])
+        try image.apply(.registerBroker(broker.record), at: 0, epoch: 1)
+        for id in terms {
+            for record in image.recordsOfNewTerm(random: id << 2) { try image.apply(record, at: end, epoch: 1) }
+        }
         try image.apply(.noOp(NoOpRecord()), at: Offset(offset), epoch: 1)
         return image
     }
 
-    private func refuses(at offset: Int64, plans: [String] = []) throws -> Bool {
-        try self.start().refuseIfOlder(self.image(at: offset, plans: plans))
+    private func refuses(_ image: MetadataImage) throws -> Bool { try self.start().refuseIfOlder(image) }
+
+    @Test("refuses metadata that lacks it, also after that has grown, until it is recovered or restored")
+    func proof() throws {
+        #expect(try self.refuses(self.image(at: 100, terms: [1])))
+        #expect(try self.refuses(self.image(at: 500, terms: [1, 2], end: 99)))
+        #expect(try self.refuses(self.image(at: 500, terms: [3])))
+        #expect(try self.refuses(self.image(at: 500)))
+        #expect(try !self.refuses(self.image(at: 500, terms: [1, 2], end: 100)))
+        #expect(try !self.refuses(self.image(at: 500, plans: ["a.1"])))
+        #expect(try !self.refuses(self.image(at: MetadataLeap.offsets)))
     }
 
-    @Test("refuses older metadata, also after it has grown, until it is recovered or restored")
+    @Test("remembers its refusal if it has only an offset to compare, as from Apus 0.4.0")
     func lasting() throws {
-        #expect(try self.refuses(at: 101) == false)
-        #expect(try self.refuses(at: 100))
+        try self.disk.replaceContents(of: "/a/metadata-applied", with: Array("0\n1\n100 100\n".utf8))
+        #expect(try !self.refuses(self.image(at: 101)))
+        #expect(try self.refuses(self.image(at: 100)))
         self.disk.restartAfterPowerLoss(seed: 1)
-        #expect(try self.refuses(at: 500))
-        #expect(try self.refuses(at: 500, plans: ["a.1"]) == false)
-        #expect(try self.refuses(at: MetadataLeap.offsets) == false)
+        #expect(try self.refuses(self.image(at: 500)))
+        #expect(try !self.refuses(self.image(at: MetadataLeap.offsets)))
     }
 
-    @Test("compares only the offsets of one recovery")
+    @Test("compares only the positions of one recovery")
     func otherPlan() throws {
-        try self.directory().setMetadataPosition(MetadataPosition(offset: 100, plan: "a.1"), .applied)
-        #expect(try self.refuses(at: 50) == false)
+        try self.apply(self.image(at: 100, plans: ["a.1"]))
+        #expect(try !self.refuses(self.image(at: 50)))
         try self.directory().setRecoveryPlan("a")
-        #expect(try self.refuses(at: 50, plans: ["a.2"]) == false)
-        #expect(try self.refuses(at: 50, plans: ["a.1"]))
+        #expect(try !self.refuses(self.image(at: 50, plans: ["a.2"])))
+        #expect(try self.refuses(self.image(at: 50, plans: ["a.1"])))
     }
 
     @Test("takes neither a damaged file nor a broker epoch for proof")
     func noProof() throws {
         try self.disk.replaceContents(of: "/a/metadata-applied", with: Array("0\n1\n900 100\n".utf8))
-        #expect(try self.refuses(at: 101) == false)
+        #expect(try !self.refuses(self.image(at: 101)))
         try self.disk.removeIfPresent("/a/metadata-applied")
         try self.directory().write(CleanShutdownMark(brokerEpoch: 900))
-        #expect(try self.refuses(at: 50) == false)
+        #expect(try !self.refuses(self.image(at: 50)))
     }
 
     @Test("starts when its logs were moved away, and again with new logs")
     func noLogs() throws {
-        #expect(try self.refuses(at: 50))
+        #expect(try self.refuses(self.image(at: 50)))
         try self.disk.removeTree("/a/t-0")
-        #expect(try self.refuses(at: 50) == false)
+        #expect(try !self.refuses(self.image(at: 50)))
         var random = SeededRandom(seed: 1)
         _ = try self.start().reconcile(with: self.image(at: 50), localID: 1, isOnlyVoter: true, random: &random)
         self.disk.restartAfterPowerLoss(seed: 1)
         try self.createLog()
-        #expect(try self.refuses(at: 51) == false)
+        #expect(try !self.refuses(self.image(at: 51)))
     }
 }

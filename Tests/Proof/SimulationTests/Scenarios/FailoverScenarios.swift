@@ -1,5 +1,6 @@
 import ApusCore
 import ClusterMetadata
+import ControllerRole
 import NodeAssembly
 import Replicas
 import Simulation
@@ -261,6 +262,10 @@ struct FailoverScenarios {
         try Scenario.run(shape) { s in
             let node = try self.follower(s)
             try s.wait(until: "it is ready") { self.problem(of: node, s) == nil }
+            // A voter that waits for a flush fetches nothing, so it would have nothing to write.
+            try s.wait(until: "it has flushed") {
+                s.node(node).node.map { $0.quorum.flushedOffset == $0.quorum.logEndOffset } == true
+            }
             try s.inflict(.hangWrites(node))
             try s.wait(until: "it is fenced") { s.committedMetadata.brokers[node]?.isFenced == true }
             try s.heal()

@@ -125,6 +125,50 @@ struct QuorumRecoveryScenarios {
         try site.finish(plan)
     }
 
+    @Test(
+        "A broker ends under restored controllers that have passed its offsets, and serves with their newest disks",
+        arguments: [(0, false), (1, false), (2, false), (1, true)], [false, true])
+    func restoredControllers(since: (restarts: Int, hasSnapshots: Bool), keepsRunning: Bool) throws {
+        var shape = ClusterShape.combined(4)
+        for index in shape.nodes.indices {
+            shape.nodes[index].isBroker = index == 3
+            shape.nodes[index].isController = index != 3
+        }
+        let site = try Site(since.hasSnapshots ? shape.withFrequentSnapshots : shape, seed: 1, replicas: 1)
+        defer { site.close() }
+        let broker = site.cluster.node(4)
+        let controllers = site.cluster.nodes.filter(\.shape.isController)
+        func restart(from copies: [DiskCopy]) {
+            for node in controllers { node.kill() }
+            for (node, copy) in zip(controllers, copies) { copy.restore(on: node) }
+            for node in controllers { node.start() }
+        }
+        let backups = controllers.map { DiskCopy(of: $0, withMetadata: true) }
+        for _ in 0..<since.restarts {
+            let term = broker.node?.metadata.image.term
+            restart(from: [])
+            try site.wait("the broker is in the next term") { broker.node?.metadata.image.term != term }
+        }
+        try #require(site.client.createTopic("later", partitions: 1, replicas: 1) == .noError)
+        try site.write()
+        site.world.run(for: .milliseconds(100))
+        if keepsRunning { broker.pause() } else { broker.kill() }
+        let newest = controllers.map { DiskCopy(of: $0, withMetadata: true) }
+        restart(from: backups)
+        site.world.run(for: .seconds(20))
+        broker.resume()
+        for _ in 0..<2 {
+            if !broker.isRunning { broker.start() }
+            // That is less than the timeout of a registration.
+            try #require(site.world.run(atMost: .seconds(20)) { !broker.isRunning })
+        }
+        #expect(!broker.disk.files(under: "/logs/later-0/").isEmpty)
+        restart(from: newest)
+        try broker.disk.removeTree("/metadata/__cluster_metadata-0")
+        broker.start()
+        try site.write()
+    }
+
     @Test("Outdated metadata neither elects its outdated leader nor has a newer topic deleted")
     func outdatedMetadata() throws {
         let site = try Site(.combined(3), seed: 1)

@@ -75,7 +75,8 @@ struct QuorumScenarios {
             let before = try #require(s.node(1).node).metadata.image
             try s.strike(.kill(1))
             try s.wait(until: "the node serves") { s.node(1).node?.health.isServing == true }
-            #expect(s.node(1).node?.metadata.image.snapshotRecords().count == before.snapshotRecords().count)
+            // The new term is one more record.
+            #expect(s.node(1).node?.metadata.image.snapshotRecords().count == before.snapshotRecords().count + 1)
         }
     }
 
