@@ -8,6 +8,7 @@ releases=(
     0.1.0=ed7006d37e3db272e8a43f4bd8cb42c43a99954a
     0.2.0=370c8d79748fa25c4e1daccc5f7b8cac51933dc7
     0.3.0=7299018166f43276b69036b2ca4170a2e9a23c42
+    0.4.0=c3b95ee1b7444d5b436fb151ae17ce60765addcf
 )
 # The earlier manifests lack `shortBuild` of Package.swift. A newer compiler may have warnings, which they treat as errors.
 compiler=(-whole-module-optimization -disable-batch-mode -no-emit-module-separately-wmo -num-threads 1

@@ -2,7 +2,7 @@
 ///
 /// The package and the image take it from `apus --version`. A test compares the chart and the changelog with it.
 package enum ApusVersion {
-    package static let current = "0.4.0"
+    package static let current = "0.5.0"
 
     /// False in the program that `make demo` and `make test` build.
     package static var isOptimized: Bool {

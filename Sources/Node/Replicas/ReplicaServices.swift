@@ -89,12 +89,6 @@ package final class ReplicaServices: Sendable {
         set { self.knownStoreAge.withLock { $0 = newValue } }
     }
 
-    /// Whether a log directory had the mark of lost metadata at the start, or this broker has seen such a loss since.
-    package var mayHaveLostMetadata: Bool {
-        guard let store = self.store.withLock({ $0 }) else { return false }
-        return store.incidentState.withLock { $0.mayHaveLostMetadata }
-    }
-
     /// Makes an incident a finding. Uses no file: it survives a power loss once a thread of the disk has written it.
     package func report(_ kind: LogIncident.Kind, in partition: Partition, from offset: Offset) {
         let incident = LogIncident(kind, in: partition.topicPartition, from: offset, at: self.clock.wall)

@@ -79,7 +79,9 @@ package final class ReplicaAssigner: Sendable {
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
         self.applyConfigurations(
-            delta.changedConfigurations.subtracting([LossReportStore.resource, MissedCuts.resource]), image)
+            delta.changedConfigurations.subtracting([
+                LossReportStore.resource, MissedCuts.resource, QuorumLineage.resource,
+            ]), image)
         self.applyBrokers(round.demoted.symmetricDifference(self.demoted).union(delta.changedBrokers).sorted(), round)
         self.demoted = round.demoted
         self.mover.applied(image)
@@ -276,12 +278,6 @@ package final class ReplicaAssigner: Sendable {
                 // The assignment of the partition tries again and logs the error.
                 self.services.log.debug("cannot open log yet", ["error": LogValue("\(error)")])
             }
-        }
-        for log in found.joined() {
-            guard let epoch = self.services.replicas[log.id]?.progress.latestEpoch, epoch > log.state.leaderEpoch
-            else { continue }
-            self.store.reportOlderMetadata(shownBy: "leader epoch \(epoch) in \(log.name)")
-            break
         }
         // Lowering the high watermarks removes the evidence of a loss.
         self.store.saveIncidents()

@@ -9,7 +9,6 @@ extension LogStore {
     struct IncidentState: Sendable {
         var incidents = LogIncidents()
         var isUnsaved = false
-        var mayHaveLostMetadata = false
     }
 
     private static let incidentsName = "log-incidents"
@@ -19,10 +18,8 @@ extension LogStore {
 
     /// Blocks on the disk.
     func readIncidents() {
-        let state = IncidentState(
-            incidents: LogIncidents(text: self.readTexts(named: Self.incidentsName).joined(separator: "\n")),
-            mayHaveLostMetadata: self.hasFile(named: LogDirectory.metadataLossName))
-        self.incidentState.withLock { $0 = state }
+        let incidents = LogIncidents(text: self.readTexts(named: Self.incidentsName).joined(separator: "\n"))
+        self.incidentState.withLock { $0.incidents = incidents }
     }
 
     /// Uses no file. Returns whether a call of `saveIncidents` has become due.

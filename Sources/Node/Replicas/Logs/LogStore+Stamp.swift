@@ -38,15 +38,6 @@ extension LogStore {
         return texts
     }
 
-    func hasFile(named name: String) -> Bool {
-        var isFound = false
-        self.forEachFile(named: name) { (path, files) throws(FileSystemError) in
-            let bytes = try files.contents(of: path, maxBytes: Self.textBytesMax)
-            if bytes != nil { isFound = true }
-        }
-        return isFound
-    }
-
     func writeText(_ text: String, named name: String) {
         self.forEachFile(named: name) { (path, files) throws(FileSystemError) in
             try files.replaceContents(of: path, with: Array(text.utf8))

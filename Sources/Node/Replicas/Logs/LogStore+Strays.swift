@@ -147,10 +147,6 @@ extension LogStore {
         }
     }
 
-    func reportOlderMetadata(shownBy witness: String) {
-        self.log.warn("a log has a later leader epoch than the metadata", ["evidence": LogValue(witness)])
-    }
-
     /// The logs that are left belong to the current quorum. That survives a power loss before any of them is opened.
     private func noteRecoveryPlan(_ plan: String?) {
         for (index, place) in self.directories.enumerated()

@@ -378,7 +378,7 @@ package final class SimulatedNode: DiskObserver, @unchecked Sendable {
     /// Changes one bit in a batch of about every second segment. Returns false if there are no batches.
     package func rot() -> Bool {
         let paths = self.shape.logDirectories.flatMap { self.disk.files(under: $0 + "/") }
-            .filter { $0.hasSuffix(".log") }
+            .filter { $0.hasSuffix(".log") && self.disk.content(of: $0)?.isEmpty == false }
         let certain = paths.randomElement(using: &self.random)
         for path in paths {
             guard path == certain || Bool.random(using: &self.random),

@@ -69,9 +69,6 @@ extension LogDirectory {
         }
     }
 
-    /// An empty file that says that the quorum may have forgotten committed metadata. Only an operator deletes it.
-    package static let metadataLossName = ".apus_metadata_loss"
-
     /// An empty file that keeps a node from starting after another quorum has ended its own. It goes with the metadata log.
     package var replacedMarkPath: String { "\(self.path)/\(MetadataLog.folderName)/quorum-replaced" }
 
