@@ -19,6 +19,8 @@ package struct LogConfiguration: Hashable, Sendable {
     package var retentionMilliseconds: Int64 = 604_800_000
     /// Whether a commit makes the log survive a power loss, and not only `kill -9`.
     package var isDurable = false
+    /// Whether a durable log may use the journal and `LogStartFile`. Otherwise each commit flushes its segment.
+    package var mayJournal = true
     /// `flush.messages`: the number of records after which a flush is due.
     package var flushMessages: Int64 = .max
     /// `flush.ms`: the time after which a flush is due.

@@ -62,6 +62,7 @@ extension PartitionReplica {
             followedEnd = max(followedEnd ?? .unknown, leader.replicas[index].logEndOffset)
         }
         var end = self.storedEnd
+        self.writeWaiters.complete(upTo: end, error: .noError, into: &effects.completedProduces)
         if let followedEnd {
             self.lease.followed(upTo: followedEnd)
             if !self.lease.holds(at: now) { end = min(end, followedEnd) }
@@ -77,17 +78,23 @@ extension PartitionReplica {
 
     /// Delays the response to an append that does not wait for its commit, until `storedEnd` reaches `requiredOffset` and the
     /// `LeaderLease` allows it. As with `awaitReplication`, there is exactly one `ProduceCompletion`, possibly immediately.
+    ///
+    /// - Parameter deadline: nil for `acks=0`, which waits for no lease.
     package mutating func awaitFlush(
-        _ waiter: ProduceWaiterID, requiredOffset: Offset, deadline: Instant, now: Instant,
+        _ waiter: ProduceWaiterID, requiredOffset: Offset, deadline: Instant?, now: Instant,
         effects: inout ReplicaEffects
     ) {
         guard let leader = self.leaderRole else {
             return effects.completedProduces.append(ProduceCompletion(waiter: waiter, error: .notLeaderOrFollower))
         }
-        // As in Kafka, the request's timeout does not limit the leader's own write.
-        let awaitsOnlyWrite = leader.isr.count == 1 && !self.isFlushOwed(upTo: requiredOffset)
-        self.flushWaiters.add(
-            waiter, requiredOffset: requiredOffset, deadline: awaitsOnlyWrite ? .distantFuture : deadline)
+        if let deadline {
+            // As in Kafka, the request's timeout does not limit the leader's own write.
+            let awaitsOnlyWrite = leader.isr.count == 1 && !self.isFlushOwed(upTo: requiredOffset)
+            self.flushWaiters.add(
+                waiter, requiredOffset: requiredOffset, deadline: awaitsOnlyWrite ? .distantFuture : deadline)
+        } else {
+            self.writeWaiters.add(waiter, requiredOffset: requiredOffset, deadline: .distantFuture)
+        }
         self.acknowledgeAlone(leader, now: now, effects: &effects)
     }
 

@@ -146,6 +146,7 @@ extension PartitionReplica {
     private mutating func dismissWaiters(error: ErrorCode, effects: inout ReplicaEffects) {
         self.produceWaiters.failAll(error: error, into: &effects.completedProduces)
         self.flushWaiters.failAll(error: error, into: &effects.completedProduces)
+        self.writeWaiters.failAll(error: error, into: &effects.completedProduces)
         self.fetchWaiters.wakeAll(into: &effects.wokenFetches)
     }
 }

@@ -17,7 +17,8 @@ extension PartitionReplica {
             return .notLeaderOrFollower
         case .leader(let leader):
             guard requiredAcks == -1 else {
-                return self.flushWaiters.count < ProduceWaiters.capacity ? .noError : .notEnoughReplicas
+                let waiting = self.flushWaiters.count + self.writeWaiters.count
+                return waiting < ProduceWaiters.capacity ? .noError : .notEnoughReplicas
             }
             return leader.isUnderMinISR(self.policy) || self.produceWaiters.count >= ProduceWaiters.capacity
                 ? .notEnoughReplicas : .noError

@@ -46,8 +46,10 @@ package struct PartitionReplica: Equatable, Sendable {
     package internal(set) var dueFlush: DueFlush?
     /// The first record that the log has not stored yet; nil if it has stored all.
     var unwrittenStart: Offset?
-    /// Produce requests without `acks=all` that wait for a write or a flush.
+    /// Produce requests with `acks=1` that wait for a write, a flush or the lease.
     var flushWaiters = ProduceWaiters()
+    /// Produce requests with `acks=0`, which promise nothing and so need no lease.
+    var writeWaiters = ProduceWaiters()
     var lease = LeaderLease()
 
     /// Creates a replica without a role.

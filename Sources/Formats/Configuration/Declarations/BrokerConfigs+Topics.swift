@@ -16,7 +16,7 @@ extension BrokerConfigs {
                 + "adds replicas when it grows."),
         ConfigKey(
             "min.insync.replicas", .int, "1", valid: .atLeast(1), .high, update: .clusterWide,
-            "The minimum number of in-sync replicas for acks=all. If it is not set, topics with three or more replicas "
+            "The minimum number of in-sync replicas for a write. If it is not set, topics with three or more replicas "
                 + "have 2."),
         ConfigKey(
             "unclean.leader.election.enable", .boolean, "false", .high, update: .clusterWide,

@@ -123,7 +123,7 @@ enum TopicConfigs {
             "The minimum time before a record is compacted."),
         ConfigKey(
             "min.insync.replicas", .int, "1", valid: .atLeast(1), .medium,
-            "The minimum number of in-sync replicas for acks=all."),
+            "The minimum number of in-sync replicas for a write."),
         ConfigKey(
             "preallocate", .boolean, "false", .medium,
             "Preallocate the file of a new segment."),

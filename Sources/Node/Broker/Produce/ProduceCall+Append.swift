@@ -62,7 +62,8 @@ extension ProduceCall {
         guard let end = reply.writes.unflushedEnd else { return nil }
         let waiter = self.waiter(for: batch)
         batch.partition.awaitFlush(
-            waiter, requiredOffset: end, appendEpoch: reply.leader?.epoch ?? .unknown, now: self.loop.loop.now)
+            waiter, requiredOffset: end, acks: self.message.acks, appendEpoch: reply.leader?.epoch ?? .unknown,
+            now: self.loop.loop.now)
         return waiter.id
     }
 }

@@ -44,8 +44,10 @@ final class TopicPolicies: Sendable {
         let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
         let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("apus.data.temporary")
-        // An earlier release could not replay the journal. The log of a cloud partition is only a cache.
-        log.isDurable = (values.isDurable || isAlwaysDurable) && inputs.isUpgraded && log.storage != .cloud
+        // The log of a cloud partition is only a cache.
+        log.isDurable = (values.isDurable || isAlwaysDurable) && log.storage != .cloud
+        // An earlier release could not replay the journal.
+        log.mayJournal = inputs.isUpgraded
         // A mirror deletes what its source has deleted, and nothing else.
         if writers != .clients { (log.retentionBytes, log.retentionMilliseconds) = (-1, -1) }
         let dynamic = DynamicBrokerConfiguration(layers)

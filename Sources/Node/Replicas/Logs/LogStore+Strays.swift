@@ -321,8 +321,10 @@ extension LogStore.Opened {
 
     /// Whether a topic that the metadata lacks may never have been deleted.
     func mayHaveLostMetadata(_ image: MetadataImage, isOnlyVoter: Bool) -> Bool {
+        // A broker epoch is an offset in the metadata log. Kafka leaves no other position.
+        let isAhead = self.mark?.brokerEpoch.rawValue ?? -1 >= image.lastOffset.rawValue
         // The only voter sees every deletion while it runs.
-        isOnlyVoter || self.origin(image) != .same || self.mayPrecedeLeap(image)
+        return isOnlyVoter || isAhead || self.origin(image) != .same || self.mayPrecedeLeap(image)
     }
 
     /// A restore, or a recovery by Apus 0.3.0, leaves no lineage. After a crash, no mark shows that the logs are newer.

@@ -2,6 +2,7 @@ package import ApusCore
 import ClusterMetadata
 import FileSystem
 package import LogStorage
+import Replication
 import Synchronization
 package import Telemetry
 
@@ -502,8 +503,11 @@ package final class LogStore: Sendable {
         try self.writeCheckpoints(partitions)
         let unclosed = self.stranded.withLock { Array($0.keys) }.compactMap { self.directoryIndex(of: $0) }
         try self.forEachInService { (index, place) throws(LogError) in
-            guard place.isClean || self.untouched.withLock({ $0[index].isEmpty }) else { return }
-            guard self.promoted.withLock({ !$0.values.contains(index) }), !unclosed.contains(index) else { return }
+            let isRecovered = place.isClean || self.untouched.withLock { $0[index].isEmpty }
+            guard isRecovered, self.promoted.withLock({ !$0.values.contains(index) }), !unclosed.contains(index) else {
+                // Kafka and earlier releases must find all records in the segments.
+                return try place.directory.replayJournal()
+            }
             try place.directory.write(CleanShutdownMark(brokerEpoch: brokerEpoch))
         }
     }

@@ -157,7 +157,7 @@ extension Partition {
                 state.appended(
                     result, byteCount: batch.header.sizeInBytes, writer: writer, reply: &reply, now: now,
                     effects: &effects)
-                // With `acks=0`, later requests of the connection must find the batch, but they do not wait for a flush.
+                // With `acks=0`, later requests of the connection must find the batch, but they do not wait for `flush.messages`.
                 if requiredOffset > state.replica.storedEnd, requiredAcks != 0 || state.replica.dueFlush == nil {
                     reply.writes.unflushedEnd = requiredOffset
                 }

@@ -2,13 +2,10 @@ package import ApusCore
 package import LogStorage
 import Replication
 
-/// Flushes before acknowledgements, which the topic setting `flush.messages` requires.
+/// Flushes before acknowledgements, which `flush.messages` requires of a topic that is not durable.
 ///
-/// When the number of unflushed records reaches the setting, the log must be flushed (`DueFlush`). Until then the
-/// records are not acknowledged, neither with `acks=1` nor with `acks=all`, and a follower does not acknowledge them to
-/// its leader with its next fetch. One flush covers everything appended before it started, so a busy partition needs
-/// only one flush for many requests. With `flush.messages=1`, every acknowledged record survives a simultaneous power
-/// loss of all in-sync replicas.
+/// When the number of unflushed records reaches the setting, the log must be flushed (`DueFlush`). Until then the records are not
+/// acknowledged, and a follower does not acknowledge them to its leader. One flush covers everything appended before it started.
 extension Partition {
     /// Whether records were appended since the start of the last flush.
     var hasUnflushedRecords: Bool { self.withState { $0.log.unflushedRecords > 0 } }
@@ -31,12 +28,13 @@ extension Partition {
         requested == 1 && self.withState { $0.policy.log.isDurable } ? -1 : requested
     }
 
-    /// Registers a produce request with `acks=1` that waits for a flush. There is exactly one completion, immediately or
+    /// Registers a produce request that does not wait for its commit. There is exactly one completion, immediately or
     /// later.
     ///
     /// - Parameter appendEpoch: the leader epoch of the append. A cloud partition loses its unconfirmed records with it.
     package func awaitFlush(
-        _ waiter: AppendWaiter, requiredOffset: Offset, appendEpoch: LeaderEpoch = .unknown, now: Instant
+        _ waiter: AppendWaiter, requiredOffset: Offset, acks: Int16 = 1, appendEpoch: LeaderEpoch = .unknown,
+        now: Instant
     ) {
         self.change { state, effects in
             guard state.writeAhead == nil || state.writesAhead(in: appendEpoch) else {
@@ -44,7 +42,8 @@ extension Partition {
                     ProduceCompletion(waiter: waiter.id, error: .notLeaderOrFollower))
             }
             state.replica.awaitFlush(
-                waiter.id, requiredOffset: requiredOffset, deadline: waiter.deadline, now: now, effects: &effects)
+                waiter.id, requiredOffset: requiredOffset, deadline: acks == 0 ? nil : waiter.deadline, now: now,
+                effects: &effects)
         }
     }
 }

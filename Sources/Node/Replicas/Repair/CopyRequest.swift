@@ -4,6 +4,7 @@ import KafkaPrimitives
 import KafkaProtocol
 import LogStorage
 import Networking
+import Replication
 import RequestChannels
 
 extension NodeID {
@@ -17,6 +18,7 @@ final class CopyRequest: RequestChannelObserver {
     private static let timeout = Interval.seconds(5)
 
     private let message: FetchRequest
+    private let localID: NodeID
     private var channel: RequestChannel?
     private var timer: TimerID?
     private var completion: ((ByteSlice) -> Void)?
@@ -25,7 +27,8 @@ final class CopyRequest: RequestChannelObserver {
     init(of partition: Partition, from offset: Offset, completion: @escaping (ByteSlice) -> Void) {
         var wanted = FetchRequest.FetchPartition()
         wanted.partition = partition.id.partition
-        wanted.fetchOffset = offset
+        // DeleteRecords may have put the log start offset inside the batch.
+        wanted.fetchOffset = max(offset, partition.progress.log.startOffset)
         wanted.partitionMaxBytes = Int32(LogDamage.bytesMax)
         var topic = FetchRequest.FetchTopic()
         topic.topicId = partition.id.topicID
@@ -35,12 +38,13 @@ final class CopyRequest: RequestChannelObserver {
         message.maxBytes = wanted.partitionMaxBytes
         message.topics = [topic]
         self.message = message
+        self.localID = partition.localID
         self.completion = completion
     }
 
     func send(to peer: NodeID, at endpoint: OutgoingConfiguration, network: Network, on loop: EventLoop) {
         let channel = RequestChannel(
-            to: peer, endpoint, network: network, loop: loop, clientID: "broker-repair",
+            to: peer, endpoint, network: network, loop: loop, clientID: "broker-\(self.localID)-repair",
             backoff: ReconnectBackoff(initial: Self.timeout, maximum: Self.timeout), seed: 0, observer: self)
         self.channel = channel
         // The timer keeps the request alive.

@@ -10,7 +10,7 @@ final class ClusterProcesses {
     let plan: ClusterPlan
     let program: ClusterProgram
     let addresses: LoopbackAddresses
-    private let folder: String
+    let folder: String
     /// Nil for a cluster without security.
     private let security: ClusterSecurity?
     private var processes: [Int: NodeProcess] = [:]

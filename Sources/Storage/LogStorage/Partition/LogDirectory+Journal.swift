@@ -6,7 +6,7 @@ extension LogDirectory {
     /// The batches of one segment in a journal, in the order of their writes.
     private typealias Writes = [(position: Int, bytes: ByteSlice)]
 
-    /// Writes what a crash has left in the journal to the segments, and removes the journal. Call it before a log is opened.
+    /// Writes what a crash has left in the journal to the segments, and removes the journal. No log may be in use.
     /// The records survive a power loss when this returns; after a crash during the call, the next call completes it.
     ///
     /// Throws `corruptFile` without a change if the journal is damaged.
@@ -75,7 +75,7 @@ extension LogDirectory {
         defer { withExtendedLifetime(writes) {} }
         var size = Int(attributes.size)
         var rest = writes[...]
-        // Only an older copy of the segment ends before an entry.
+        // Only an older copy of the segment ends before an entry. It stays short, like any log from a backup.
         while let start = rest.first?.position, (0...size).contains(start) {
             var gathered = GatheredBytes()
             while let next = rest.first, next.position == start + gathered.count {

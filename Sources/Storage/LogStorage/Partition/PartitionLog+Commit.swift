@@ -73,15 +73,17 @@ extension PartitionLog {
 
     /// The log start offset, as far as a durable log has committed it.
     package var storedLogStartOffset: Offset {
-        self.configuration.isDurable ? min(self.commits.completedStart, self.logStartOffset) : self.logStartOffset
+        self.storesStart ? min(self.commits.completedStart, self.logStartOffset) : self.logStartOffset
     }
 
     /// Whether the next commit needs flushes of its own.
     package var needsOwnFlush: Bool {
-        self.configuration.isDurable && (self.commits.debt > .none || self.hasNewStart || self.journal?.isFull != false)
+        let hasJournal = self.configuration.mayJournal && self.journal?.isFull == false
+        return self.configuration.isDurable && (self.commits.debt > .none || self.hasNewStart || !hasJournal)
     }
 
-    private var hasNewStart: Bool { self.configuration.isDurable && self.commits.preparedStart != self.logStartOffset }
+    private var storesStart: Bool { self.configuration.isDurable && self.configuration.mayJournal }
+    private var hasNewStart: Bool { self.storesStart && self.commits.preparedStart != self.logStartOffset }
 
     /// Begins a commit; `completeCommit` must follow unless it fails. Uses no file.
     ///

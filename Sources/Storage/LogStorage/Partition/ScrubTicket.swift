@@ -1,6 +1,7 @@
 package import ApusCore
 import FileSystem
 package import KafkaPrimitives
+import KafkaRecords
 
 /// Checks a part of a segment's file, without the log's lock and without filling the page cache.
 package struct ScrubTicket: Sendable {
@@ -68,9 +69,13 @@ package struct LogDamage: Sendable {
     package func replacement(in copy: ByteSlice, from baseOffset: Offset) throws(LogError) -> ByteSlice? {
         var batches = CheckedBatches(copy, following: Int(Int32.max))
         var end = baseOffset
+        let stored = try self.segment.header(at: self.position)
+        // A valid checksum still tells the batch from others whose offset it may claim.
+        let checksum = try stored?.hasValidChecksum(in: self.segment.file()) == true ? stored?.header?.crc : nil
         while let batch = try batches.next()?.batch {
             guard batch.baseOffset == end || batch.header == nil, self.offsets.contains(batch.lastOffset),
-                self.segment.agreesWithEpochs(batch)
+                self.segment.agreesWithEpochs(batch), self.position + batch.endPosition <= self.segment.writtenSize,
+                batch.position > 0 || checksum == nil || batch.header?.crc == checksum
             else { return nil }
             end = batch.lastOffset + 1
             guard let next = try self.segment.offset(at: self.position + batch.endPosition) else { continue }

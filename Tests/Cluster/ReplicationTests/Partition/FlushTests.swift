@@ -79,6 +79,15 @@ import Testing
         #expect(fixture.take().completedProduces == [Self.completion(3, .notLeaderOrFollower)])
     }
 
+    @Test("acks=0 waits for no follower")
+    func acksZero() {
+        var fixture = ReplicaFixture.leader(isr: [1, 2, 3])
+        fixture.append(to: 1)
+        fixture.replica.awaitFlush(
+            ProduceWaiterID(rawValue: 1), requiredOffset: 1, deadline: nil, now: fixture.now, effects: &fixture.effects)
+        #expect(fixture.take().completedProduces == [Self.completion(1)])
+    }
+
     @Test("a follower that becomes leader must still flush its unflushed records, except truncated ones")
     func afterAnElection() {
         var fixture = ReplicaFixture()

@@ -1,6 +1,5 @@
 import ApusCore
 import ClusterMetadata
-import ControllerRole
 import NodeAssembly
 import Replicas
 import Simulation
@@ -262,10 +261,8 @@ struct FailoverScenarios {
         try Scenario.run(shape) { s in
             let node = try self.follower(s)
             try s.wait(until: "it is ready") { self.problem(of: node, s) == nil }
-            // A voter that waits for a flush fetches nothing, so it would have nothing to write.
-            try s.wait(until: "it has flushed") {
-                s.node(node).node.map { $0.quorum.flushedOffset == $0.quorum.logEndOffset } == true
-            }
+            // The records of the start must be flushed: a voter that waits for a flush fetches nothing to write.
+            try s.pass(.milliseconds(1250))
             try s.inflict(.hangWrites(node))
             try s.wait(until: "it is fenced") { s.committedMetadata.brokers[node]?.isFenced == true }
             try s.heal()

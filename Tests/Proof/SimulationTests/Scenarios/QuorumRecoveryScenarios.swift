@@ -162,7 +162,7 @@ struct QuorumRecoveryScenarios {
             // That is less than the timeout of a registration.
             try #require(site.world.run(atMost: .seconds(20)) { !broker.isRunning })
         }
-        #expect(!broker.disk.files(under: "/logs/later-0/").isEmpty)
+        #expect(broker.disk.content(of: "/logs/later-0/partition.metadata") != nil)
         restart(from: newest)
         try broker.disk.removeTree("/metadata/__cluster_metadata-0")
         broker.start()

@@ -167,6 +167,16 @@ struct JournalTests {
         #expect(world.disk.operationCount - before == 7 + 2)
     }
 
+    @Test("A log that may not use the journal is durable without it", arguments: 0..<4 as Range<UInt64>)
+    func withoutJournal(seed: UInt64) throws {
+        let world = try JournaledLogs()
+        world.logs[0].configuration.mayJournal = false
+        for _ in 0..<3 { try world.write() }
+        #expect(try world.disk.attributes("/data/apus-journal") == nil)
+        try world.losePower(seed: seed)
+        #expect(world.logs[0].logEndOffset == 3)
+    }
+
     @Test("A large batch is written once", arguments: 0..<4 as Range<UInt64>)
     func bypass(seed: UInt64) throws {
         let world = try JournaledLogs()

@@ -146,6 +146,33 @@ struct DamagedBatchTests {
         #expect(!log.isCurrent(damage))
     }
 
+    @Test("a batch that claims another offset is not repaired with the batches of that offset")
+    func claimedOffset() throws {
+        let logs = try ["/data/topic-0", "/data/replica-0"].map { (folder: String) throws -> PartitionLog in
+            var fixture = try LogFixture(self.disk, folder: folder)
+            fixture.configuration.cleanupPolicy = .compact
+            let log = try fixture.open()
+            for key in ["a", "b", "c", "c", "c", "c", "c"] { try log.put([key: "1"]) }
+            try log.endSegment()
+            return log
+        }
+        try logs[0].compact()
+        let whole = try #require(self.disk.content(of: self.path))
+        self.disk.corrupt(self.path, at: 7, flipping: 4)
+        #expect(try self.repair(try #require(try self.firstDamage(in: logs[0])), from: logs[1]))
+        #expect(self.disk.content(of: self.path) == whole)
+    }
+
+    @Test("a repair does not reach into batches that are not written yet")
+    func queuedBatch() throws {
+        let logs = try ["/data/topic-0", "/data/replica-0"].map { try LogFixture(self.disk, folder: $0).open() }
+        for log in logs { try log.append(2, valueSize: 1, epoch: 4) }
+        try logs[0].deferChanges()
+        for log in logs { try log.append(2, valueSize: 1, epoch: 4) }
+        self.disk.corrupt(self.path, at: RecordBatchHeader.size)
+        #expect(try !self.repair(try #require(try self.firstDamage(in: logs[0])), from: logs[1]))
+    }
+
     @Test("beside the gaps of compaction, only the same batch repairs a damaged one")
     func compacted() throws {
         func keyed(in folder: String, isCompacted: Bool) throws -> PartitionLog {
