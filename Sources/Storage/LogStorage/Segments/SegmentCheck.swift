@@ -73,8 +73,8 @@ struct SegmentCheck: Sendable {
         let end = self.boundary(after: batch)
         let hasOddEpoch = end.contradictsEpochs && !start.contradictsEpochs
         guard batch.baseOffset > start.offset || hasOddEpoch else { return end }
-        let buffered = try window.header(at: batch.endPosition, left: window.end - batch.endPosition)
-        let next = try buffered ?? self.header(at: batch.endPosition)
+        var next = try window.header(at: batch.endPosition, left: window.end - batch.endPosition)
+        if next == nil { next = try self.header(at: batch.endPosition) }
         guard batch.lastOffset < next?.baseOffset ?? self.offsets.upperBound else { return nil }
         // The file with the log's epochs has no checksum either. It is the culprit if a neighbour contradicts it too.
         return hasOddEpoch && next.map(self.agreesWithEpochs) != false ? nil : end
