@@ -39,7 +39,7 @@ def read_first(cluster, topic):
 
 
 def metric(cluster, node, name):
-    return float(re.search(rf"^{name} (\S+)", cluster.scrape(node), re.M)[1])
+    return float(re.search(rf"^{name} (\S+)", cluster.scrape(node), re.MULTILINE)[1])
 
 
 def test_kcat_gets_the_right_bytes_and_the_file_is_repaired(own_cluster):

@@ -8,7 +8,7 @@ import Replication
 import RequestChannels
 
 extension NodeID {
-    /// Kafka's replica id for a reader that is no follower and may read any replica.
+    /// Kafka's replica id for a reader that is not a follower and may read any replica.
     package static var debuggingReplica: NodeID { -2 }
 }
 

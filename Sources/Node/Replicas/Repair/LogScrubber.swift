@@ -12,7 +12,7 @@ import Telemetry
 ///
 /// A repair takes the same batches from another replica and writes them over the damaged ones. The steps are chosen on a
 /// loop, and a thread of the disk performs them.
-package final class LogScrubber: Sendable {
+package final class LogScrubber: DiskScrubbing {
     private typealias Pass = ScrubPass<TopicIDPartition>
     /// The replica to ask, and the offset.
     private typealias Source = (peer: NodeID, offset: Offset)

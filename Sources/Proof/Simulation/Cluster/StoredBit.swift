@@ -51,3 +51,11 @@ package struct StoredBit: Hashable, Sendable {
         return batches
     }
 }
+
+/// A stored batch in which a bit has changed.
+struct RottenBatch {
+    let path: String
+    let positions: Range<Int>
+    let original: [UInt8]
+    let damaged: [UInt8]
+}

@@ -7,14 +7,6 @@ import NodeAssembly
 import Replicas
 import Serving
 
-/// A stored batch in which a bit has changed.
-struct RottenBatch {
-    let path: String
-    let positions: Range<Int>
-    let original: [UInt8]
-    let damaged: [UInt8]
-}
-
 /// Brokers must repair every changed bit of which another replica has the same batch. Only for the other bits, an operator
 /// replaces the disk.
 extension FaultInjector {

@@ -55,9 +55,10 @@ package struct FaultSchedule: Hashable, Sendable {
 
     /// Adds faults that change stored bits, in one seed of four. They are drawn from their own branch, so that other
     /// seeds do not change.
-    package mutating func addRot(_ tree: RandomTree, shape: ClusterShape, duration: Interval) {
+    package mutating func addRot(_ tree: RandomTree, shape: inout ClusterShape, duration: Interval) {
         var random = tree.generator
         guard Int.random(in: 0..<4, using: &random) == 0 else { return }
+        shape.properties["apus.log.scrub.interval.ms"] = "5000"
         let pause = Int64(500) << Int64.random(in: 0...4, using: &random)
         var time = Int64.random(in: 0...pause, using: &random)
         while time < duration.milliseconds {

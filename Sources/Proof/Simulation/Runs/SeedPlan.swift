@@ -104,7 +104,7 @@ package struct SeedPlan: Sendable {
         self.dead = []
         self.plan = FaultSchedule.draw(
             RandomTree(seed: seed).branch("plan"), shape: self.shape, duration: self.durationMax)
-        self.plan.addRot(RandomTree(seed: seed).branch("rot"), shape: self.shape, duration: self.durationMax)
+        self.plan.addRot(RandomTree(seed: seed).branch("rot"), shape: &self.shape, duration: self.durationMax)
         self.plan.addFlippedReads(
             RandomTree(seed: seed).branch("flipped reads"), shape: self.shape, duration: self.durationMax)
         // Producers cause many events in little time, so faults must be frequent in most simulations.
@@ -159,9 +159,6 @@ package struct SeedPlan: Sendable {
         self.drawTogether(RandomTree(seed: seed).branch("together"))
         self.drawApply(RandomTree(seed: seed).branch("apply"))
         self.drawTables(RandomTree(seed: seed).branch("tables"))
-        if self.plan.steps.contains(where: { if case .rot = $0.fault { true } else { false } }) {
-            self.shape.properties["apus.log.scrub.interval.ms"] = "5000"
-        }
     }
 
     /// Whether the faulty phase goes on.

@@ -38,7 +38,7 @@ struct LogIncidentTests {
         return (store, partition)
     }
 
-    @Test("A crash is no incident, but an only replica that ends before its checkpoints is, also after restarts")
+    @Test("A crash is not an incident, but an only replica that ends before its checkpoints is, also after restarts")
     func shortLog() throws {
         #expect(try self.start(isOnlyReplica: true).store.incidents.isEmpty)
         try self.directory.write([(self.name, 9)], .highWatermark)

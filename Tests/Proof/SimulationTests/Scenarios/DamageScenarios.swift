@@ -85,7 +85,7 @@ struct DamageScenarios {
         }
     }
 
-    @Test("The scrub repairs a batch that nobody reads, also one that is still in memory")
+    @Test("The scrub repairs a batch that no client reads, also one that is still in memory")
     func scrub() throws {
         try Scenario.run(.brokers(3).with("apus.log.scrub.interval.ms", "5000")) { s in
             let events = try s.topic("events", on: [1, 2, 3])

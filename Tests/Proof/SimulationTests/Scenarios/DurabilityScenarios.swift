@@ -48,8 +48,8 @@ struct DurabilityScenarios {
 
     @Test("A leader that was replaced acknowledges nothing with acks=1", arguments: ["disk", "memory"])
     func replacedLeader(durability: String) throws {
-        try Scenario.run(.brokers(3)) { s in
-            let events = try s.topic("events", on: [1, 2, 3], ["apus.durability": durability])
+        try Scenario.run(ClusterShape.brokers(3).with("apus.durability", durability)) { s in
+            let events = try s.topic("events", on: [1, 2, 3])
             #expect(try s.result(of: s.beginWrite(to: events, at: 1, acks: 1)) == .noError)
             try s.wait(until: "the record is committed") { s.replica(of: events, on: 1)?.highWatermark == 1 }
             try s.inflict(.cutFromNodes(1))

@@ -3,10 +3,17 @@ import Replication
 import Synchronization
 package import Telemetry
 
+/// What `DamageReports` needs of a `LogScrubber`.
+protocol DiskScrubbing: Sendable {
+    var unrepairedCount: Int { get }
+    func suspect(_ offsets: Range<Offset>, of id: TopicIDPartition)
+    func stop()
+}
+
 /// Takes the damage that readers meet to the `LogScrubber` of its disk, and counts what the scrubbers do. Thread-safe.
 package final class DamageReports: Sendable {
     /// By the index of the log directory; empty unless the broker runs.
-    let scrubbers = Mutex<[LogScrubber]>([])
+    let scrubbers = Mutex<[any DiskScrubbing]>([])
     let scrubbedBytes = Counter()
     let repairs = Counter()
 
