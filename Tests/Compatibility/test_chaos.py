@@ -64,6 +64,21 @@ def test_what_was_acknowledged_survives(program, scenario, tmp_path, name, optio
     assert "<html" in (tmp_path / "report" / f"{name}.html").read_text()
 
 
+def test_a_power_cut_of_all_nodes_loses_nothing(program, tmp_path):
+    file = tmp_path / "power.yaml"
+    file.write_text("""\
+summary: All nodes lose power.
+topics:
+  - { name: orders, partitions: 3 }
+workload: { rate: 300, duration: 4 s, settle: 60 s }
+faults:
+  - { at: 2 s, power-cut: all, for: 200 ms }
+expect: { lost: 0, duplicated: 0, reordered: 0, other-anomalies: 0, acknowledged: ">= 100" }
+""")
+    done = subprocess.run([program, "chaos", "run", file], capture_output=True, text=True, timeout=180, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 @pytest.mark.long
 def test_no_command_of_the_operator_crashes_or_refuses_its_arguments(program, tmp_path):
     file = tmp_path / "operator.yaml"

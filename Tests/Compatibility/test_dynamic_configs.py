@@ -75,6 +75,7 @@ OWN_VALUES = {
     "apus.connect.cluster.*.urls": ("http://127.0.0.1:8083", None),
     "apus.connections.allow.addresses": ("127.0.0.0/8", "127.0.0.0/"),
     "apus.connections.deny.addresses": ("10.0.0.1", "10.0.0.256"),
+    "apus.durability": ("memory", "tape"),
     "apus.edition": ("basic", "x"),
     "apus.log.storage": ("local", "tiered"),
     "apus.throughput.schedules": ("name=night on=daily at=02:30 minutes=60 produce=1000000", "name=night at=24:00"),

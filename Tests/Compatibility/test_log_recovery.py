@@ -106,7 +106,8 @@ def fill_with_hot_keys(node):
 
 def test_recovery_warns_of_the_records_that_it_removes(node):
     node.start()
-    node.create({})
+    # The journal would restore the damaged batch.
+    node.create({"apus.durability": "memory"})
     for number in range(10):
         node.produce((b"k", number))
     node.kill()

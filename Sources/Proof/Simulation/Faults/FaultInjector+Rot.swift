@@ -14,7 +14,10 @@ extension FaultInjector {
         guard self.cluster.faultModel.mayReplaceDisk(node.shape), !node.isRotten, node.rot() else { return nil }
         self.cluster.faultModel.damage(node.id)
         self.awaitingRepair.remove(node.id)
+        let hasFastScrub = self.cluster.shape.properties["apus.log.scrub.interval.ms"] != nil
         return { [weak self] in
+            // A script cannot wait a week for the scrub, so a reader meets the damage.
+            for replica in node.node?.replicas ?? [] where !hasFastScrub { replica.suspectDamage() }
             self?.awaitingRepair.insert(node.id)
             self?.followRepairs()
         }
