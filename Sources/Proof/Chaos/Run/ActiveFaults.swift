@@ -51,7 +51,8 @@ package struct ActiveFaults: Equatable, Sendable {
             case .replaceVoter, .storeDown, .randomOperator: break
             case .fullDisk: lines.append("full")
             case .failingSync: lines.append("fail-fsync EIO")
-            case .kill, .powerCut, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm, .join, .decommission:
+            case .kill, .powerCut, .stop, .roll, .pause, .cut, .slowLink, .reset, .refuse, .clock, .storm, .join,
+                .decommission:
                 break
             }
         }
