@@ -57,7 +57,7 @@ final class RecoveryLedger {
                 let node = self.cluster.node(id)
                 let folder = "\(ClusterShape.logDirectory)/\(name)"
                 let files = node.disk.files(under: folder).filter { $0.hasPrefix(folder + "/") }
-                return files.filter { $0.hasSuffix(".log") }.sorted().flatMap { self.values(in: $0, on: node) }
+                return files.filter { $0.hasSuffix(".log") }.sorted().flatMap { self.values(in: $0, on: node.disk) }
             }
             guard Set(logs).count <= 1 else {
                 throw Violation(.lastCopy, "the in-sync replicas of \(name) have different records: \(logs)")
@@ -84,22 +84,23 @@ final class RecoveryLedger {
     > {
         var values: Set<WrittenValue> = []
         for node in nodes {
-            let files = Set(node.disk.files(under: ClusterShape.logDirectory + "/"))
+            let disk = DiskCopy(of: node).replayed()
+            let files = Set(disk.files(under: ClusterShape.logDirectory + "/"))
             for path in files where path.hasSuffix(".log") || path.hasSuffix(".set-aside") {
                 let folder = "/" + path.split(separator: "/").dropLast().joined(separator: "/")
                 guard isWanted(folder), !folder.hasSuffix("-delete"), !files.contains(folder + "/apus-deletable") else {
                     continue
                 }
                 if path.hasSuffix(".log"), files.contains(folder + "/apus-log-deletable") { continue }
-                values.formUnion(self.values(in: path, on: node))
+                values.formUnion(self.values(in: path, on: disk))
             }
         }
         return values
     }
 
-    private func values(in path: String, on node: SimulatedNode) -> [WrittenValue] {
+    private func values(in path: String, on disk: SimulatedFileSystem) -> [WrittenValue] {
         var values: [WrittenValue] = []
-        for batch in RecordBatchSequence(ByteSlice(node.disk.content(of: path) ?? [])) where batch.hasValidChecksum {
+        for batch in RecordBatchSequence(ByteSlice(disk.content(of: path) ?? [])) where batch.hasValidChecksum {
             values += (StoredRecord.reads(batch, scratch: self.scratch) ?? []).map(\.value)
         }
         return values
