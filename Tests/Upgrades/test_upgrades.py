@@ -23,6 +23,7 @@ from records import consume, deliver, produce, read_to_end
 from registries import Registry, avro
 
 RELEASES = re.findall(r"^## (.*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1:]
+BEFORE_ROLES_AND_SIGN_ON = pytest.mark.parametrize("cluster", ["0.3.0", "0.2.0", "0.1.0"], indirect=True)
 # Nodes log this while inspection is on for only some of them.
 EXPECTED_ERROR = "runs Apache Kafka or has inspection off"
 SMALL = ["internal.segment.bytes=2048"]
@@ -285,6 +286,7 @@ def await_uploads(cluster):
                "the first records of the tiered topic are only in the store", 0.5)
 
 
+@BEFORE_ROLES_AND_SIGN_ON
 def test_a_role_gets_members_only_after_the_last_node_is_upgraded(cluster):
     shell = cluster.shell(cluster.new)
     cluster.shell(cluster.old).run("acls add --allow-principal Role:readers --operation read --topic guarded")
@@ -329,6 +331,7 @@ def provider(tmp_path):
         server.shutdown()
 
 
+@BEFORE_ROLES_AND_SIGN_ON
 def test_sign_on_and_connectors_work_only_after_the_last_node_is_upgraded(provider, cluster):
     def upgrade_with_both(node):
         cluster.leave(node)

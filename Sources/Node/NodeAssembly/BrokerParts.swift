@@ -84,7 +84,7 @@ package struct BrokerParts: Sendable {
             replication: replication, metadata: metadata, clusterID: node.clusterID, tier: records.tier, store: store,
             platform: platform, access: access, calls: self.calls, observers: self.coordinators.observers,
             components: node.components, incarnationID: incarnationID, log: logs.logger("broker"), seed: random.next(),
-            ended: ended)
+            isMetadataHung: { quorum.isHung }, ended: ended)
         self.throttle = ClientThrottle(windows: .ofClients(configuration.settings))
         self.listeners = NodeListeners(.broker, of: node)
         self.reporter = BrokerReporter(

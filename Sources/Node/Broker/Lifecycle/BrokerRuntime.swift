@@ -31,6 +31,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
     private let control: EventLoop
     private let storage: EventLoop
     private let onMetadataThread: NodePlatform.Executor
+    private let isMetadataHung: @Sendable () -> Bool
     package let store: LogStore
     /// The error of the latest registration.
     package let refusal = Mutex(ErrorCode.noError)
@@ -66,7 +67,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         replication: ReplicaServices, metadata: PublishedMetadata, clusterID: String, tier: RemoteTier?,
         store: LogStore, platform: NodePlatform, access: PeerAccess, calls: NodeCalls,
         observers: [String: any LeadershipObserver], components: NodeComponents, incarnationID: KafkaUUID, log: Logger,
-        seed: UInt64, ended: @escaping @Sendable (_ clean: Bool) -> Void
+        seed: UInt64, isMetadataHung: @escaping @Sendable () -> Bool, ended: @escaping @Sendable (_ clean: Bool) -> Void
     ) {
         let configuration = replication.configuration
         self.replication = replication
@@ -77,6 +78,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         self.control = platform.control
         self.storage = platform.storage
         self.onMetadataThread = platform.onMetadataThread
+        self.isMetadataHung = isMetadataHung
         self.store = store
         self.components = components
         self.log = log
@@ -338,8 +340,8 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         }
     }
 
-    /// Calls `send` when the metadata thread is free, unless the connection was lost meanwhile. A broker whose metadata
-    /// disk hangs learns of no new leaders, so its session must expire. The only broker of a cluster does not wait,
+    /// Calls `send` when the metadata thread is free and no flush hangs, unless the connection was lost meanwhile. A broker whose
+    /// metadata disk hangs learns of no new leaders, so its session must expire. The only broker of a cluster does not wait,
     /// because no other broker could take its partitions.
     private func afterMetadataJob(_ send: @escaping @Sendable () -> Void) {
         guard self.metadata.current.image.brokerIDs != [self.configuration.nodeID] else { return send() }
@@ -351,10 +353,17 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         let channel = self.channel
         self.onMetadataThread {
             self.control.execute {
-                if let timer = self.heartbeatWarning.take() { self.control.cancel(timer) }
-                if self.channel === channel { send() }
+                self.afterHungFlush {
+                    if let timer = self.heartbeatWarning.take() { self.control.cancel(timer) }
+                    if self.channel === channel { send() }
+                }
             }
         }
+    }
+
+    private func afterHungFlush(_ body: @escaping @Sendable () -> Void) {
+        guard self.isMetadataHung() else { return body() }
+        _ = self.control.schedule(after: .milliseconds(250)) { [weak self] in self?.afterHungFlush(body) }
     }
 
     private func sendHeartbeat(_ epoch: BrokerEpoch, _ offset: Offset, wantFence: Bool, wantShutDown: Bool) {

@@ -254,16 +254,16 @@ struct FailoverScenarios {
         }
     }
 
-    @Test("Without the fast failover, a broker whose metadata log hangs is fenced when its session expires")
-    func hungMetadataLogEndsSession() throws {
+    @Test(
+        "Without the fast failover, a broker whose metadata log hangs is fenced when its session expires",
+        arguments: [true, false])
+    func hungMetadataLogEndsSession(hangsWrites: Bool) throws {
         var shape = self.combined.with(ClusterShape.silenceKey, "0")
         for index in shape.nodes.indices { shape.nodes[index].hasMetadataDirectory = false }
         try Scenario.run(shape) { s in
             let node = try self.follower(s)
             try s.wait(until: "it is ready") { self.problem(of: node, s) == nil }
-            // The records of the start must be flushed: a voter that waits for a flush fetches nothing to write.
-            try s.pass(.milliseconds(1250))
-            try s.inflict(.hangWrites(node))
+            try s.inflict(hangsWrites ? .hangWrites(node) : .hangFlushes(node))
             try s.wait(until: "it is fenced") { s.committedMetadata.brokers[node]?.isFenced == true }
             try s.heal()
             try s.wait(until: "it is back") { s.committedMetadata.isActive(node) }
