@@ -21,8 +21,6 @@ extension Controller {
             response.errorCode = error.code
             return CommandResult(records: [], response: response)
         }
-        self.sessions.answeredRegistration(
-            of: request.brokerId, after: self.image.brokers[request.brokerId], now: context.now)
         // The records for the old process can be written separately if there are too many for one batch. Each report
         // may displace another.
         let isAtomic = draft.records.count + 2 * draft.lossReports.count <= RecordDraft.userRecordsMax

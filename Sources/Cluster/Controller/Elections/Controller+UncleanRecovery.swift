@@ -76,6 +76,7 @@ extension Controller {
             // The time of the replicas also runs while no election is allowed, so that a request need not wait for it.
             let deadline = self.answers.deadline(for: choice?.candidates ?? [], change.id, self.image, now: now)
             guard change.election == .unclean || self.needsNoPermission(change, choice) else {
+                self.answers.endPause(partition)
                 if let last = self.lastLeaderWithoutLog(of: change) { draft.noteLostLog(of: partition, on: last) }
                 continue
             }
@@ -90,11 +91,12 @@ extension Controller {
 
     /// When to look again if the broker of a replica is starting. Its registration has taken it out of the ELR, although it may
     /// have the best log.
-    private func pauseForStartingReplicas(of change: PartitionChange, now: Instant) -> Instant? {
+    private mutating func pauseForStartingReplicas(of change: PartitionChange, now: Instant) -> Instant? {
         let isStarting = change.before.replicas.compactMap { self.image.brokers[$0] }.contains {
             self.sessions.isStarting($0, now: now)
         }
-        return isStarting && change.election != .unclean ? now + .seconds(1) : nil
+        guard isStarting, change.election != .unclean else { return nil }
+        return self.answers.pause(change.id, now: now) ? now + .seconds(1) : nil
     }
 
     /// Whether the last leader is back. If it has lost its log, all other replicas must have stated theirs too.

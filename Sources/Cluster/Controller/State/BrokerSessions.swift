@@ -15,16 +15,11 @@ struct BrokerSessions: Sendable {
     private let disconnectGrace: Interval
     private var startTime: Instant
     private var sessions: [NodeID: Session] = [:]
-    /// For each broker, its first registration since it has last served.
-    private var starts: [NodeID: Instant] = [:]
     /// When the clock of the sessions stops, unless the controller is responsive before.
     private var clockStop = Instant.distantFuture
 
     /// So much of each stall counts, so that a controller that is always slow still fences dead brokers.
     private static let stallMax = Interval.seconds(1)
-
-    /// A broker that takes longer to start may never serve.
-    private static let startMax = Interval.seconds(300)
 
     struct Session: Equatable, Sendable {
         var epoch: BrokerEpoch
@@ -38,6 +33,8 @@ struct BrokerSessions: Sendable {
         var registrationOffset: Offset
         /// An offset at or after the record that has last fenced the broker.
         var fenceOffset: Offset = -1
+        /// Whether the broker was fenced when this controller took over, so that it may never have served.
+        var isFenceInherited = false
         /// The end of the records that moved the leaders away. The other brokers must apply them before the broker may
         /// stop.
         var shutdownOffset: Offset?
@@ -61,29 +58,21 @@ struct BrokerSessions: Sendable {
         }
     }
 
-    /// - Parameter previous: the registration that the new one replaces.
-    mutating func answeredRegistration(of broker: NodeID, after previous: BrokerRegistration?, now: Instant) {
-        if self.starts[broker] == nil || previous.map(self.hasNotServed) != true { self.starts[broker] = now }
-    }
-
-    /// Whether the broker has registered a short while ago, and has not served since. It may have crashed again.
+    /// Whether the broker has registered, and has not served since. It may have crashed again. Of an inherited fence
+    /// that is unknown, so it counts while the broker may be alive.
     func isStarting(_ broker: BrokerRegistration, now: Instant) -> Bool {
-        guard self.hasNotServed(broker) else { return false }
-        if let start = self.starts[broker.id] { return now < start + Self.startMax }
-        return now < self.startTime + Self.startMax && self.hasValidSession(broker.id, epoch: broker.epoch, now: now)
+        guard broker.isFenced, let session = self.sessions[broker.id] else { return false }
+        if session.isFenceInherited { return now < self.deadline(of: broker.id) }
+        return session.fenceOffset < session.registrationOffset
     }
 
-    private func hasNotServed(_ broker: BrokerRegistration) -> Bool {
-        broker.isFenced && self.sessions[broker.id].map { $0.fenceOffset < $0.registrationOffset } == true
-    }
-
-    mutating func fenced(_ broker: NodeID, at offset: Offset) {
+    mutating func fenced(_ broker: NodeID, at offset: Offset, isInherited: Bool = false) {
         self.sessions[broker]?.fenceOffset = offset
+        self.sessions[broker]?.isFenceInherited = isInherited
     }
 
     mutating func unregistered(_ broker: NodeID) {
         self.sessions[broker] = nil
-        self.starts[broker] = nil
     }
 
     mutating func heartbeat(from broker: NodeID, metadataOffset: Offset, now: Instant) {

@@ -6,6 +6,8 @@ import ClusterMetadata
 /// An answer holds for one leader epoch and one process of its broker, because a restart may lose records.
 struct ReplicaAnswers: Sendable {
     private var slots: [TopicID: [PartitionIndex: [NodeID: Slot]]] = [:]
+    /// Since when an election has been possible without a break, if it has waited for a starting replica.
+    private var pauses: [TopicIDPartition: Instant] = [:]
     /// Whether a partition with several replicas may have no leader.
     var hasLeaderless = false
 
@@ -22,6 +24,9 @@ struct ReplicaAnswers: Sendable {
 
     /// How long an election waits for a live replica. Kafka's brokers and earlier releases never answer.
     static let patience = Interval.seconds(5)
+
+    /// A broker that takes longer to start may never serve.
+    private static let pauseMax = Interval.seconds(300)
 
     /// Ignores the answer unless the partition is still without a leader in that epoch.
     mutating func take(
@@ -60,12 +65,25 @@ struct ReplicaAnswers: Sendable {
         return latest > now ? latest : nil
     }
 
-    mutating func forget(_ partition: TopicIDPartition) {
-        guard self.slots[partition.topicID]?.removeValue(forKey: partition.partition) != nil else { return }
-        if self.slots[partition.topicID]?.isEmpty == true { self.forget(partition.topicID) }
+    /// Whether an election that is possible now should still wait for a starting replica.
+    mutating func pause(_ partition: TopicIDPartition, now: Instant) -> Bool {
+        let start = self.pauses[partition] ?? now
+        self.pauses[partition] = start
+        return now < start + Self.pauseMax
     }
 
-    mutating func forget(_ topic: TopicID) { self.slots[topic] = nil }
+    mutating func endPause(_ partition: TopicIDPartition) { self.pauses[partition] = nil }
+
+    mutating func forget(_ partition: TopicIDPartition) {
+        self.endPause(partition)
+        guard self.slots[partition.topicID]?.removeValue(forKey: partition.partition) != nil else { return }
+        if self.slots[partition.topicID]?.isEmpty == true { self.slots[partition.topicID] = nil }
+    }
+
+    mutating func forget(_ topic: TopicID) {
+        self.slots[topic] = nil
+        self.pauses = self.pauses.filter { $0.key.topicID != topic }
+    }
 
     private func content(of replica: NodeID, _ partition: TopicIDPartition, _ image: MetadataImage) -> Content? {
         guard let slot = self.slots[partition.topicID]?[partition.partition]?[replica],

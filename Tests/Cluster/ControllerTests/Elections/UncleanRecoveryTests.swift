@@ -111,6 +111,30 @@ struct UncleanRecoveryTests {
         #expect(try outage.leader == 2)
     }
 
+    @Test(
+        "The wait for a starting replica outlasts a long outage and a change of controller", arguments: [true, false])
+    func lateStart(changesController: Bool) throws {
+        var outage = try Outage(isAllowed: false, minInsyncReplicas: 2)
+        outage.test.controller.brokerConnectionLost(2, now: outage.test.now)
+        try outage.test.tick(after: .milliseconds(200))
+        #expect(try outage.test.register(2, incarnation: 2).response.errorCode == .noError)
+        for _ in 0..<600 { try outage.test.tick(after: .seconds(1)) }
+        #expect(try outage.test.register(2, incarnation: 3).response.errorCode == .noError)
+        if changesController {
+            outage.test.controller = Controller(
+                configuration: outage.test.controller.configuration, rules: TestRules(),
+                image: try outage.test.replay(), random: SeededRandom(seed: 1), now: outage.test.now)
+        }
+        try outage.restart(0)
+        try outage.state(self.log(end: 5), from: 0)
+        for _ in 0..<10 { try outage.test.tick(after: .seconds(1)) }
+        #expect(try outage.leader == .none)
+        try outage.test.heartbeat(2)
+        try outage.state(self.log(end: 20), from: 2)
+        try outage.test.tick(after: .seconds(1))
+        #expect(try outage.leader == 2)
+    }
+
     @Test("A broker that starts again and again delays an election for five minutes")
     func endlessStart() throws {
         var outage = try Outage(isAllowed: false, minInsyncReplicas: 2)
