@@ -441,14 +441,15 @@ package final class LogStore: Sendable {
     }
 
     /// Performs a follower's truncation, and lowers the checkpoints that would otherwise mislead after a crash: the log start
-    /// offset, and the high watermark if no tail is left for `trustedHighWatermark`, as in a compacted log. That survives a power
+    /// offset, and the high watermark unless a tail tells `trustedHighWatermark` where the log has ended. That survives a power
     /// loss unless an error is logged.
     func truncate(_ partition: Partition, failures: LogFailures, _ work: () -> FollowerProgress) -> FollowerProgress {
-        let before = partition.checkpoint
+        let (before, tailStartMin) = (partition.checkpoint, partition.withState { $0.log.localStartOffset })
         let progress = work()
         var lowered: [(OffsetCheckpoint, Offset)] = []
         if progress.log.startOffset < before.logStartOffset { lowered.append((.logStart, progress.log.startOffset)) }
-        if progress.tail == nil, progress.highWatermark < before.highWatermark {
+        if progress.tail == nil || progress.log.endOffset < tailStartMin, progress.highWatermark < before.highWatermark
+        {
             lowered.append((.highWatermark, progress.highWatermark))
         }
         guard !lowered.isEmpty else { return progress }

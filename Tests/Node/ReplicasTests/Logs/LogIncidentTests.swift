@@ -85,6 +85,33 @@ struct LogIncidentTests {
         #expect(try self.directory.offsets(.logStart)[self.name] == Offset(4))
     }
 
+    @Test("A truncation to before the first segment lowers the checkpoint, because its tail begins later")
+    func truncationBeforeStart() throws {
+        let (store, partition) = try self.start()
+        func follow(in epoch: LeaderEpoch) {
+            let assignment = PartitionAssignment(
+                leader: 2, leaderEpoch: epoch, partitionEpoch: 2, replicas: [1, 2], isr: [2])
+            _ = partition.apply(assignment, brokers: [], now: Instant(nanoseconds: 0))
+        }
+        follow(in: 2)
+        _ = partition.truncate(.restart(at: 9), endOffset: 0, leaderEpoch: 2)
+        var options = RecordBatchBuilder.Options()
+        (options.baseOffset, options.leaderEpoch) = (9, 2)
+        var builder = RecordBatchBuilder(options)
+        builder.append(timestamp: 0, key: nil, value: nil)
+        let batch = try #require(try builder.finish(scratch: CompressionScratch()))
+        _ = partition.append(
+            FetchedRecords(leaderEpoch: 2, fetchOffset: 9, records: batch, highWatermark: 10, logStartOffset: 9),
+            time: 0)
+        try store.writeCheckpoints([partition])
+        follow(in: 3)
+        let progress = store.truncate(partition, failures: LogFailures()) {
+            partition.truncate(.truncate(to: 4), endOffset: 10, leaderEpoch: 3, election: 3)
+        }
+        #expect(progress.tail != nil)
+        #expect(try self.directory.offsets(.highWatermark)[self.name] == Offset(4))
+    }
+
     @Test("Another replica repairs a missing end, but no gap between flushed segments")
     func gap() throws {
         let store = try self.start().store
