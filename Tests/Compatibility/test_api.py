@@ -341,6 +341,7 @@ def test_a_transaction_is_shown_and_aborted(cluster, api):
     ("POST", "brokers/decommission", {"brokers": [0, 1, 2]}, 400, "brokers"),
     ("DELETE", "brokers/1", None, 400, "broker"),
     ("POST", "quorum/voters", {"id": 7}, 400, "id"),
+    ("DELETE", "quorum/controllers/1", None, 400, "id"),
     ("PUT", "address-lists", {"deny": ["10.0.0.0/33"]}, 400, "deny[0]"),
     ("PATCH", "quotas", {"ip": "127.0.0.9", "values": {"speed": 1}}, 400, "body"),
 ], ids=lambda value: str(value)[:30])

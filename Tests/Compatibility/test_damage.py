@@ -98,7 +98,7 @@ def test_a_replica_copies_a_last_batch_again_whose_header_is_damaged(own_cluster
         # Node 2 makes a quorum, but cannot lead.
         cluster.processes[2] = subprocess.Popen(servers[2], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         refused = subprocess.run(servers[0], capture_output=True, text=True, timeout=10 * PATIENCE, check=False)
-        assert refused.returncode != 0 and "is damaged; start this broker again" in refused.stdout + refused.stderr
+        assert refused.returncode != 0 and "is damaged; start the other replicas" in refused.stdout + refused.stderr
     cluster.start(*(node for node in stopped if node not in cluster.processes))
     wait_until(lambda: segment.read_bytes() == whole and cluster.is_in_sync(topic), 30, "the replica has the right bytes")
 

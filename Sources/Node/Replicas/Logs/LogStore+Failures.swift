@@ -101,7 +101,7 @@ extension LogStore {
         }
         throw LogError(
             .storage,
-            "the end of \(place.path(of: name)) is damaged; start this broker again, and it copies the records from another replica"
+            "the end of \(place.path(of: name)) is damaged; start the other replicas, then this broker again, and it copies the records"
         )
     }
 

@@ -82,6 +82,7 @@ enum QuorumRoutes {
         "Forget a stopped controller that has left the quorum."
     ) { r in
         let id = r.path("id", .node)
+        r.blame("id", for: .invalidRequest)
         return r.returnsNothing { call in try await call.admin.unregisterController(call[id]) }
     }
 
