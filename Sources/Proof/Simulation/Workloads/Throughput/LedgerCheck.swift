@@ -46,7 +46,9 @@ extension ClusterMemory {
         guard let topic = self.metadata.topic(named: name), !self.hasLostRecords(of: name) else { return nil }
         var bytes = 0
         for index in topic.partitionIndexes {
-            guard let log = self.committed[TopicIDPartition(topicID: topic.id, partition: index)] else { return nil }
+            let id = TopicIDPartition(topicID: topic.id, partition: index)
+            // What a tiered leader commits after an unclean election is observed only when its recovery has ended.
+            guard let log = self.committed[id], self.claimedEnd(id) == log.endOffset else { return nil }
             var next: Offset = 0
             for batch in log.batches {
                 guard batch.baseOffset == next else { return nil }
