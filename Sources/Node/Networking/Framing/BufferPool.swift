@@ -7,14 +7,14 @@ import KafkaPrimitives
 /// Returned buffers are kept up to a limit and released after a while without use, so that an idle loop uses little
 /// memory. Only on the loop.
 final class BufferPool {
-    /// A loop has no use for more unused buffers.
-    private static let usefulBytesMax = 16 * 1024 * 1024
+    /// Enough for the records that wait for a flush. A new buffer costs a page fault for each of its pages.
+    private static let usefulBytesMax = 64 * 1024 * 1024
     /// Buffers of a size that was not used for this long are released.
     private static let idleMax = Interval.seconds(10)
     private static let smallest = ReceiveSize.smallest
     /// Sizes are powers of two from 16 KiB to 16 MiB. Larger buffers are used once.
     private static let classCount = 11
-    private static let sharedCountMax = 16
+    private static let sharedCountMax = 32
 
     private let loop: EventLoop
     private let retainedBytesMax: Int

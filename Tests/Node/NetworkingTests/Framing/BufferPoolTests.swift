@@ -32,7 +32,7 @@ struct BufferPoolTests {
         machine.run()
     }
 
-    @Test("the pool waits for at most 16 shared buffers and 16 MiB", arguments: [(16_384, 16), (4_194_304, 4)])
+    @Test("the pool waits for at most 32 shared buffers and 64 MiB", arguments: [(16_384, 32), (4_194_304, 16)])
     func limits(size: Int, keptCount: Int) {
         let machine = VirtualMachine()
         machine.loop.execute {
