@@ -38,3 +38,14 @@ def test_records_leave_the_page_cache_after_writing_and_after_reading(apus):
             wait_until(is_released, 20, "the records that were read are released")
         finally:
             cluster.stop()
+
+
+def test_followers_write_large_batches_past_the_page_cache(apus):
+    with tempfile.TemporaryDirectory(dir=ON_DISK) as folder:
+        cluster = Cluster(apus, Path(folder), free_port(), extra=["apus.log.cache.tail.bytes=1000000000"])
+        with cluster.running():
+            create_topic(AdminClient(cluster.settings()), NewTopic("large", 1, replica_assignment=[[0, 1, 2]]))
+            produce(cluster.settings(), "large", [bytes([index]) * 900_001 for index in range(20)])
+            leader, *followers = sorted(Path(folder).glob("**/large-0/*.log"))
+            assert [cached_bytes(path) < leader.stat().st_size / 4 for path in followers] == [True, True]
+            assert [path.read_bytes() == leader.read_bytes() for path in followers] == [True, True]

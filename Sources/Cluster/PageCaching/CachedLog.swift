@@ -14,7 +14,7 @@ package enum LogReader: Hashable, Sendable {
 ///
 /// | A block goes from | To | Cause |
 /// |---|---|---|
-/// | absent | cached | it is appended, read, uploaded or read ahead |
+/// | absent | cached | it is appended through the cache, read, uploaded or read ahead |
 /// | cached | absent | `trim` releases it, or the log loses it |
 package struct CachedLog: Sendable {
     package var fresh = FreshTail()
@@ -144,6 +144,15 @@ package struct CachedLog: Sendable {
         // A response that is not sent yet holds its pages, or reads them again.
         if !self.readers.isEmpty { self.doubtful.later.formUnion(release) }
         return OnTrim(release: Array(release.ranges), load: Array(load.ranges), kept: sizes)
+    }
+
+    package var hasReaders: Bool { !self.readers.isEmpty }
+
+    /// An append has gone past the page cache, and has changed the blocks of the log from `before` to `blocks`.
+    package mutating func bypassed(from before: Range<Int>, to blocks: Range<Int>) {
+        self.follow(before)
+        self.blocks = blocks
+        self.fresh.released(upTo: blocks.upperBound)
     }
 
     /// A search has read some of these blocks.

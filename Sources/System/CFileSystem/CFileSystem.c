@@ -46,13 +46,25 @@ int apus_is_resident(int descriptor, int64_t offset) {
     return cache_state(descriptor, offset) == 1 || (fstat(descriptor, &status) == 0 && offset >= status.st_size);
 }
 
+// Other threads use the descriptor, so its flags must not change. The file may have been renamed.
+static int open_direct(int descriptor, int mode) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
+    return open(path, mode | O_DIRECT | O_CLOEXEC);
+}
+
+size_t apus_write_direct(int descriptor, const void *buffer, size_t count, int64_t offset) {
+    int direct = open_direct(descriptor, O_WRONLY);
+    if (direct < 0) return 0;
+    ssize_t result = pwrite(direct, buffer, count, offset);
+    close(direct);
+    return result < 0 ? 0 : (size_t)result;
+}
+
 size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset) {
     if (count == 0) return 0;
     if (cache_state(descriptor, offset) != 0 && cache_state(descriptor, offset + (int64_t)count - 1) != 0) return 0;
-    // Other threads use the descriptor, so its flags must not change. The file may have been renamed.
-    char path[32];
-    snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
-    int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    int direct = open_direct(descriptor, O_RDONLY);
     if (direct < 0) return 0;
     ssize_t result = pread(direct, buffer, count, offset);
     close(direct);

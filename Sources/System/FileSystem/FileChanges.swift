@@ -80,6 +80,15 @@ public final class FileChanges: Sendable {
         }
     }
 
+    /// Adds a write to an existing file that avoids the page cache.
+    public func writeUncached(_ bytes: ByteSlice, to slot: FileSlot, at position: Int) throws(FileSystemError) {
+        try self.add(to: [slot]) { () throws(FileSystemError) in
+            defer { withExtendedLifetime(bytes) {} }
+            try slot.file().writeUncached(
+                UnsafeRawBufferPointer(start: bytes.pointer, count: bytes.count), at: Int64(position))
+        }
+    }
+
     /// Gives the next number to the changes that `append` adds. `append` runs under the lock, unless a change has failed.
     private func enqueue(for slots: some Sequence<FileSlot> & Sendable, _ append: @Sendable (inout [Change]) -> Void) {
         self.queue.withLock { queue in

@@ -41,6 +41,11 @@ open class OpenFile: @unchecked Sendable {
         preconditionFailure("abstract")
     }
 
+    /// Like `write`, but keeps the whole blocks among the bytes out of the page cache, and waits for the disk to take them.
+    open func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: Int64) throws(FileSystemError) {
+        try self.write(bytes, at: offset)
+    }
+
     /// Lets later writes go directly to the disk, if the file system can do that. Their offsets, sizes and addresses must be
     /// multiples of `blockBytes`, and they still need `synchronize`.
     open func bypassCache() {}

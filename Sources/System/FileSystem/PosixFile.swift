@@ -12,6 +12,9 @@ final class PosixFile: OpenFile, @unchecked Sendable {
     /// The system's limit for one call (`IOV_MAX`).
     private static let piecesMax = 1024
 
+    /// Below the size from which `malloc` maps new pages for each call.
+    private static let directBytesMax = 250 * OpenFile.blockBytes
+
     deinit { FileCloser.close(self.descriptor) }
 
     private func failure(_ operation: FileSystemError.Operation) -> FileSystemError {
@@ -77,6 +80,21 @@ final class PosixFile: OpenFile, @unchecked Sendable {
                 next += 1
             }
         }
+    }
+
+    // The first and the last block are shared with other writes, so they go through the page cache.
+    override func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: Int64) throws(FileSystemError) {
+        var done = min(bytes.count, -Int(offset) & (Self.blockBytes - 1))
+        try self.write(UnsafeRawBufferPointer(rebasing: bytes[..<done]), at: offset)
+        let aligned = UnsafeMutableRawPointer.allocate(byteCount: Self.directBytesMax, alignment: Self.blockBytes)
+        defer { aligned.deallocate() }
+        while let start = bytes.baseAddress, bytes.count - done >= Self.blockBytes {
+            let count = min(Self.directBytesMax, (bytes.count - done) & -Self.blockBytes)
+            aligned.copyMemory(from: start + done, byteCount: count)
+            guard apus_write_direct(self.descriptor, aligned, count, offset + Int64(done)) == count else { break }
+            done += count
+        }
+        try self.write(UnsafeRawBufferPointer(rebasing: bytes[done...]), at: offset + Int64(done))
     }
 
     override func truncate(to size: Int64) throws(FileSystemError) {

@@ -12,6 +12,18 @@ struct FreshTailTests {
         #expect([3999, 6999, 7000].map { tail.contains(50, inBlock: 0, now: $0) } == [false, true, false])
     }
 
+    @Test("Records that have bypassed the page cache are neither fresh nor cached")
+    func bypassed() {
+        var log = CachedLog(blocks: 0..<1)
+        log.fresh.appended(at: 0, time: 0)
+        log.bypassed(from: 0..<2, to: 0..<4)
+        #expect([3, 4].map { log.fresh.contains(0, inBlock: $0, now: 0) } == [false, true])
+        let hits = [1, 2, 4].map {
+            log.read($0..<$0 + 1, of: 0..<5, by: .follower(1), now: Instant(nanoseconds: 0)).isHit
+        }
+        #expect(hits == [true, false, true])
+    }
+
     @Test("Records that were released from the page cache are not fresh")
     func released() {
         var log = CachedLog(blocks: 0..<1)

@@ -23,6 +23,22 @@ struct PosixFileSystemTests {
         try body(folder)
     }
 
+    @Test("writes past the page cache keep the bytes before them, at any alignment", arguments: [0, 1, 4095, 4096])
+    func uncached(start: Int) throws {
+        try self.withFolder { folder in
+            let file = try self.fileSystem.open("\(folder)/a", .createNew)
+            var expected = [UInt8](repeating: 9, count: start)
+            try file.write(expected, at: 0)
+            for count in [3 << 20 + 7, 0, 5, 8192] {
+                let bytes = (0..<count).map { UInt8(truncatingIfNeeded: $0 % 251) }
+                try bytes.withUnsafeBytes { try file.writeUncached($0, at: Int64(expected.count)) }
+                expected += bytes
+            }
+            let isIntact = try file.readSlice(at: 0, count: 4 << 20).array == expected
+            #expect(isIntact)
+        }
+    }
+
     @Test("more pieces than fit into one system call are written in order at an offset")
     func gathered() throws {
         try self.withFolder { folder in

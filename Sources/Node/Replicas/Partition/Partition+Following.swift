@@ -2,6 +2,7 @@ package import ApusCore
 import FileSystem
 import KafkaPrimitives
 import LogStorage
+import PageCaching
 package import Replication
 
 /// The state of a follower after an append or a truncation.
@@ -69,9 +70,14 @@ extension Partition {
                         return progress
                     }
                     if !data.records.isEmpty {
+                        let isCached =
+                            !state.log.gainsByBypass(byteCount: data.records.count) || state.cache.hasReaders
+                            || self.isInternal
+                        let blocks = isCached ? nil : state.log.blocks
                         mustFlush = try state.log.appendAsFollower(
-                            data.records, leaderEpoch: data.leaderEpoch, now: time
+                            data.records, leaderEpoch: data.leaderEpoch, isCached: isCached, now: time
                         ).rolled
+                        if let blocks { state.cache.bypassed(from: blocks, to: state.log.blocks) }
                         // Only a follower that catches up gets committed records.
                         if data.fetchOffset < data.highWatermark { state.log.noteUndatedBatches() }
                         state.noteUnwritten()

@@ -95,15 +95,16 @@ extension PartitionLog {
     ///   Batches from the first one on that cannot be from this leader are ignored: one of a later epoch, or of an earlier
     ///   epoch than the log has. A leader that was replaced truncates its log and copies the new leader's records while its
     ///   delayed responses still refer to the same part of the file.
+    /// - Parameter isCached: false to write the batches past the page cache; see `gainsByBypass`.
     package func appendAsFollower(
-        _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, now: Timestamp
+        _ bytes: ByteSlice, leaderEpoch: LeaderEpoch? = nil, isCached: Bool = true, now: Timestamp
     ) throws(LogError) -> AppendResult {
         let startOffset = self.logStartOffset
         let restartOffset = self.changes.isDeferred ? nil : try self.baseOfBatchAroundStart(bytes)
         let base = restartOffset ?? self.logEndOffset
         let (count, gaps) = try self.checkReplicated(bytes, from: base, leaderEpoch: leaderEpoch)
         if count > 0, base < self.logEndOffset { try self.truncateFully(startingAt: base, now: now) }
-        let result = try self.append(replicated: bytes, count: count, gaps: gaps, now: now)
+        let result = try self.append(replicated: bytes, count: count, gaps: gaps, isCached: isCached, now: now)
         _ = try self.advanceLogStart(to: startOffset)
         return result
     }
@@ -130,7 +131,7 @@ extension PartitionLog {
 
     /// Appends the first `count` bytes, which `checkReplicated` has accepted.
     private func append(
-        replicated bytes: ByteSlice, count: Int, gaps: CompactionGaps.Extent, now: Timestamp
+        replicated bytes: ByteSlice, count: Int, gaps: CompactionGaps.Extent, isCached: Bool, now: Timestamp
     ) throws(LogError) -> AppendResult {
         try self.changing { () throws(LogError) in
             try self.noteCopiedGaps(gaps)
@@ -144,7 +145,7 @@ extension PartitionLog {
                 if try self.active.mustRoll(
                     before: header, size: header.sizeInBytes, now: now, configuration: self.configuration)
                 {
-                    try self.write(replicated: bytes[pending..<position])
+                    try self.write(replicated: bytes[pending..<position], isCached: isCached)
                     // If there is a gap before the batch, which compaction has left, the new segment begins at the log
                     // end offset if possible.
                     let isNear = header.lastOffset - result.logEndOffset <= Int64(Int32.max)
@@ -159,7 +160,7 @@ extension PartitionLog {
                 result.logEndOffset = header.nextOffset
                 position = end
             }
-            try self.write(replicated: bytes[pending..<count])
+            try self.write(replicated: bytes[pending..<count], isCached: isCached)
             self.advance(to: result.logEndOffset)
             return result
         }
@@ -262,9 +263,10 @@ extension PartitionLog {
         try self.write(isCopied ? [own] : [own, records], isKept: isCopied)
     }
 
-    private func write(replicated bytes: ByteSlice) throws(LogError) {
+    private func write(replicated bytes: ByteSlice, isCached: Bool) throws(LogError) {
         let isCopied = bytes.count <= HeldBatches.copiedBytesMax
-        try self.write([isCopied ? bytes.withUnsafeBytes { ByteSlice(copying: $0) } : bytes], isKept: false)
+        let piece = isCopied ? bytes.withUnsafeBytes { ByteSlice(copying: $0) } : bytes
+        try self.write([piece], isKept: false, isCached: isCached)
     }
 
     private func advance(to endOffset: Offset) {

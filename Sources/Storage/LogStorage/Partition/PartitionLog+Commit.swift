@@ -82,6 +82,11 @@ extension PartitionLog {
         return self.configuration.isDurable && (self.commits.debt > .none || self.hasNewStart || !hasJournal)
     }
 
+    /// Whether an append of this size is flushed at once in its segment, so that the page cache serves only its readers.
+    package func gainsByBypass(byteCount: Int) -> Bool {
+        self.configuration.isDurable && byteCount > 2 * DiskJournal.entryBytesMax
+    }
+
     private var storesStart: Bool { self.configuration.isDurable && self.configuration.mayJournal }
     private var hasNewStart: Bool { self.storesStart && self.commits.preparedStart != self.logStartOffset }
 

@@ -46,12 +46,15 @@ extension PartitionLog {
 
     /// Writes the batches that the active segment has just counted as its last ones.
     ///
-    /// - Parameter isKept: see `noteWritten`.
-    func write(_ pieces: [ByteSlice], isKept: Bool) throws(LogError) {
+    /// - Parameters:
+    ///   - isKept: see `noteWritten`.
+    ///   - isCached: false if the only piece should bypass the page cache.
+    func write(_ pieces: [ByteSlice], isKept: Bool, isCached: Bool = true) throws(LogError) {
         let (segment, byteCount) = (self.active, pieces.reduce(0) { $0 + $1.count })
         guard byteCount > 0 else { return }
         var position = segment.size - byteCount
         try LogError.storage { () throws(FileSystemError) in
+            guard isCached else { return try self.changes.writeUncached(pieces[0], to: segment.log, at: position) }
             try self.changes.write(pieces, to: segment.log, at: position)
         }
         guard self.changes.isDeferred else { return }

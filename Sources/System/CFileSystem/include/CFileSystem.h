@@ -21,6 +21,11 @@ void apus_name_closing_thread(void);
 /// Returns the number of bytes. After errors it is 0, as for cached bytes: the caller reads the rest in the usual way.
 size_t apus_read_direct(int descriptor, void *buffer, size_t count, int64_t offset);
 
+/// Writes `count` bytes at `offset` directly to the disk, with the same alignment. They still need a flush.
+///
+/// Returns the number of bytes. After errors it is 0: the caller writes the rest in the usual way.
+size_t apus_write_direct(int descriptor, const void *buffer, size_t count, int64_t offset);
+
 /// Reads `count` bytes at `offset` into the page cache, and waits for them. Stops at the end of the file or at an error.
 void apus_load(int descriptor, int64_t offset, int64_t count);
 
