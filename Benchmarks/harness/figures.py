@@ -67,13 +67,13 @@ class Figure:
         return "ratio unknown" if self.share is not None and kafka is None else "yes"
 
     def row(self, plan, ours, kafka):
-        compared = ratio(ours, kafka)
+        compared = ratio(ours, kafka) if self.least is None else "-"
         good = self.bar() or ("ratio < 1" if compared != "-" else "near 1 x" if self.unit == "x" else "-")
         return [self.name.format(p=plan), self.shown(ours), self.shown(kafka), compared, good, self.verdict(ours, kafka)]
 
 
 def ratio(ours, kafka):
-    """Less is better in every row that Kafka has."""
+    """For a result that is better when it is lower."""
     if kafka is None or isinstance(kafka, Backlog):
         return "-"
     if isinstance(ours, Backlog) or ours > kafka == 0:
