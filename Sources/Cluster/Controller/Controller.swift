@@ -71,7 +71,7 @@ package struct Controller: ReplicatedStateMachine {
         for (id, broker) in image.brokers {
             // A snapshot does not have the offset of the registration. The epoch is the log end offset just before it.
             self.sessions.registered(id, epoch: broker.epoch, at: Offset(broker.epoch.rawValue))
-            if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset, isInherited: true) }
+            if broker.isFenced { self.sessions.fenced(id, at: image.lastOffset, inheritedAt: now) }
         }
         for id in image.fencedSuspects { self.awaited[id] = self.sessions.deadline(of: id) }
         if !image.brokers(in: .demoted).isEmpty { self.schedule.demote() }

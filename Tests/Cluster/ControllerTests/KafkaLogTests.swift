@@ -64,18 +64,16 @@ struct KafkaLogTests {
     /// All partitions after the records and the elections that follow without any answer, without their partition epochs.
     private func leaders(after records: [MetadataRecord], _ shadow: KafkaShadow) throws -> [PartitionState] {
         let (start, before) = (shadow.test.now, shadow.test.controller)
+        var image = before.image
+        for record in records { try image.apply(record, at: image.lastOffset + 1, epoch: image.lastEpoch) }
+        // A new controller does not wait long for a starting broker that sends no heartbeat.
         var controller = Controller(
-            configuration: before.configuration, rules: TestRules(), image: before.image, random: SeededRandom(seed: 1),
+            configuration: before.configuration, rules: TestRules(), image: image, random: SeededRandom(seed: 1),
             now: start)
-        func apply(_ records: [MetadataRecord]) throws {
-            for record in records {
+        for now in [start, start + .seconds(5)] {
+            for record in controller.tick(now: now, time: 0, appendOffset: controller.image.lastOffset + 1).records {
                 try controller.apply(record, at: controller.image.lastOffset + 1, epoch: controller.image.lastEpoch)
             }
-        }
-        try apply(records)
-        for now in [start, start + .seconds(5)] {
-            let offset = controller.image.lastOffset + 1
-            try apply(controller.tick(now: now, time: 0, appendOffset: offset).records)
         }
         let topics = controller.image.topics.sortedKeys().compactMap { controller.image.topic(id: $0) }
         return topics.flatMap(\.partitions).map { state in

@@ -33,8 +33,8 @@ struct BrokerSessions: Sendable {
         var registrationOffset: Offset
         /// An offset at or after the record that has last fenced the broker.
         var fenceOffset: Offset = -1
-        /// Whether the broker was fenced when this controller took over, so that it may never have served.
-        var isFenceInherited = false
+        /// When this controller took over, if the broker has been fenced since before. It may never have served.
+        var inheritedAt: Instant?
         /// The end of the records that moved the leaders away. The other brokers must apply them before the broker may
         /// stop.
         var shutdownOffset: Offset?
@@ -62,13 +62,14 @@ struct BrokerSessions: Sendable {
     /// that is unknown, so it counts while the broker may be alive.
     func isStarting(_ broker: BrokerRegistration, now: Instant) -> Bool {
         guard broker.isFenced, let session = self.sessions[broker.id] else { return false }
-        if session.isFenceInherited { return now < self.deadline(of: broker.id) }
-        return session.fenceOffset < session.registrationOffset
+        guard let takeover = session.inheritedAt else { return session.fenceOffset < session.registrationOffset }
+        return now < takeover + ReplicaAnswers.patience
+            || self.hasValidSession(broker.id, epoch: broker.epoch, now: now)
     }
 
-    mutating func fenced(_ broker: NodeID, at offset: Offset, isInherited: Bool = false) {
+    mutating func fenced(_ broker: NodeID, at offset: Offset, inheritedAt: Instant? = nil) {
         self.sessions[broker]?.fenceOffset = offset
-        self.sessions[broker]?.isFenceInherited = isInherited
+        self.sessions[broker]?.inheritedAt = inheritedAt
     }
 
     mutating func unregistered(_ broker: NodeID) {

@@ -127,6 +127,8 @@ struct UncleanRecoveryTests {
         }
         try outage.restart(0)
         try outage.state(self.log(end: 5), from: 0)
+        try outage.test.tick(after: .seconds(2))
+        try outage.test.heartbeat(2, wantFence: true)
         for _ in 0..<10 { try outage.test.tick(after: .seconds(1)) }
         #expect(try outage.leader == .none)
         try outage.test.heartbeat(2)
