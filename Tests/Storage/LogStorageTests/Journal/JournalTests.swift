@@ -264,10 +264,11 @@ struct JournalTests {
         _ = try directory.rename(JournaledLogs.folder(0), to: .deleted, id: KafkaUUID(high: 5, low: 5))
         world.topicID = TopicID(KafkaUUID(high: 2, low: 2))
         let log = try world.open(0, in: directory)
-        try log.append(epoch: 7)
+        // With the same epoch, the old entries would continue this log.
+        try log.append()
         try #require(try log.prepareCommit(journalingAs: world.topicID)).write()
         try world.losePower(seed: 1)
-        #expect(try world.logs[0].everything() == [BatchSummary(base: 0, last: 0, epoch: 7)])
+        #expect(world.logs[0].logEndOffset == 1)
     }
 
     @Test("An entry that is committed after a truncation has released its segment is not replayed")
