@@ -58,8 +58,8 @@ struct BrokerSessions: Sendable {
         }
     }
 
-    /// Whether the broker has registered, and has not served since. It may have crashed again. Of an inherited fence
-    /// that is unknown, so it counts while the broker may be alive.
+    /// Whether the broker has registered, and has not served since. It may have crashed again. A broker that was fenced before
+    /// the takeover counts for a few seconds, and then while it sends heartbeats.
     func isStarting(_ broker: BrokerRegistration, now: Instant) -> Bool {
         guard broker.isFenced, let session = self.sessions[broker.id] else { return false }
         guard let takeover = session.inheritedAt else { return session.fenceOffset < session.registrationOffset }
