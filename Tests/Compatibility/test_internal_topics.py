@@ -172,17 +172,17 @@ def test_a_first_batch_that_lacked_its_coordinator_is_not_overtaken(apus, tmp_pa
             cluster.kill(node)
 
 
-def test_the_offsets_topic_cannot_grow_but_can_be_created_again(single):
+def test_the_offsets_topic_can_neither_grow_nor_be_deleted(single):
     node = single()
     member, admin = join(node.port), admin_of(node.port)
     with pytest.raises(KafkaException, match="would be lost") as failure:
         admin.create_partitions([NewPartitions(OFFSETS, 7)])[OFFSETS].result(30)
     assert failure.value.args[0].code() == KafkaError.INVALID_PARTITIONS
     assert sync(node.port, member, b"mine").error_code == 0
-    admin.delete_topics([OFFSETS])[OFFSETS].result(30)
-    create_topic(admin, NewTopic(OFFSETS, 7, 1, config={"cleanup.policy": "compact"}))
-    member = join(node.port)
-    assert member.generation_id == 1 and sync(node.port, member, b"mine").error_code == 0
+    with pytest.raises(KafkaException) as failure:
+        admin.delete_topics([OFFSETS])[OFFSETS].result(30)
+    assert failure.value.args[0].code() == KafkaError.TOPIC_EXCEPTION
+    assert bytes(sync(node.port, member).assignment) == b"mine"
 
 
 @pytest.mark.parametrize("codec", [1, *(pytest.param(codec, marks=pytest.mark.long) for codec in (2, 3, 4))])

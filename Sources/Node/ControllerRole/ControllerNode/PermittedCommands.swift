@@ -142,9 +142,10 @@ struct PermittedCommands {
             return true
         }
         func isReserved(_ name: String?, _ id: TopicID) -> Bool {
-            guard let name = name ?? image.topic(id: id)?.name, self.isReserved(name) else { return false }
+            guard let name = name ?? image.topic(id: id)?.name, InternalTopic.isInternal(name) else { return false }
             var result = Self.deletion(name, id)
-            (result.errorCode, result.errorMessage) = (.invalidTopicException, Self.reserved)
+            result.errorCode = .invalidTopicException
+            result.errorMessage = "The brokers keep their own state in this topic, so it cannot be deleted."
             refused.append(result)
             return true
         }

@@ -1,6 +1,8 @@
 import ApusCore
 import Authorization
+import FileSystem
 import KafkaProtocol
+import SimulatedStorage
 import Testing
 
 /// The APIs of share groups at the group coordinator, with the topic "events" and the group "queue".
@@ -49,13 +51,31 @@ import Testing
         describe.groups = [made(.init()) { ($0.groupId, $0.topics) = ("queue", nil) }]
         func message() throws -> String? { try node.ask(describe).groups[0].topics[0].partitions[0].errorMessage }
         #expect(try message() == nil)
-        _ = try node.ask(
-            made(DeleteTopicsRequest()) { $0.topics = [made(.init()) { $0.name = "__share_group_state" }] })
-        try node.repeating { try message()?.contains("is lost") == true }
+        #expect(try node.deleteTopic("__share_group_state") == .invalidTopicException)
+        #expect(node.shutDown() == true)
+        for index in 0..<2 { try node.disk.removeTree("/data/__share_group_state-\(index)") }
+        try node.start()
+        try #require(node.runUntilServing())
+        try node.repeating {
+            try node.ask(describe).groups[0].topics.first?.partitions.first?.errorMessage?.contains("is lost") == true
+        }
         let join = made(ShareGroupHeartbeatRequest()) {
             ($0.groupId, $0.memberId, $0.subscribedTopicNames) = (String(repeating: "g", count: 256), "m", ["events"])
         }
         #expect(try node.ask(join).errorCode == .invalidRequest)
+    }
+
+    @Test("A group keeps its position in a topic that comes back from the bin")
+    func undeletedTopic() throws {
+        let node = try self.serving()
+        defer { node.kill() }
+        for value in ["done", "waiting"] { try node.produce(value, to: "events") }
+        try node.repeating { try node.alterQueue(to: 1) == [.noError] }
+        let id = try AccessCase.topicID(node)
+        #expect(try node.deleteTopic("events") == .noError)
+        _ = node.machine.run(for: .seconds(5)) { false }
+        #expect(try node.alter(resourceType: 66, "events", id.description, to: "restore") == .noError)
+        try node.repeating { try node.queueOffsets().first?.first == 1 }
     }
 
     @Test("Records that a new partition gets before any member sees it are not skipped")
