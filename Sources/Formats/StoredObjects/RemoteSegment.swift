@@ -20,7 +20,7 @@ package struct RemoteSegment: Hashable, Sendable {
     /// The largest timestamp of the first batch and of all; `none` if they have none.
     package var firstTimestamp = Timestamp.none
     package var maxTimestamp = Timestamp.none
-    /// For retention: `maxTimestamp`, or the time of the upload if there is none.
+    /// The later of `maxTimestamp` and the last write to the local segment. Releases up to 0.4.0 prefer `maxTimestamp`.
     package var newestTime = Timestamp.none
     /// The first offset of the aborted transactions whose markers are in this segment; it may be in an earlier one.
     package var firstAbortedOffset: Offset?
@@ -37,6 +37,11 @@ package struct RemoteSegment: Hashable, Sendable {
         self.baseOffset = baseOffset
         self.endOffset = endOffset
     }
+
+    /// `maxTimestamp`, or the time of the last write if there is none.
+    package var recordTime: Timestamp { self.maxTimestamp >= 0 ? self.maxTimestamp : self.newestTime }
+
+    package var age: SegmentAge { SegmentAge(maxTimestamp: self.maxTimestamp, lastWrite: self.newestTime) }
 
     package func key(of partition: TopicIDPartition) -> String { ObjectKeys.key(.segment, self.id, of: partition) }
 

@@ -107,7 +107,7 @@ extension Manifest {
         return self.segments.prefix { segment in
             rest -= Int64(segment.batchBytes)
             let isSurplus = retention.bytes >= 0 && rest >= retention.bytes
-            let isOld = retention.milliseconds >= 0 && time - segment.newestTime > retention.milliseconds
+            let isOld = segment.age.isPast(retention: retention.milliseconds, at: time)
             return segment.endOffset <= start || (segment.endOffset <= retention.heldOffset && (isSurplus || isOld))
         }
     }

@@ -80,7 +80,7 @@ extension Partition {
 extension Partition.State {
     /// Of the segments on the disk and in the object store.
     fileprivate func newestTime(throughSegmentOf offset: Offset) -> Timestamp? {
-        let stored = self.agreement.manifest?.segments.lazy.prefix { $0.baseOffset <= offset }.map(\.newestTime).max()
+        let stored = self.agreement.manifest?.segments.lazy.prefix { $0.baseOffset <= offset }.map(\.recordTime).max()
         let newest = max(stored ?? Timestamp.none, self.log.newestTime(throughSegmentOf: offset) ?? Timestamp.none)
         return newest >= 0 ? newest : nil
     }

@@ -1,5 +1,6 @@
 package import ApusCore
 import FileSystem
+import StoredObjects
 
 /// Deleted files whose delay has passed.
 package struct RemovableFiles: Sendable {
@@ -49,8 +50,9 @@ extension PartitionLog {
                 return true
             }
         }
-        if self.configuration.retentionMilliseconds >= 0 {
-            extend { segment in now - segment.newestTime > self.configuration.retentionMilliseconds }
+        extend { segment in
+            SegmentAge(maxTimestamp: segment.maxTimestamp.timestamp, lastWrite: segment.modified)
+                .isPast(retention: self.configuration.retentionMilliseconds, at: now)
         }
         return count
     }

@@ -212,7 +212,7 @@ package final class RemoteCompaction {
 extension RemoteSegment {
     fileprivate var outline: SegmentOutline {
         SegmentOutline(
-            baseOffset: self.baseOffset, endOffset: self.endOffset, size: self.batchBytes, newestTime: self.newestTime,
+            baseOffset: self.baseOffset, endOffset: self.endOffset, size: self.batchBytes, newestTime: self.recordTime,
             firstTimestamp: self.firstTimestamp)
     }
 }

@@ -53,7 +53,7 @@ struct SegmentObjectBuilder {
     /// - Parameters:
     ///   - batches: the bytes of all batches that were added.
     ///   - aborted: the transactions whose abort markers are among them.
-    ///   - time: the age of the segment if no batch has a timestamp.
+    ///   - time: when the last of them was written.
     mutating func finish(batches: ByteSlice, aborted: [AbortedTransaction], time: Timestamp) -> SegmentObject {
         precondition(batches.count == self.entry.batchBytes && batches.count > 0, "other batches were added")
         self.indexNewest()
@@ -65,7 +65,7 @@ struct SegmentObjectBuilder {
         self.entry.transactionIndexBytes = indexes[2].count
         self.entry.batchChecksum = ObjectEnvelope.checksum(of: [batches])
         self.entry.indexChecksum = ObjectEnvelope.checksum(of: indexes)
-        self.entry.newestTime = self.entry.maxTimestamp >= 0 ? self.entry.maxTimestamp : time
+        self.entry.newestTime = max(self.entry.maxTimestamp, time)
         self.entry.firstAbortedOffset = aborted.map(\.firstOffset).min()
         return SegmentObject(
             entry: self.entry, parts: [RemoteSegment.header, batches] + indexes.filter { !$0.isEmpty })

@@ -166,7 +166,7 @@ package struct UploadTicket: Sendable {
         _ = segment.abortedTransactions.collect(from: offset, to: end, into: &aborted)
         return builder.finish(
             batches: bytes[0..<batches.position], aborted: aborted.filter { $0.lastOffset < end },
-            time: segment.newestTime)
+            time: segment.modified)
     }
 }
 
