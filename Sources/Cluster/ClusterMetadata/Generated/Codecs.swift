@@ -163,6 +163,21 @@ extension RegistryMark: ConfigPart {
     }
 }
 
+extension TopicRetention: ConfigPart {
+    package init(from reader: inout PartReader) throws(DecodeError) {
+        self.milliseconds = try Int64(from: &reader)
+        self.bytes = try Int64(from: &reader)
+        self.deletes = try Bool(from: &reader)
+        self.compacts = try Bool(from: &reader)
+    }
+    package func encode(into writer: inout PartWriter) {
+        (self.milliseconds as Int64).encode(into: &writer)
+        (self.bytes as Int64).encode(into: &writer)
+        (self.deletes as Bool).encode(into: &writer)
+        (self.compacts as Bool).encode(into: &writer)
+    }
+}
+
 extension MirrorLink: ConfigPart {
     package init(from reader: inout PartReader) throws(DecodeError) {
         self.name = try String(from: &reader)

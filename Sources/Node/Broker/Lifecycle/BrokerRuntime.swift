@@ -318,6 +318,7 @@ package final class BrokerRuntime: NodeComponent, ControllerChannel.Observer, @u
         }
         var features = SupportedFeatures.ranges
         features[ReleaseFeature.name] = ReleaseFeature.range
+        features[TopicRetention(self.configuration.topicDefaults).featureName] = FeatureRange(min: 0, max: 1)
         features[RoleFeature.name] = RoleFeature.range
         features[TableFeature.name] = TableFeature.range
         if self.configuration.authorizer?.usesSignOn == true { features[RoleFeature.signOnName] = RoleFeature.range }

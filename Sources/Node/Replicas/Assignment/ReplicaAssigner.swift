@@ -64,6 +64,8 @@ package final class ReplicaAssigner: Sendable {
         let delta = publication.delta
         self.store.appliedMetadata.withLock { $0 = image.position }
         if delta.hasChangedBrokerConfigurations { self.applySettings(image) }
+        let concernsBrokers = delta.hasChangedBrokerConfigurations || !delta.changedBrokers.isEmpty
+        let hasNewRetention = concernsBrokers && self.topics.brokersChanged(image)
         self.services.lossReports.withLock { $0 = image.lossReports }
         self.services.moveThrottle.apply(publication, now: self.loop.clock.monotonic)
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
@@ -81,7 +83,7 @@ package final class ReplicaAssigner: Sendable {
         self.applyConfigurations(
             delta.changedConfigurations.subtracting([
                 LossReportStore.resource, MissedCuts.resource, QuorumLineage.resource,
-            ]), image)
+            ]), image, hasNewRetention: hasNewRetention)
         self.applyBrokers(round.demoted.symmetricDifference(self.demoted).union(delta.changedBrokers).sorted(), round)
         self.demoted = round.demoted
         self.mover.applied(image)
@@ -406,9 +408,9 @@ package final class ReplicaAssigner: Sendable {
         self.fetchers.setFetcherCount(settings.fetcherCount, image: image)
     }
 
-    private func applyConfigurations(_ changed: Set<ConfigResource>, _ image: MetadataImage) {
+    private func applyConfigurations(_ changed: Set<ConfigResource>, _ image: MetadataImage, hasNewRetention: Bool) {
         let wasUpgraded = exchange(&self.isUpgraded, with: image.isUpgraded)
-        let concernsAll = wasUpgraded == !image.isUpgraded || changed.contains { $0.kind == .broker }
+        let concernsAll = hasNewRetention || wasUpgraded == !image.isUpgraded || changed.contains { $0.kind == .broker }
         let topics = changed.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
         for partition in concernsAll ? self.services.replicas.all : self.services.replicas.partitions(of: topics) {
             let policy = self.topics.policy(of: partition.topicPartition.topic, image)

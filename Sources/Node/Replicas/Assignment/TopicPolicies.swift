@@ -1,6 +1,6 @@
 import ApusCore
-import ClusterMetadata
-import Configuration
+package import ClusterMetadata
+package import Configuration
 import KafkaRecords
 import LogStorage
 import Quotas
@@ -15,12 +15,14 @@ final class TopicPolicies: Sendable {
     /// The last result, with all that it came from. The partitions of a topic are usually opened one after the other, and many
     /// topics have the same configs.
     private let last = Mutex<(inputs: Inputs, policy: TopicPolicy)?>(nil)
+    private let defaultRetention = Mutex<TopicRetention?>(nil)
 
     private struct Inputs: Equatable {
         /// Those of the topic, of this broker and of all brokers.
         let configs: [[String: String]]
         let isUpgraded: Bool
         let isInternal: Bool
+        let defaultRetention: TopicRetention?
     }
 
     init(configuration: BrokerConfiguration, producerTally: ProducerTally) {
@@ -28,9 +30,17 @@ final class TopicPolicies: Sendable {
         self.producerTally = producerTally
     }
 
+    /// Call it before `policy` whenever the brokers or their configs have changed. Returns whether policies change with them.
+    func brokersChanged(_ image: MetadataImage) -> Bool {
+        let retention = image.defaultRetention
+        return self.defaultRetention.withLock { exchange(&$0, with: retention) } != retention
+    }
+
     func policy(of topic: String, _ image: MetadataImage) -> TopicPolicy {
         let configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
-        let inputs = Inputs(configs: configs, isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic))
+        let inputs = Inputs(
+            configs: configs, isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic),
+            defaultRetention: self.defaultRetention.withLock { $0 })
         if let last = self.last.withLock({ $0 }), last.inputs == inputs { return last.policy }
         let policy = self.resolve(topic, image, inputs)
         self.last.withLock { $0 = (inputs, policy) }
@@ -40,7 +50,8 @@ final class TopicPolicies: Sendable {
     private func resolve(_ topic: String, _ image: MetadataImage, _ inputs: Inputs) -> TopicPolicy {
         let layers = self.layers(image)
         let overrides = image.configuration(of: .topic(topic))
-        let values = TopicConfiguration(layers: layers, overrides: overrides)
+        var values = TopicConfiguration(layers: layers, overrides: overrides)
+        if let longest = inputs.defaultRetention { values.extend(to: longest.overridden(by: overrides)) }
         let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
         let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("apus.data.temporary")
@@ -183,5 +194,23 @@ final class TopicPolicies: Sendable {
         case .lz4: .fixed(CompressionSetting(.lz4, level: Int32(clamping: values.compressionLz4Level)))
         case .zstd: .fixed(CompressionSetting(.zstd, level: Int32(clamping: values.compressionZstdLevel)))
         }
+    }
+}
+
+extension TopicRetention {
+    package init(_ values: TopicConfiguration) {
+        self.init(
+            milliseconds: values.retentionMs, bytes: values.retentionBytes,
+            deletes: values.cleanupPolicy.contains(.delete), compacts: values.cleanupPolicy.contains(.compact))
+    }
+}
+
+extension TopicConfiguration {
+    fileprivate mutating func extend(to other: TopicRetention) {
+        let longest = TopicRetention(self).extended(to: other)
+        self.retentionMs = longest.milliseconds
+        self.retentionBytes = longest.bytes
+        if !longest.deletes { self.cleanupPolicy.remove(.delete) }
+        if !longest.compacts { self.cleanupPolicy.remove(.compact) }
     }
 }
