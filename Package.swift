@@ -460,8 +460,8 @@ let targets: [Target] =
             target(
                 "KafkaAdmin",
                 [
-                    "ApusCore", "Authorization", "ClusterMetadata", "EventLoop", "KafkaClient", "KafkaPrimitives",
-                    "KafkaProtocol", "KafkaStoredMessages", "Lag", "Networking", "SASL",
+                    "ApusCore", "Authorization", "ClusterMetadata", "Configuration", "EventLoop", "KafkaClient",
+                    "KafkaPrimitives", "KafkaProtocol", "KafkaStoredMessages", "Lag", "Networking", "SASL",
                 ]),
         ])
     + room(

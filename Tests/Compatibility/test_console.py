@@ -226,7 +226,7 @@ def test_a_topic_from_its_creation_to_its_deletion(site, console):
 
     console.open("topic", name="life", tab="configs", search="retention.bytes")
     console.click("Edit retention.bytes")
-    console.complete("Changed", value=str(LARGE))
+    console.complete("Changed", warns="the oldest records are deleted", value=str(LARGE))
     console.sees(str(LARGE))
     console.click("Reset retention.bytes")
     console.complete("Reset")
@@ -653,12 +653,12 @@ def test_configs_take_units_and_a_change_that_deletes_records_asks(site, console
     expect(console.dialog.get_by_label("Value")).to_have_value("7d")
     console.fill({"value": "3GB"})
     assert console.dialog.get_by_label("Value").evaluate("field => field.validationMessage").endswith("such as 12h or 3d.")
-    console.complete("Changed", value="3d")
+    console.complete("Changed", warns="older records are deleted", value="3d")
     console.sees("259200000 · 3 d")
 
     console.click("Edit retention.ms")
-    for value, warning in [("3", "kept for only 3 ms.kept will delete up to 3 of its 3 records"),
-                           ("-0", "up to 3 of its 3 records"), ("1d", "up to 2 of its 3 records")]:
+    for value, warning in [("3", "kept for only 3 ms.Topic kept has 3 records; with this retention.ms"),
+                           ("-0", "older records are deleted"), ("1d", "older records are deleted")]:
         console.fill({"value": value})
         console.submit()
         expect(console.dialog.get_by_role("alert")).to_contain_text(warning)
@@ -667,10 +667,10 @@ def test_configs_take_units_and_a_change_that_deletes_records_asks(site, console
     assert config(site, "kept", "retention.ms") == "259200000"
 
     console.click("Set config")
-    console.complete("Changed", warns="down to 1.07 GB in each partition", name="retention.bytes", value="1GiB")
+    console.complete("Changed", warns="the oldest records are deleted", name="retention.bytes", value="1GiB")
     assert config(site, "kept", "retention.bytes") == str(2 ** 30)
     console.click("Set config")
-    console.complete("Changed", warns="not the newest with its key", name="cleanup.policy", value="compact,delete")
+    console.complete("Changed", warns="only the newest record of each key stays", name="cleanup.policy", value="compact,delete")
 
 
 def test_a_reset_and_a_default_of_the_brokers_ask_before_they_delete_records(site, console):
@@ -683,12 +683,12 @@ def test_a_reset_and_a_default_of_the_brokers_ask_before_they_delete_records(sit
     console.open("topic", name="archive", tab="configs")
     console.click("Reset retention.ms")
     console.submit()
-    expect(console.dialog.get_by_role("alert")).to_contain_text("up to 1 of its 1 record that are older than 7 d")
+    expect(console.dialog.get_by_role("alert")).to_contain_text("archive has 1 record; without retention.ms")
     console.open("brokers", tab="configs")
     console.click("Set config")
     console.fill({"name": "log.retention.ms", "value": "3"})
     console.submit()
-    expect(console.dialog.get_by_role("alert")).to_contain_text("orders will delete up to 120 of its 120 records")
+    expect(console.dialog.get_by_role("alert")).to_contain_text("orders has 120 records; with this retention.ms")
     expect(console.dialog.get_by_role("alert")).not_to_contain_text("archive")
 
 

@@ -1,4 +1,4 @@
-"""On a terminal, a change of configs that deletes records says how many, and asks."""
+"""On a terminal, a change of configs that can lose records says so, and asks."""
 
 import contextlib
 import os
@@ -42,21 +42,22 @@ def typed(shell, line, answer):
 
 
 @pytest.mark.parametrize(("line", "loss"), [
-    ("configs set --topic kept retention.ms=1d", "kept will delete up to 3 of its 5 records"),
-    ("configs delete --topic kept retention.ms", "up to 3 of its 5 records, which are older than 108000000 ms"),
-    ("topics alter -t kept -c retention.bytes=10", "down to 10 bytes"),
-    ("configs set --topic kept --append cleanup.policy=compact", "not the newest with a key"),
-    ("configs set --broker-defaults log.retention.ms=1d", "plain will delete up to 3 of its 5 records"),
+    ("configs set --topic kept retention.ms=1d", "kept has 5 records; with this retention.ms, older records are deleted"),
+    ("configs delete --topic kept retention.ms", "without retention.ms, depending on the default, older records"),
+    ("topics alter -t kept -c retention.bytes=10", "the oldest records are deleted"),
+    ("configs set --topic kept --append cleanup.policy=compact", "only the newest record of each key stays"),
+    ("configs set --topic kept unclean.leader.election.enable=TRUE", "an election can lose acknowledged records"),
+    ("configs set --broker-defaults log.retention.ms=1d", "plain has 5 records; with this retention.ms"),
 ])
 def test_nothing_changes_without_a_yes(shell, line, loss):
     before = shell.configs("--broker-defaults")
     status, shown = typed(shell, line, "\n")
-    assert (status, loss in shown, shown.count("will delete")) == (1, True, 1), shown
+    assert (status, loss in shown, shown.count(" records; ")) == (1, True, 1), shown
     assert (shell.configs("--topic kept"), shell.configs("--broker-defaults")) == ({"retention.ms": "-1"}, before)
 
 
 def test_a_yes_a_harmless_change_and_a_script_go_through(shell):
-    for words, answer in [("retention.ms=3d", "n\n"), ("retention.ms=1d", "y\n"), ("retention.ms=1h --yes", "n\n")]:
+    for words, answer in [("retention.ms=-1", "n\n"), ("retention.ms=1d", "y\n"), ("retention.ms=1h --yes", "n\n")]:
         status, shown = typed(shell, f"configs set --topic changed {words}", answer)
         assert (status, "Continue?" in shown) == (0, answer == "y\n"), shown
     shell.run("configs set --topic changed retention.ms=3")

@@ -84,16 +84,7 @@ struct ClusterReader {
 
     /// The defaults stay unknown if a broker is down, or if the user may not describe its configs.
     mutating func readDefaults() async throws {
-        let cluster = try await self.admin.describeCluster(includesFenced: true)
-        let owners: [SettingOwner] = cluster.brokers.map { SettingOwner.broker($0.node) }
-        var defaults: [[String: String]] = []
-        for outcome in try await self.admin.settings(of: owners) {
-            guard case .success(let settings) = outcome.result else { return }
-            var configs: [String: String] = [:]
-            for setting in settings { configs[setting.name] = setting.value }
-            defaults.append(TopicRules.defaults(ofBroker: configs))
-        }
-        self.state.defaultConfigs = defaults
+        self.state.defaultConfigs = try await self.admin.guardedDefaults()
     }
 
     mutating func readTables() async throws {
@@ -164,7 +155,7 @@ struct ClusterReader {
                 for setting in try outcome.result.get() {
                     guard let value = setting.value else { continue }
                     if setting.isOwn { resource.configs[setting.name] = TopicRules.normalized(setting.name, value) }
-                    if TopicRules.guarded.contains(setting.name) {
+                    if ConfigLosses.guarded.contains(setting.name) {
                         effective[setting.name] = resource.configs[setting.name] ?? value
                     }
                 }

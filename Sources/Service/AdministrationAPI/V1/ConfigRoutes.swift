@@ -6,7 +6,7 @@ import ManagementAPI
 
 /// The configs of topics, brokers, loggers and groups.
 enum ConfigRoutes {
-    static let all = [Self.list, Self.change]
+    static let all = [Self.list, Self.losses, Self.change]
 
     private enum OwnerType: String, CaseIterable, Sendable {
         case topic, broker, group
@@ -64,6 +64,18 @@ enum ConfigRoutes {
     ) { r in
         let owner = Self.declareOwner(&r)
         return r.returns(Self.config.data("ConfigList")) { call in try await call.settings(of: try owner(call)) }
+    }
+
+    private static let losses = V1.route(
+        .get, "/configs/losses", id: "listConfigLosses", tag: "Configs", "Tell what a change of a config can lose."
+    ) { r in
+        let owner = Self.declareOwner(&r)
+        let config = r.query("config", .string, default: "retention.ms", "The config that would change.")
+        let value = r.query("value", optional: .string, "Its new value; without one, it would be reset.")
+        return r.returns(Output<String>.string.data("ConfigLossList")) { call in
+            let change = SettingChange(call[value] == nil ? .delete : .set, call[config], call[value])
+            return try await call.impatient.losses(by: [change], of: try owner(call))
+        }
     }
 
     private static let change = V1.route(
