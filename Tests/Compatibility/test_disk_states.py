@@ -39,6 +39,7 @@ class Node:
             f"listeners=PLAINTEXT://127.0.0.1:{self.port},CONTROLLER://127.0.0.1:{self.port + 100}",
             "controller.listener.names=CONTROLLER", "log.dirs=a,b", "log.retention.ms=-1",
             "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=20", "apus.log.stray.delete.delay.ms=0",
+            "apus.bin.ms=0",
             "replica.high.watermark.checkpoint.interval.ms=20", "metadata.log.max.record.bytes.between.snapshots=300",
             f"apus.http.listener=127.0.0.1:{self.port + 250}", ""]))
 

@@ -13,6 +13,7 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from messages import Connection
 from tools import needs_kafka
+from topics import purge
 
 THROTTLE = "replica.alter.log.dirs.io.max.bytes.per.second"
 UNKNOWN_PARTITION, REPLICA_NOT_AVAILABLE, INVALID_ASSIGNMENT, STORAGE_ERROR, DIRECTORY_NOT_FOUND = 3, 9, 39, 56, 57
@@ -156,6 +157,7 @@ def test_a_move_is_described_redirected_cancelled_and_ends_with_its_topic(disks)
     assert disks.alter("slow", disks.path("three")) == 0
     admin = AdminClient({"bootstrap.servers": disks.plain})
     admin.delete_topics(["slow"])["slow"].result(30)
+    purge(disks, "slow")
     wait_until(lambda: disks.folders("slow") == [], 20, "the replica and its copy are deleted")
     disks.throttle(None)
 

@@ -6,6 +6,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import create_topic, wait_until
 from records import consume, produce
+from topics import purge
 
 
 def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(own_cluster):
@@ -16,6 +17,7 @@ def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(ow
         produce(cluster.settings(), name, [f"{generation}-{number}".encode() for number in range(10)])
         if generation == 0:
             admin.delete_topics([name])[name].result(20)
+            purge(cluster, name)
             wait_until(lambda: not list(cluster.folder.glob(f"*/data/{name}-0*")), 90, "the folders are gone")
     nodes = list(cluster.processes)
     for node in nodes:
@@ -24,6 +26,7 @@ def test_a_topic_made_anew_under_its_old_name_survives_the_death_of_all_nodes(ow
     assert consume(cluster.settings(), name, 10) == [f"1-{number}".encode() for number in range(10)]
     # It must not be confused with the topic that this process found at its start.
     admin.delete_topics([name])[name].result(20)
+    purge(cluster, name)
     wait_until(lambda: not list(cluster.folder.glob(f"*/data/{name}-0*")), 90, "the folders are gone")
     create_topic(admin, NewTopic(name, 1, 3))
     produce(cluster.settings(), name, [b"third"])

@@ -234,8 +234,13 @@ def stored_topic(node, keys):
     return topic, folder
 
 
+def erase(node, topic):
+    for command in "delete", "purge":
+        node.run("topics", command, "-b", node.address, "--topic", topic)
+
+
 def delete_and_collect(node, keys, topic, folder):
-    node.run("topics", "delete", "-b", node.address, "--topic", topic)
+    erase(node, topic)
     wait_until(lambda: not any(folder in key for key in keys()), 20, "the objects of the topic are deleted")
 
 
@@ -341,7 +346,7 @@ def test_a_deletion_goes_on_after_a_clean_restart(bucket):
     node, gate, keys = bucket
     topic, folder = stored_topic(node, keys)
     gate.rule = lambda request: None if request.command == "GET" else s3_error(503, "SlowDown")
-    node.run("topics", "delete", "-b", node.address, "--topic", topic)
+    erase(node, topic)
     node.stop()
     gate.rule = lambda request: None
     node.start()
@@ -431,7 +436,7 @@ def test_a_server_that_checks_signatures_accepts_every_operation(apus, tmp_path,
         write(node, topic, values)
         node.await_cold(topic, 100)
         assert read(node, topic) == values
-        node.run("topics", "delete", "-b", node.address, "--topic", topic)
+        erase(node, topic)
         wait_until(lambda: not node.cloud("status")["topics"], 20, "the topic is collected")
         assert node.problem() is None
 
@@ -453,6 +458,7 @@ def test_retention_frees_a_store_that_is_too_full_for_the_next_segment(apus, tmp
         write(node, topic, values[100:], start=100)
         wait_until(node.problem, 20, "/health fails")
         node.run("configs", "set", "-b", node.address, "--topic", topic, "retention.bytes=1")
+        node.run("topics", "purge", "-b", node.address, "--topic", topic)
         wait_until(lambda: not any("/segments/" in key for key in server.listing()), 20, "the expired segments are deleted")
         node.run("configs", "set", "-b", node.address, "--topic", topic, "retention.bytes=-1")
         gate.rule = lambda request: None

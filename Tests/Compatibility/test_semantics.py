@@ -7,7 +7,7 @@ from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewPartitions
 
 from cluster import wait_until
-from topics import create, describe, leader, offset, send, set_config
+from topics import create, describe, leader, offset, purge, send, set_config
 from wire import (DescribeTopicPartitionsRequest, FetchRequest, InitProducerIdRequest, MetadataRequest,
                   OffsetForLeaderEpochRequest, ProduceRequest, Wire, batch, produce_fields)
 
@@ -181,11 +181,12 @@ def test_a_replica_that_leaves_below_the_minimum_stays_eligible(own_cluster):
     wait_until(lambda: replicas() == ([0, 1, 2], []), 20, "node 2 is in sync again")
 
 
-def test_a_deleted_topic_is_gone_from_the_disks(cluster, admin):
+def test_a_purged_topic_is_gone_from_the_disks(cluster, admin):
     name = create(admin)
     send(cluster, name, batch([b"a"]))
     assert len(list(cluster.folder.glob(f"*/data/{name}-0"))) == 3
     admin.delete_topics([name])[name].result(20)
+    purge(cluster, name)
     wait_until(lambda: not list(cluster.folder.glob(f"*/data/{name}-0*")), 90, "the folders are gone")
     wait_until(lambda: describe(cluster, name).error_code == UNKNOWN_TOPIC, 20, "no broker lists it")
 

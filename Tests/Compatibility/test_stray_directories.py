@@ -7,6 +7,7 @@ import pytest
 from cluster import Cluster, create_topic, free_port, wait_until
 from confluent_kafka.admin import AdminClient, NewTopic
 from records import consume, produce
+from topics import purge
 
 
 @pytest.fixture
@@ -31,6 +32,7 @@ def test_unexplained_folders_are_put_aside_and_only_those_of_deleted_topics_are_
     os.remove(data / "nameless-0" / "partition.metadata")
     admin = AdminClient({"bootstrap.servers": f"127.0.0.1:{cluster.port}"})
     admin.delete_topics([name])[name].result(20)
+    purge(cluster, name)
     admin.create_topics([NewTopic(name, 1, replica_assignment=[[0, 1, 2]])])[name].result(20)
     cluster.start(2)
     wait_until(lambda: cluster.is_in_sync(name), 20, "the new topic is replicated")

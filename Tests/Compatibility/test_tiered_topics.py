@@ -10,7 +10,7 @@ from confluent_kafka import KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from records import read_to_end
 from tools import needs_kafka
-from topics import create, leader, offset, send, set_config
+from topics import create, leader, offset, purge, send, set_config
 from wire import OffsetForLeaderEpochRequest, Wire, batch
 
 EARLIEST, NEWEST, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -2, -3, -4, -5, -6
@@ -123,11 +123,14 @@ def test_retention_and_deletion_free_the_store(tiered):
     wait_until(lambda: len(objects(folder, "segments")) == 3, 20, "the first segment is deleted")
     assert values(tiered, name) == list(range(7, 23))
     set_config(admin, name, retention_bytes="2000")
+    purge(tiered, name)
     await_offset(tiered, name, EARLIEST, 15)
     set_config(admin, name, retention_ms="1")
+    purge(tiered, name)
     await_offset(tiered, name, EARLIEST, 23)
     wait_until(lambda: len(objects(folder)) == 1, 20, "only the manifest is left")
     admin.delete_topics([name])[name].result(20)
+    purge(tiered, name)
     wait_until(lambda: not objects(folder), 20, "the store has nothing of the topic")
 
 

@@ -3,6 +3,7 @@
 import uuid
 
 from cluster import create_topic, wait_until
+from command_line import Shell
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 from wire import ListOffsetsRequest, MetadataRequest, Wire
 
@@ -26,6 +27,12 @@ def set_config(admin, name, **configs):
         ConfigEntry(key.replace("_", "."), value, incremental_operation=AlterConfigOpType.SET)
         for key, value in configs.items()])
     admin.incremental_alter_configs([resource])[resource].result(20)
+
+
+def purge(cluster, name):
+    """Erases what the bin has of a topic, as soon as a broker lists it."""
+    shell = Shell(cluster.program, "-b", cluster.plain)
+    wait_until(lambda: shell.run(f"topics purge -t {name}", code=None).returncode == 0, 20, f"{name} is purged")
 
 
 def describe(cluster, name, node=0, version=9):

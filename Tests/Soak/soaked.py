@@ -31,6 +31,7 @@ SHORT_PERIODS = [
     "delegation.token.expiry.check.interval.ms=10000", "connections.max.idle.ms=60000",
     "remote.log.manager.task.interval.ms=5000", "apus.cloud.backup.interval.ms=20000",
     "apus.log.stray.delete.delay.ms=60000", "apus.rest.consumer.idle.ms=60000", "apus.table.delete.delay.ms=30000",
+    "apus.bin.ms=60000",
     "apus.inspection.interval.ms=10000", "apus.inspection.probe.interval.ms=2000"]
 
 FEATURES = [

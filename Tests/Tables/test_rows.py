@@ -133,6 +133,8 @@ def test_files_are_merged_and_the_replaced_ones_deleted(lake):
     lake.admin.delete_topics([topic])[topic].result(30 * PATIENCE)
     lake.wait(topic, lambda: not lake.positions(topic), "the table is dropped")
     lake.write(lake.topic(name=topic), [b"new"])
+    assert stored()
+    lake.shell.run(f"topics purge -t {topic}")
     lake.wait(topic, lambda: not stored(), "the files of the dropped table are deleted")
     assert column(lake.check_bytes(topic), "_kafka_raw") == [b"new"]
 

@@ -14,7 +14,8 @@ extension Controller {
         for (id, broker) in self.image.brokers where !broker.isFenced {
             deadline = min(deadline, self.sessions.deadline(of: id))
         }
-        return min(self.sessions.dueTime(of: deadline), self.schedule.nextDeadline, self.judge.nextReview)
+        let sweep: Instant = self.image.bin.isEmpty ? .distantFuture : self.schedule.binDeadline
+        return min(self.sessions.dueTime(of: deadline), self.schedule.nextDeadline, self.judge.nextReview, sweep)
     }
 
     package mutating func tick(_ context: MachineContext) -> CommandResult<MetadataRecord, [Verdict]> {
@@ -22,10 +23,10 @@ extension Controller {
     }
 
     /// Does one of the tasks that are due: fences a failed broker, or judges the others, or elects leaders, or moves leaders, or changes
-    /// default minimums, or removes expired delegation tokens, or writes a no-op record so that followers can distinguish
+    /// default minimums, or removes expired delegation tokens or entries of the bin, or writes a no-op record so that followers can distinguish
     /// an idle leader from a failed one.
     ///
-    /// - Parameter time: the wall clock, for delegation tokens.
+    /// - Parameter time: the wall clock, for delegation tokens and the bin.
     package mutating func tick(
         now: Instant, time: Timestamp, appendOffset: Offset
     ) -> CommandResult<MetadataRecord, [Verdict]> {
@@ -71,6 +72,9 @@ extension Controller {
         } else if self.schedule.tokenSweepDeadline <= now {
             let isComplete = self.removeExpiredTokens(&draft, time: time)
             self.schedule.removedTokens(now: now, isComplete: isComplete)
+        } else if !self.image.bin.isEmpty, self.schedule.binDeadline <= now {
+            let isComplete = draft.sweepBin(time: time)
+            self.schedule.sweptBin(now: now, isComplete: isComplete)
         } else if self.schedule.idleDeadline <= now {
             draft.append(.noOp(NoOpRecord()))
         }

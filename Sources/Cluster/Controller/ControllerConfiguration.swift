@@ -16,6 +16,8 @@ package struct ControllerConfiguration: Sendable {
     package var defaultStorage: String?
     /// `delete.topic.enable`
     package var isTopicDeletionEnabled = true
+    /// `apus.bin.ms`
+    package var binMilliseconds: Int64 = 86_400_000
     /// `min.insync.replicas`, if neither the topic nor the cluster sets it; nil if the file does not either.
     package var minInsyncReplicas: Int?
     /// `unclean.leader.election.enable`, if neither the topic nor the cluster sets it.

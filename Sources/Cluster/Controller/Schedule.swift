@@ -16,6 +16,8 @@ struct Schedule: Sendable {
     private(set) var cloudDeadline: Instant = .distantFuture
     /// When to check for demoted brokers that lead or are in sync.
     private(set) var demotionDeadline: Instant = .distantFuture
+    /// When to check the bin. It counts only while the bin has entries.
+    private(set) var binDeadline = Instant(nanoseconds: .min)
 
     init(_ configuration: ControllerConfiguration, now: Instant) {
         self.idleInterval = configuration.idleIntervalMax > .zero ? configuration.idleIntervalMax : nil
@@ -48,6 +50,10 @@ struct Schedule: Sendable {
     /// - Parameter next: when elections that wait continue; nil if none waits.
     mutating func electedUncleanly(now: Instant, next: Instant?) {
         self.uncleanElectionDeadline = min(next ?? .distantFuture, now + self.uncleanElectionInterval)
+    }
+
+    mutating func sweptBin(now: Instant, isComplete: Bool) {
+        self.binDeadline = isComplete ? now + .seconds(1) : now
     }
 
     /// Expired delegation tokens were removed.

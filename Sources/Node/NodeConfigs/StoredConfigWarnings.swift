@@ -38,7 +38,8 @@ package final class StoredConfigWarnings: NodeComponent {
                 return current.filter { !logged.contains($0) }
             }
         }
-        for topic in changed.filter({ $0.kind == .topic }).sorted() where warnings.count < Self.linesMax {
+        let topics = changed.filter { $0.kind == .topic && BinEntry.topicID(ofResource: $0.name) == nil }
+        for topic in topics.sorted() where warnings.count < Self.linesMax {
             let chosen = DefaultReplication.chosen(among: image.configuration(of: topic))
             for (name, text) in chosen.sorted(by: { $0.key < $1.key }) {
                 guard name != MirrorTopic.key, name != TableConfig.holdChangeKey else { continue }

@@ -183,7 +183,7 @@ package final class RemoteTier: ReplicaTier, @unchecked Sendable {
         self.fence.applied(image, identity: self.storeID == .zero ? nil : self.storeID)
         let reconfigured = delta.changedConfigurations.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
         var changed = delta.changedPartitions.union(self.services.replicas.partitions(of: reconfigured).map(\.id))
-        if !delta.deletedTopics.isEmpty {
+        if !delta.deletedTopics.isEmpty || !delta.changedBinEntries.isEmpty {
             changed.formUnion(Set(self.replicas.keys).union(self.leaders.keys).filter { image.partition($0) == nil })
             changed.formUnion(self.retriever.partitions.filter { image.partition($0) == nil })
             if self.isCollector { self.collector.collect() }

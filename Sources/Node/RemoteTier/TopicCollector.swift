@@ -6,7 +6,7 @@ import StoredObjects
 import Telemetry
 import Tiering
 
-/// Drives `AbsentTopics`: deletes the objects of deleted topics, and all notices but the newest.
+/// Drives `AbsentTopics`: deletes the objects of deleted topics that have left the bin, and all notices but the newest.
 ///
 /// A leader announces before it writes. So a look after the listing of the topics yields metadata that has the creation of
 /// each of them, and a topic that this metadata lacks was deleted, unless the controllers have lost metadata.
@@ -87,7 +87,7 @@ final class TopicCollector: @unchecked Sendable {
         self.isListing = false
         let image = self.fence.image
         if image.mayLackTopics { self.topics.keepStrays() }
-        let absent = folders.compactMap(ObjectKeys.topicID(ofFolder:)).filter { image.topic(id: $0) == nil }
+        let absent = folders.compactMap(ObjectKeys.topicID(ofFolder:)).filter { image.keptName(of: $0) == nil }
         let plan = self.topics.plan(absent: absent, marks: marks, now: self.clock.monotonic, time: self.clock.wall)
         for topic in plan.newStrays { self.warn(ofStray: topic) }
         self.marking.cancel()
@@ -174,8 +174,8 @@ final class TopicCollector: @unchecked Sendable {
 extension RemoteTier {
     /// Notes the topics that committed records have deleted, including those that a start replays. From any thread.
     package func noteDeletions(in delta: MetadataDelta) {
-        guard !delta.deletedTopics.isEmpty || !delta.transientTopics.isEmpty else { return }
-        let ids = Array(delta.deletedTopics.keys) + Array(delta.transientTopics)
+        let ids = Array(delta.deletedTopics.keys) + Array(delta.transientTopics) + delta.changedBinEntries
+        guard !ids.isEmpty else { return }
         self.loop.execute { self.collector.topicsDeleted(ids) }
     }
 }

@@ -151,7 +151,7 @@ final class WriteAheadLog: @unchecked Sendable {
 
     /// Releases the chunks that successors no longer need, and deletes objects that late puts have created again.
     func collect(completion: @escaping @Sendable () -> Void) {
-        self.release(self.writer.orphanedTerms[...]) {
+        self.release(self.writer.orphanedTerms.filter { !self.tier.image.isBinned($0.partition.topicID) }[...]) {
             guard self.hasDeleted else { return completion() }
             self.tier.objects.list(prefix: ObjectKeys.writeAheadLog(self.id), for: self.scope) { entries in
                 self.delete(
@@ -166,7 +166,7 @@ final class WriteAheadLog: @unchecked Sendable {
 
     private func release(_ terms: ArraySlice<LeaderTerm>, completion: @escaping @Sendable () -> Void) {
         // This process has led the terms, so its image lacks only topics that were deleted.
-        let deleted = terms.prefix { self.tier.image.topic(id: $0.partition.topicID) == nil }
+        let deleted = terms.prefix { self.tier.image.keptName(of: $0.partition.topicID) == nil }
         self.execute(deleted.flatMap { self.writer.superseded($0) })
         let rest = terms.dropFirst(deleted.count)
         guard let term = rest.first else { return completion() }

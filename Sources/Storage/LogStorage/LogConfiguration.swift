@@ -17,6 +17,9 @@ package struct LogConfiguration: Hashable, Sendable {
     package var retentionBytes: Int64 = -1
     /// `retention.ms`: segments are deleted if their newest record is older than this; negative means no limit.
     package var retentionMilliseconds: Int64 = 604_800_000
+    /// The entry in the bin for which the segments below the log start offset stay, and the one whose records have come back.
+    package var binID: Offset?
+    package var restoredBinID: Offset?
     /// Whether a commit makes the log survive a power loss, and not only `kill -9`.
     package var isDurable = false
     /// Whether a durable log may use the journal and `LogStartFile`. Otherwise each commit flushes its segment.

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
 import NodeAssembly
 import ObjectStore
@@ -422,10 +423,10 @@ struct CloudScenarios {
         try Scenario.run(self.cluster) { s in
             let events = try s.topic("events", on: [1], self.cloud.merging(["retention.ms": "600000"]) { $1 })
             try s.write(to: events)
-            try s.inflict(.jumpClock(2, milliseconds: 3_600_000))
             let upload = s.hold(.put, ObjectKeys.topics, of: 2)
             try s.move(events, to: 2)
             try s.wait(for: upload)
+            try s.inflict(.jumpClock(2, milliseconds: 3_600_000))
             let confirmation = s.hold(.list, ObjectKeys.notices, of: 2)
             try s.release(upload)
             try s.wait(until: "the record has expired") { s.manifest(of: events)?.logStartOffset == 1 }
@@ -462,6 +463,7 @@ struct CloudScenarios {
             let keys = s.store.keys(prefix: ObjectKeys.topics) + s.store.keys(prefix: ObjectKeys.writeAheadLogs)
             try s.inflict(.storeDown)
             try s.deleteTopic(of: events)
+            try s.changeBin(.purge, of: events)
             try s.pass(.seconds(1))
             try s.inflict(.kill(1))
             try s.heal()

@@ -1,4 +1,5 @@
 import ApusCore
+import ClusterMetadata
 import KafkaPrimitives
 import ObjectStore
 import SimulatedStorage
@@ -30,6 +31,7 @@ struct CollectorScenarios {
             let events = try self.storedTopic(s)
             try s.inflict(.storeDown)
             try s.deleteTopic(of: events)
+            try s.changeBin(.purge, of: events)
             try s.restart(1)
             try s.heal()
             try self.waitForCollection(s)
@@ -42,6 +44,7 @@ struct CollectorScenarios {
             let events = try self.storedTopic(s)
             let deletes = s.hold(.list, ObjectKeys.partition(s.id(of: events)), of: 1)
             try s.deleteTopic(of: events)
+            try s.changeBin(.purge, of: events)
             try s.wait(until: "the topic has a mark") { !s.store.keys(prefix: TopicMark.prefix).isEmpty }
             try s.pass(.seconds(1))
             try s.inflict(.kill(1))
@@ -57,6 +60,7 @@ struct CollectorScenarios {
             let events = try self.storedTopic(s)
             let marks = s.hold(.put, TopicMark.prefix, of: 1)
             try s.deleteTopic(of: events)
+            try s.changeBin(.purge, of: events)
             try self.waitForCollection(s)
             try s.wait(for: marks)
             try s.release(marks)
@@ -92,6 +96,7 @@ struct CollectorScenarios {
             }
             let manifests = s.hold(.delete, ObjectKeys.folder(.manifest, of: id), of: 1)
             try s.deleteTopic(of: events)
+            try s.changeBin(.purge, of: events)
             try s.wait(for: manifests)
             #expect(s.store.keys(prefix: ObjectKeys.folder(.segment, of: id)) == [])
             try s.release(manifests)

@@ -228,6 +228,7 @@ struct TieredScenarios {
             let prefix = ObjectKeys.topic(s.id(of: old).topicID)
             try s.inflict(.cutFromNodes(1))
             try s.deleteTopic(of: old)
+            try s.changeBin(.purge, of: old)
             let new = try s.topic("events", on: [2], self.tiered())
             try s.write(20, to: new)
             try s.waitForLocalDeletion(of: new, on: 2)

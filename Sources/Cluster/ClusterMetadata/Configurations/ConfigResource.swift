@@ -23,6 +23,8 @@ package struct ConfigResource: Hashable, Sendable, Comparable {
         package static let group = Kind(rawValue: 32)
         /// Only in requests to Apus: a role, whose configs are its members. Kafka's types are powers of two.
         package static let role = Kind(rawValue: 82)
+        /// Only in requests to Apus: the entries of the bin with a topic's name; see `BinEntry.Action`.
+        package static let bin = Kind(rawValue: 66)
 
         package static func < (lhs: Kind, rhs: Kind) -> Bool { lhs.rawValue < rhs.rawValue }
     }

@@ -22,9 +22,9 @@ package struct TopicRetention: Hashable, Sendable {
     /// The feature by which a broker registers the retention of its file. It is never finalized.
     package var featureName: String { Self.featurePrefix + self.hexadecimal }
 
-    /// What the file of a broker says; nil for a broker of Kafka or of a release up to 0.4.0.
-    init?(ofFile broker: BrokerRegistration) {
-        guard let name = broker.features.keys.first(where: { $0.hasPrefix(Self.featurePrefix) }) else { return nil }
+    /// What the features of a broker say; nil for a broker of Kafka or of a release up to 0.4.0.
+    init?(features: some Sequence<String>) {
+        guard let name = features.first(where: { $0.hasPrefix(Self.featurePrefix) }) else { return nil }
         self.init(hexadecimal: String(name.dropFirst(Self.featurePrefix.count)))
     }
 
@@ -42,26 +42,27 @@ package struct TopicRetention: Hashable, Sendable {
         return result
     }
 
+    /// The topic configs that set it.
+    package var configs: [String: String] {
+        let policy: [String] = (self.compacts ? ["compact"] : []) + (self.deletes ? ["delete"] : [])
+        return [
+            "retention.ms": "\(self.milliseconds)", "retention.bytes": "\(self.bytes)",
+            "cleanup.policy": policy.joined(separator: ","),
+        ]
+    }
+
+    /// Whether it deletes old segments that `other` keeps.
+    package func isShorter(than other: TopicRetention) -> Bool {
+        var longest = self.extended(to: other)
+        longest.compacts = self.compacts
+        return self.deletes && longest != self.extended(to: self)
+    }
+
     /// The retention that keeps every record which this one or `other` keeps.
     package func extended(to other: TopicRetention) -> TopicRetention {
         func longer(_ first: Int64, _ second: Int64) -> Int64 { min(first, second) < 0 ? -1 : max(first, second) }
         return TopicRetention(
             milliseconds: longer(self.milliseconds, other.milliseconds), bytes: longer(self.bytes, other.bytes),
             deletes: self.deletes && other.deletes, compacts: self.compacts && other.compacts)
-    }
-}
-
-extension MetadataImage {
-    /// What topics inherit: the longest retention of all registered brokers. Any of them may lead, and its followers delete
-    /// what it deletes. Nil if no broker has registered one.
-    package var defaultRetention: TopicRetention? {
-        var longest: TopicRetention?
-        for broker in self.brokers.values {
-            guard let file = TopicRetention(ofFile: broker) else { continue }
-            let own = file.overridden(by: self.configuration(of: .defaultBroker), prefix: "log.")
-                .overridden(by: self.configuration(of: .broker(broker.id)), prefix: "log.")
-            longest = own.extended(to: longest ?? own)
-        }
-        return longest
     }
 }

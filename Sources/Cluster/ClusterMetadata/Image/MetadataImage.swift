@@ -33,6 +33,7 @@ package struct MetadataImage: Equatable, Sendable {
     /// The latest term; nil before the first.
     package internal(set) var term: QuorumTerm?
     package internal(set) var registryMark: RegistryMark?
+    package internal(set) var bin = PersistentDictionary<TopicID, BinEntry>()
     /// By `MirrorLink.key`.
     var decodedMirrorLinks: [String: Decoded<MirrorLink>] = [:]
     var decodedMirrorTopics = PersistentDictionary<ConfigResource, Decoded<MirrorTopic>>()

@@ -57,6 +57,7 @@ extension Controller {
             }
         }
         draft.append(.registerBroker(registration.record))
+        self.binLoweredRetention(in: &draft, context: context)
         return registration.epoch
     }
 
@@ -186,6 +187,7 @@ extension Controller {
         record.brokerId = request.brokerId
         record.brokerEpoch = registration.epoch
         draft.append(.unregisterBroker(record))
+        self.binLoweredRetention(in: &draft, context: context)
         return self.finish(draft, response, now: context.now, isAtomic: false)
     }
 

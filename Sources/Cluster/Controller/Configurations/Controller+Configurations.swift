@@ -17,6 +17,7 @@ extension Controller {
         var draft = self.draft(at: context.appendOffset)
         draft.tableCountMax = context.tableCountMax
         let repeated = Self.repeated(request.resources.map { Message.resource(of: $0) })
+        var changedTopics: [String] = []
         for target in request.resources {
             let resource = Message.resource(of: target)
             do throws(ControllerError) {
@@ -24,17 +25,27 @@ extension Controller {
                 // As in Kafka, a broker is checked before its configs, and a topic after them.
                 if resource.kind == .broker { try self.checkExists(resource, in: draft.image) }
                 let change = try Message.change(target, in: draft.image, rules: self.rules)
-                try Self.checkNotMirrored(change, in: draft.image)
-                try self.write(change, in: &draft)
-                Self.noteChosenMinimum(change, repeatsAll: Message.apiKey == .alterConfigs, in: &draft)
+                if resource.kind == .bin {
+                    try self.changeBin(change, in: &draft, context: context)
+                } else {
+                    try Self.checkNotMirrored(change, in: draft.image)
+                    try self.write(change, in: &draft)
+                    Self.noteChosenMinimum(change, repeatsAll: Message.apiKey == .alterConfigs, in: &draft)
+                    if resource.kind == .topic { changedTopics.append(resource.name) }
+                }
                 Message.answer(resource, with: .noError, message: nil, in: &response)
             } catch {
                 Message.answer(resource, with: error.code, message: error.message, in: &response)
             }
         }
         if request.validateOnly { return CommandResult(records: [], response: response) }
+        self.binLoweredRetention(of: changedTopics, in: &draft, context: context)
         for case .config(let config) in draft.records where config.name == PartitionPolicy.minInsyncReplicasKey {
             let isTopic = config.resourceType == ConfigResource.Kind.topic.rawValue
+            // A topic from the bin has its old minimum.
+            if isTopic, self.image.topicIDs[config.resourceName] != draft.image.topicIDs[config.resourceName] {
+                continue
+            }
             Self.appendClearedELRs(ofTopic: isTopic ? config.resourceName : nil, to: &draft)
         }
         return self.finish(draft, response, now: context.now)
@@ -43,7 +54,7 @@ extension Controller {
     /// No entry of a repeated resource is applied, because a client could not tell which of them failed.
     private static func check(_ resource: ConfigResource, isRepeated: Bool, api: APIKey) throws(ControllerError) {
         if isRepeated { throw ControllerError(.invalidRequest, "Each resource must appear at most once.") }
-        if resource.kind == .role, api == .incrementalAlterConfigs { return }
+        if resource.kind == .role || resource.kind == .bin, api == .incrementalAlterConfigs { return }
         guard [.topic, .broker, .group, .clientMetrics].contains(resource.kind) else {
             throw ControllerError(.invalidRequest, "Configs of this resource type are not supported.")
         }

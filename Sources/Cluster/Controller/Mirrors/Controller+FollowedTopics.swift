@@ -29,6 +29,7 @@ extension Controller {
         }
         if let configs = source.configsByName {
             try self.write(ConfigurationChange(of: .topic(topic.name), setting: configs, in: draft.image), in: &draft)
+            self.binLoweredRetention(of: [topic.name], in: &draft, context: context)
         }
     }
 
@@ -57,9 +58,7 @@ extension Controller {
             replicationFactor: isGrowing ? nil : topic.partitions.first.map { Int32($0.replicationFactor) })
         // The old topic stays if the new one is refused.
         var trial = draft
-        var removal = RemoveTopicRecord()
-        removal.topicId = id
-        trial.append(.removeTopic(removal))
+        self.remove(topic, in: &trial, context: context)
         var collisions = self.collisions
         var charge = context.charge(strictFrom: 0)
         _ = try self.createPlaced(creation, in: &trial, collisions: &collisions, charge: &charge)

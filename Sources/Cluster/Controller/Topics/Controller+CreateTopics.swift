@@ -145,7 +145,7 @@ extension Controller {
         draft.defaultRecordCount += draft.records.count - start
     }
 
-    private func checkNewName(
+    func checkNewName(
         _ name: String, in image: MetadataImage, collisions: PersistentDictionary<String, Set<String>>
     ) throws(ControllerError) {
         guard name != TopicName.clusterMetadata else {

@@ -7,7 +7,7 @@ import Quotas
 package import StateMachine
 
 extension Controller {
-    /// DeleteTopics, key 20, versions 0-6: deletes topics by name, or from version 6 on also by id.
+    /// DeleteTopics, key 20, versions 0-6: moves topics to the bin, by name or from version 6 on also by id.
     ///
     /// Without `delete.topic.enable` the error is TOPIC_DELETION_DISABLED, or INVALID_REQUEST before version 3.
     /// A topic with `apus.deletion.protection` gets POLICY_VIOLATION.
@@ -51,9 +51,7 @@ extension Controller {
                 }
                 try Self.checkUnprotected(topic, in: draft.image)
                 try self.charge(topic.partitions.count, to: &charge)
-                var record = RemoveTopicRecord()
-                record.topicId = topic.id
-                draft.append(.removeTopic(record))
+                self.remove(topic, in: &draft, context: context)
                 if topic.name.hasPrefix(AsideTopic.prefix) {
                     Self.removeACLs(ofAside: topic.name, reserving: targets.count, in: &draft)
                 }
@@ -64,7 +62,8 @@ extension Controller {
             response.responses.append(result)
         }
         response.throttleTimeMs = Int32(clamping: charge.wait.milliseconds)
-        return self.finish(draft, response, now: context.now)
+        let isAtomic = draft.records.count <= RecordDraft.userRecordsMax
+        return self.finish(draft, response, now: context.now, isAtomic: isAtomic)
     }
 
     /// A failback has added these ACLs. They all stay if the batch would have no room for `reserved` further records.

@@ -12,17 +12,22 @@ extension GroupCoordinator {
                 for committed in offsets.entries {
                     var key = OffsetCommitKey()
                     (key.group, key.topic, key.partition) = (entry.id.text, self.topics[topic], committed.partition)
-                    var value = OffsetCommitValue()
-                    (value.offset, value.leaderEpoch) = (committed.offset, committed.leaderEpoch)
-                    (value.metadata, value.commitTimestamp) = (committed.metadata, committed.commitTimestamp)
-                    (value.expireTimestamp, value.topicId) = (
-                        committed.expireTimestamp ?? .none, self.topics[committed.topicID]
-                    )
-                    records.append(.offset(key, value, nil))
+                    records.append(.offset(key, self.value(of: committed), nil))
                 }
             }
         }
         return records
+    }
+
+    func value(of committed: CommittedOffset) -> OffsetCommitValue {
+        var value = OffsetCommitValue()
+        value.offset = committed.offset
+        value.leaderEpoch = committed.leaderEpoch
+        value.metadata = committed.metadata
+        value.commitTimestamp = committed.commitTimestamp
+        value.expireTimestamp = committed.expireTimestamp ?? .none
+        value.topicId = self.topics[committed.topicID]
+        return value
     }
 }
 

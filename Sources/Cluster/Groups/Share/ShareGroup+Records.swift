@@ -67,7 +67,7 @@ extension ShareGroup {
 
     /// The record that forgets deleted topics, if there are any. The share coordinators delete their state themselves.
     func recordForDeletedTopics(_ image: MetadataImage) -> GroupRecord? {
-        self.topics.all.allSatisfy { image.topics[$0] != nil } ? nil : self.topicsRecord(self.topics.value(image))
+        self.topics.all.allSatisfy { image.keptName(of: $0) != nil } ? nil : self.topicsRecord(self.topics.value(image))
     }
 
     private func groupRecord(_ value: ShareGroupMetadataValue?) -> GroupRecord {

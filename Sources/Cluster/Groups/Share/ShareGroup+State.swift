@@ -26,7 +26,7 @@ extension ShareGroup {
             operation.waiter?.succeed(&turn)
             return
         }
-        if self.isEmpty, topics.all.isEmpty {
+        if self.isEmpty, topics.all.allSatisfy(image.isBinned) {
             turn.records += self.tombstones
             operation.waiter?.succeed(&turn)
         } else {

@@ -9,7 +9,7 @@ import KafkaStoredMessages
 ///     any          -> deleting       the offsets of the topic or the whole group are to be deleted
 ///     deleting     -> none           the share coordinators have deleted the state
 ///     deleting     -> initializing   the deletion failed, and the topic is used again
-///     any          -> none           the topic was deleted
+///     any          -> none           the topic was deleted, and is not in the bin
 ///
 /// Each step is in the log before the share coordinators are asked, so the group knows of all state that it has.
 struct ShareTopics: Equatable, Sendable {
@@ -44,10 +44,11 @@ struct ShareTopics: Equatable, Sendable {
     }
 
     private static func stored(_ partitions: PartitionsByTopic, _ image: MetadataImage) -> [Value.TopicPartitionsInfo] {
-        partitions.named(in: image).map { topic, partitions in
+        partitions.sorted.compactMap { id, partitions -> Value.TopicPartitionsInfo? in
+            guard let name = image.keptName(of: id) else { return nil }
             var stored = Value.TopicPartitionsInfo()
-            stored.topicId = topic.id
-            stored.topicName = topic.name
+            stored.topicId = id
+            stored.topicName = name
             stored.partitions = partitions
             return stored
         }

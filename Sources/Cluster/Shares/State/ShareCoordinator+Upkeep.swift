@@ -87,7 +87,7 @@ extension ShareCoordinator {
     }
 
     /// The metadata is at least as new as this broker's leadership, so it has all topics of earlier coordinators.
-    private func isOrphan(_ key: SharePartitionKey) -> Bool { self.image.topic(id: key.partition.topicID) == nil }
+    private func isOrphan(_ key: SharePartitionKey) -> Bool { self.image.keptName(of: key.partition.topicID) == nil }
 
     private mutating func rewrite(_ context: MachineContext) -> Decision {
         var records: [ShareRecord] = []

@@ -14,7 +14,7 @@ import TableRows
 /// | loading | committing, closed | the table was read or is new; or it cannot be read |
 /// | open | committing | proposals, new columns, a config, retention, or a new generation is due |
 /// | committing | open | its record is committed |
-/// | closed, open | doubting | the metadata lacks the topic |
+/// | closed, open | doubting | the metadata lacks the topic, also in its bin |
 /// | doubting | closed, dropping | after a look, the metadata has the topic, or still lacks it |
 /// | dropping | dropped | the time of the drop is committed |
 /// | dropped | purging, erasing, erased | the delay has passed; the files are deleted; the tombstone is committed |
@@ -429,10 +429,14 @@ struct TableKeeper: Sendable {
     private mutating func advanceDrop(_ context: TableContext) {
         self.refuseAll("the coordinator does not know the topic")
         guard self.sweep == nil else { return }
+        let isBinned = context.image.isBinned(self.topic)
+        if isBinned { self.hasSeenTopic = true }
         switch self.phase {
         case .closed, .open:
             self.content = nil
             self.nextSweep = nil
+            self.phase = .closed(retry: nil)
+            if isBinned { return }
             self.perform(.look, as: .doubting, now: context.now)
         case .dropped(let due):
             guard due <= context.now else { return }
@@ -447,7 +451,7 @@ struct TableKeeper: Sendable {
     private mutating func confirmDrop(_ context: TableContext) {
         // A restore loses the local topics that are newer than its backup. Their tables are then the only copy.
         let mayPrecedeRestore = self.record == nil && context.image.firstRestoredProducerID != nil
-        if context.image.topic(id: self.topic) != nil {
+        if context.image.keptName(of: self.topic) != nil {
             self.phase = .closed(retry: nil)
         } else if case .dropped(let time)? = self.record {
             self.keepFiles(since: time, context)
@@ -458,10 +462,12 @@ struct TableKeeper: Sendable {
                 + "it stays until you delete its folder"
             self.effects.append(.warn(self.topic, text))
         } else {
-            let text = "dropping the table of a deleted topic; its files stay for apus.log.stray.delete.delay.ms"
-            self.effects.append(.inform(self.topic, text))
-            let record = TableRecord(topic: self.topic, value: .dropped(context.time))
-            self.perform(.append(record), as: .dropping(context.time), now: context.now)
+            // A topic that this coordinator saw leave has had its time in the bin, so the delay counts as over.
+            let since: Timestamp = self.hasSeenTopic && context.image.isUpgraded ? 0 : context.time
+            let kept = since == 0 ? "" : "; its files stay for apus.log.stray.delete.delay.ms"
+            self.effects.append(.inform(self.topic, "dropping the table of a deleted topic" + kept))
+            let record = TableRecord(topic: self.topic, value: .dropped(since))
+            self.perform(.append(record), as: .dropping(since), now: context.now)
         }
     }
 

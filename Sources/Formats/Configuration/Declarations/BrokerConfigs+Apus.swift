@@ -10,8 +10,12 @@ extension BrokerConfigs {
                 + "session timeout."
         ),
         ConfigKey(
+            "apus.bin.ms", .long, "86400000", valid: .atLeast(0), .medium,
+            "How long deleted topics, and what a lowered retention removes, can be brought back; 0 erases at once. "
+                + "The active controller's value applies."),
+        ConfigKey(
             "apus.log.stray.delete.delay.ms", .long, "604800000", valid: .atLeast(-1), .low,
-            "How long stray partition directories and the tables of deleted topics are kept; -1 keeps them forever."),
+            "How long stray partition directories and objects are kept; -1 keeps them forever."),
         ConfigKey(
             "apus.log.scrub.interval.ms", .long, "604800000", valid: .atLeast(-1), .low,
             "The time in which a broker checks all its records once, also in the object store; -1 turns that off."),

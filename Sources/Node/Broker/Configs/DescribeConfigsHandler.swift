@@ -3,6 +3,7 @@ import Authorization
 import ClusterMetadata
 import Configuration
 import Controller
+import KafkaPrimitives
 import KafkaProtocol
 import Serving
 
@@ -67,6 +68,11 @@ struct DescribeConfigsHandler: Sendable {
                 }
                 return result
             }
+            if resource.resourceType == ConfigResource.Kind.bin.rawValue {
+                // Only the empty name lists the bin, so that a request cannot ask for it many times.
+                if resource.resourceName.isEmpty { result.configs = Self.bin(of: image, for: request) }
+                return result
+            }
             switch self.describe(resource, names: names, image) {
             case .failure(let refusal):
                 result.errorCode = refusal.code
@@ -98,6 +104,22 @@ struct DescribeConfigsHandler: Sendable {
             entry.value = list.members[member]
             return entry
         }
+    }
+
+    /// The entries of the topics that the caller may describe, the oldest first.
+    private static func bin(of image: MetadataImage, for request: Request)
+        -> [DescribeConfigsResponse.DescribeConfigsResourceResult]
+    {
+        var configs: [DescribeConfigsResponse.DescribeConfigsResourceResult] = []
+        for var entry in image.bin.values.oldestFirst
+        where !entry.isRestored && request.allows(.describe, on: .topic, entry.name, audit: .probe) {
+            entry.user = ""
+            var config = DescribeConfigsResponse.DescribeConfigsResourceResult()
+            config.name = entry.topicID.description
+            config.value = entry.hexadecimal
+            configs.append(config)
+        }
+        return configs
     }
 
     private struct Refusal: Error {

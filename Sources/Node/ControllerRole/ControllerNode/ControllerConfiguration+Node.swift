@@ -14,6 +14,7 @@ extension ControllerConfiguration {
         self.defaultReplicationFactor = configuration.chosenReplicationFactor
         self.defaultStorage = configuration.settings.string(CloudConfigKey.defaultStorage)
         self.isTopicDeletionEnabled = topics.deleteEnable
+        self.binMilliseconds = configuration.settings.integer("apus.bin.ms")
         if configuration.isSet(DefaultReplication.minimumKey) {
             self.minInsyncReplicas = configuration.topicDefaults.minInsyncReplicas
         }

@@ -174,6 +174,22 @@ struct PermittedCommands {
 
     // MARK: - Configs
 
+    /// Why the caller may not change the bin; nil if it may. Brokers purge it when a disk fills.
+    private func refusal(ofBin actions: [String: String], of resource: ConfigResource)
+        -> (code: ErrorCode, message: String)?
+    {
+        guard resource.kind == .bin else { return nil }
+        func allows(_ operation: AccessOperation) -> Bool {
+            self.request.allows(operation, on: .cluster, ResourceType.clusterName, audit: .probe)
+                || self.request.allows(operation, on: .topic, resource.name)
+        }
+        let isPurge = actions.values.allSatisfy { $0 == BinEntry.Action.purge.rawValue }
+        if isPurge, self.request.allows(.clusterAction, on: .cluster, ResourceType.clusterName, audit: .probe) {
+            return nil
+        }
+        return allows(.delete) && (isPurge || allows(.create)) ? nil : (.topicAuthorizationFailed, Self.refusal)
+    }
+
     /// Why the caller may not direct a group's dead letters, or copies of its records, to a topic; nil if it may.
     private func refusal(ofDeadLetters values: [String: String], of resource: ConfigResource, in image: MetadataImage)
         -> (code: ErrorCode, message: String)?
@@ -198,13 +214,16 @@ struct PermittedCommands {
             let onlyThrottles = Message.changesOnlyThrottles(target)
             let found =
                 self.refusal(ofConfigs: resource, onlyThrottles: onlyThrottles)
+                ?? self.refusal(ofBin: Message.values(in: target), of: resource)
                 ?? self.refusal(ofDeadLetters: Message.values(in: target), of: resource, in: image)
             guard let refusal = found else { return false }
             refused.append((resource, refusal.code, refusal.message))
             return true
         }
         let hasTables: Bool = message.resources.contains { Message.values(in: $0)[TableConfig.key] != nil }
-        if hasTables { context.tableCountMax = self.tableCountMax(in: image) }
+        let hasBin: Bool = message.resources.contains { Message.resource(of: $0).kind == .bin }
+        if hasTables || hasBin { context.tableCountMax = self.tableCountMax(in: image) }
+        context.client = self.request.quotaClient
         var result = controller.alterConfigs(message, context: context)
         for (resource, code, text) in refused {
             Message.answer(resource, with: code, message: text, in: &result.response)

@@ -71,12 +71,14 @@ package final class ReplicaAssigner: Sendable {
         self.fetchers.brokersChanged(delta.changedBrokers, image: image)
         for observer in self.observers.sorted(by: { $0.key < $1.key }) { observer.value.metadataChanged(publication) }
         self.uncut?.image = image
+        let binChanges = delta.changedBinEntries
+        self.removeDeleted(delta.deletedTopics.keys, binChanges: binChanges, image)
         self.closeToClients(delta.changedConfigurations, image)
-        for partition in self.services.replicas.partitions(of: delta.deletedTopics.keys) { self.remove(partition) }
         let changed = self.partitions(affectedBy: delta)
         if self.store.hasUntouchedLogs { self.openFound(changed, image) }
         var round = Round(image)
         for id in changed { self.apply(id, &round) }
+        self.retired += self.store.purge(binChanges, image, localID: self.localID, random: &self.random)
         self.store.saveIncidents()
         self.moveFetchers(round)
         if self.tier != nil { self.watchOwners(of: changed, image) }
@@ -324,7 +326,22 @@ package final class ReplicaAssigner: Sendable {
         round.leaders.append((partition, state.leader, state.leaderEpoch))
     }
 
-    private func remove(_ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false) {
+    /// Removes the replicas of deleted topics. A log whose start must be lowered also goes to the bin, and is opened again
+    /// in its new leader epoch.
+    private func removeDeleted(_ deleted: some Sequence<TopicID>, binChanges: [TopicID], _ image: MetadataImage) {
+        for partition in self.services.replicas.partitions(of: deleted) {
+            let isKept = partition.storage != .cloud && image.keptName(of: partition.id.topicID) != nil
+            self.remove(partition, toBin: isKept)
+        }
+        for partition in self.services.replicas.partitions(of: binChanges) {
+            guard let entry = image.bin[partition.id.topicID], entry.isRestored else { continue }
+            if partition.logConfiguration.binID == entry.offset { self.remove(partition, toBin: true) }
+        }
+    }
+
+    private func remove(
+        _ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false, toBin: Bool = false
+    ) {
         self.mover.removing(partition)
         self.fetchers.stopFetching(partition.id)
         self.services.replicas.remove(partition)
@@ -333,7 +350,7 @@ package final class ReplicaAssigner: Sendable {
         self.services.recordDeletions.wake(partition.id)
         do {
             let log = try self.store.retire(
-                partition, topicRemains: topicRemains, isAwaited: isAwaited, random: &self.random)
+                partition, topicRemains: topicRemains, isAwaited: isAwaited, toBin: toBin, random: &self.random)
             if let log { self.retired.append(log) }
         } catch {
             self.services.log.error(
@@ -411,7 +428,9 @@ package final class ReplicaAssigner: Sendable {
     private func applyConfigurations(_ changed: Set<ConfigResource>, _ image: MetadataImage, hasNewRetention: Bool) {
         let wasUpgraded = exchange(&self.isUpgraded, with: image.isUpgraded)
         let concernsAll = hasNewRetention || wasUpgraded == !image.isUpgraded || changed.contains { $0.kind == .broker }
-        let topics = changed.compactMap { $0.kind == .topic ? image.topicIDs[$0.name] : nil }
+        let topics = changed.compactMap {
+            $0.kind == .topic ? image.topicIDs[$0.name] ?? BinEntry.topicID(ofResource: $0.name) : nil
+        }
         for partition in concernsAll ? self.services.replicas.all : self.services.replicas.partitions(of: topics) {
             let policy = self.topics.policy(of: partition.topicPartition.topic, image)
             partition.policyChanged(policy, now: self.loop.clock.monotonic)

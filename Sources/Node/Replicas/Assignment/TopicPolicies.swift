@@ -23,6 +23,7 @@ final class TopicPolicies: Sendable {
         let isUpgraded: Bool
         let isInternal: Bool
         let defaultRetention: TopicRetention?
+        let binEntry: BinEntry?
     }
 
     init(configuration: BrokerConfiguration, producerTally: ProducerTally) {
@@ -40,7 +41,8 @@ final class TopicPolicies: Sendable {
         let configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
         let inputs = Inputs(
             configs: configs, isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic),
-            defaultRetention: self.defaultRetention.withLock { $0 })
+            defaultRetention: self.defaultRetention.withLock { $0 },
+            binEntry: image.topicIDs[topic].flatMap { image.bin[$0] })
         if let last = self.last.withLock({ $0 }), last.inputs == inputs { return last.policy }
         let policy = self.resolve(topic, image, inputs)
         self.last.withLock { $0 = (inputs, policy) }
@@ -52,8 +54,17 @@ final class TopicPolicies: Sendable {
         let overrides = image.configuration(of: .topic(topic))
         var values = TopicConfiguration(layers: layers, overrides: overrides)
         if let longest = inputs.defaultRetention { values.extend(to: longest.overridden(by: overrides)) }
+        // An object store or a compaction cannot give records back, so there the former retention holds while the entry does.
+        let keepsSegments = values.storage == .local && !values.cleanupPolicy.contains(.compact)
+        if !keepsSegments, inputs.binEntry?.isRestored == false, var former = inputs.binEntry?.retention {
+            former.compacts = true
+            values.extend(to: former)
+        }
         let writers = image.writers(ofTopic: topic)
         var log = Self.log(values)
+        if values.storage == .local, let entry = inputs.binEntry {
+            if entry.isRestored { log.restoredBinID = entry.offset } else if keepsSegments { log.binID = entry.offset }
+        }
         let isAlwaysDurable = inputs.isInternal && !self.configuration.settings.boolean("apus.data.temporary")
         // The log of a cloud partition is only a cache.
         log.isDurable = (values.isDurable || isAlwaysDurable) && log.storage != .cloud

@@ -64,7 +64,9 @@ package final class Housekeeping: Sendable {
         self.repeating(every: LogWriter.tickInterval) {
             for disk in self.services.storageWork.disks { disk.writer.tick() }
         }
+        let relief = BinRelief(services: self.services, store: self.store)
         self.repeating(every: DiskSpace.measuringInterval) {
+            relief.look()
             for disk in self.services.storageWork.disks { disk.writer.space.measureSoon() }
         }
         self.cleaner.start(self)

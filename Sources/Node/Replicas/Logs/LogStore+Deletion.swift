@@ -8,11 +8,11 @@ import Telemetry
 extension LogStore {
     /// A log whose directory was renamed to be deleted. It takes little memory, because thousands may wait.
     package struct RetiredLog: Sendable {
-        fileprivate let id: TopicIDPartition
-        fileprivate let folder: PartitionFolder
+        let id: TopicIDPartition
+        let folder: PartitionFolder
         let directory: Int
-        /// Whether all files stay: those of a `ClosedCache`, or of a log that may have the only copy of records.
-        fileprivate let isKept: Bool
+        /// Whether all files stay: those of a `ClosedCache`, of the bin, or of a log that may have the only copy of records.
+        let isKept: Bool
 
         var topicID: TopicID { self.id.topicID }
     }
@@ -26,8 +26,9 @@ extension LogStore {
     ///   - topicRemains: if true, the log of a cloud partition that was served becomes a `ClosedCache`, and a directory
     ///     with records that were set aside becomes a stray one.
     ///   - isAwaited: whether a loss report waits for the replica. Its directory then becomes a stray one too.
+    ///   - toBin: whether `open` may want the log back.
     package func retire(
-        _ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false,
+        _ partition: Partition, topicRemains: Bool = false, isAwaited: Bool = false, toBin: Bool = false,
         random: inout some RandomNumberGenerator
     ) throws(LogError) -> RetiredLog? {
         guard let index = self.removePlace(of: partition.id) else { return nil }
@@ -36,10 +37,14 @@ extension LogStore {
         let (directory, id) = (self.directories[index].directory, KafkaUUID.random(using: &random))
         self.outdate(partition.topicPartition, in: index)
         // The directory may be kept, and a new log of the partition may get its name.
-        if topicRemains { try partition.withState { state throws(LogError) in try state.log.leaveJournal() } }
+        if topicRemains || toBin { try partition.withState { state throws(LogError) in try state.log.leaveJournal() } }
         let folder: PartitionFolder
-        var isKept = isAwaited
-        if topicRemains, let (closed, mark) = try partition.closeCache(in: directory, id: id) {
+        var isKept = isAwaited || toBin
+        if toBin {
+            let point = partition.checkpoint
+            folder = try partition.retire(in: directory, as: .stray, id: partition.id.topicID.uuid)
+            try self.addToBin(folder, of: partition.id, in: index, point)
+        } else if topicRemains, let (closed, mark) = try partition.closeCache(in: directory, id: id) {
             self.addClosedCache(closed, of: partition.id, in: index, mark: mark)
             folder = closed
             isKept = true

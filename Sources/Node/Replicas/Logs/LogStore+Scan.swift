@@ -58,6 +58,12 @@ extension LogStore {
         /// Whether a checkpoint proves that this broker had a replica with this name here.
         func hasServed(_ name: TopicPartition) -> Bool { self.recoveryPoints[name] != nil }
 
+        func checkpoint(of name: TopicPartition) -> PartitionCheckpoint {
+            PartitionCheckpoint(
+                recoveryPoint: self.recoveryPoints[name] ?? 0, highWatermark: self.highWatermarks[name] ?? 0,
+                logStartOffset: self.logStarts[name] ?? 0, compactedEnd: self.compactedEnds[name] ?? 0)
+        }
+
         func path(of name: TopicPartition) -> String { self.directory.path(of: PartitionFolder(name)) }
 
         fileprivate func isDispensable(_ name: TopicPartition) throws(LogError) -> Bool {

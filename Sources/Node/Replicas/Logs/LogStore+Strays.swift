@@ -38,6 +38,8 @@ extension LogStore {
         case adopt(TopicID)
         /// It is an operator's copy of a partition, under another name.
         case ignore
+        /// Its topic went to the bin while this broker was down.
+        case bin(TopicID)
         case setAside(StrayCause)
     }
 
@@ -50,6 +52,7 @@ extension LogStore {
     ) -> [TopicIDPartition] {
         self.unmarkRivalCaches(image)
         self.setAsideFutureCaches(image, random: &random)
+        self.findBinnedLogs(image, localID: localID, isOnlyVoter: isOnlyVoter, random: &random)
         var isUnambiguous = self.offlinePaths.isEmpty
         for (index, place) in self.directories.enumerated() {
             let origin = place.origin(image)
@@ -115,7 +118,7 @@ extension LogStore {
         do throws(LogError) {
             try self.forEachInService { (index, place) throws(LogError) in
                 for folder in try place.directory.partitionFolders() where folder.state == .stray {
-                    guard case .log(let topicID)? = try place.directory.content(of: folder),
+                    guard case .log(let topicID)? = try place.directory.content(of: folder), !image.isBinned(topicID),
                         try place.directory.deletableSince(folder) == nil,
                         try place.directory.deletableSince(folder, .log) == nil
                     else { continue }
@@ -192,6 +195,10 @@ extension LogStore {
         }
         if place.redundant.contains(name) { return .setAside(.redundant) }
         guard let topic = image.topic(id: topicID) else {
+            let id = TopicIDPartition(topicID: topicID, partition: name.partition)
+            if let entry = image.bin[topicID], entry.name == name.topic, !entry.isCloud, origin != .rival {
+                return self.binnedLog(id) == nil ? .bin(topicID) : .setAside(.superseded)
+            }
             return .setAside(place.causeOfUnknownTopic(name, image, isOnlyVoter: isOnlyVoter))
         }
         guard topic.name == name.topic else { return .ignore }
@@ -218,6 +225,12 @@ extension LogStore {
         case .adopt(let topicID):
             try place.directory.createFolder(PartitionFolder(name), topicID: topicID)
             self.log.warn("restored the partition.metadata of the only replica", ["path": path])
+        case .bin(let topicID):
+            self.forget(name, in: index)
+            self.outdate(name, in: index)
+            let folder = try place.directory.rename(PartitionFolder(name), to: .stray, id: topicID.uuid)
+            let id = TopicIDPartition(topicID: topicID, partition: name.partition)
+            try self.addToBin(folder, of: id, in: index, place.checkpoint(of: name))
         case .ignore:
             self.forget(name, in: index)
             self.log.warn("ignoring a copy of a partition directory with another name", ["path": path])

@@ -47,6 +47,7 @@ package final class LogStore: Sendable {
     let preferredDirectories = Mutex(PreferredDirectories())
     /// The logs of cloud partitions that wait until the store is known to have their records.
     let closedCaches = Mutex<[TopicIDPartition: [ClosedCache]]>([:])
+    let bin = Mutex(Bin())
     /// The stray directories at the start whose replicas a recovered quorum lacks, by the index of their log directory.
     let unknownLogs = Mutex<[Int: [PartitionFolder]]>([:])
     /// The metadata that the replicas follow.
@@ -170,6 +171,7 @@ package final class LogStore: Sendable {
         effectHandler: any ReplicaEffectHandler
     ) throws(LogError) -> Partition {
         let folder = PartitionFolder(name)
+        let binned = try self.takeFromBin(id, name: name, in: index, seed: seed)
         let content = try place.directory.content(of: folder)
         let exists = content == .log(id.topicID) || content == .blank
         let isPromoted = self.promoted.withLock { $0[id] == index }
@@ -201,15 +203,17 @@ package final class LogStore: Sendable {
             try place.directory.markAsRecreated(folder)
         }
         let isClean = isKnown && place.isClean && !isPromoted
-        let recoveryPoint: Offset = isKnown ? place.recoveryPoints[name] ?? 0 : 0
+        let point = binned ?? (isKnown ? place.checkpoint(of: name) : .zero)
+        let restoredStart =
+            content == .log(id.topicID) ? try self.restoreStart(of: name, in: index, policy: policy) : nil
         func openLog(isClean: Bool) throws(LogError) -> PartitionLog {
             let report = self.reporter(
-                of: name, storage: policy.log.storage, repairedFrom: isClean || isOnlyReplica ? nil : recoveryPoint,
-                at: time)
+                of: name, storage: policy.log.storage,
+                repairedFrom: isClean || isOnlyReplica ? nil : point.recoveryPoint, at: time)
             return try place.directory.openLog(
-                folder, configuration: policy.log, recoveryPoint: recoveryPoint,
-                logStartOffset: isKnown ? place.logStarts[name] ?? 0 : 0, isClean: isClean,
-                isNew: !exists, seed: seed, now: time, report: report)
+                folder, configuration: policy.log, recoveryPoint: point.recoveryPoint,
+                logStartOffset: restoredStart ?? point.logStartOffset, isClean: isClean, isNew: !exists, seed: seed,
+                now: time, report: { if restoredStart == nil || $0.kind != .showsDeletedRecords { report($0) } })
         }
         let log =
             if isClean, !isOnlyReplica {
@@ -223,10 +227,10 @@ package final class LogStore: Sendable {
         if isPromoted { self.promoted.withLock { $0[id] = nil } }
         let partition = Partition(
             id: id, topicPartition: name, localID: localID, policy: policy,
-            highWatermark: isKnown ? log.trustedHighWatermark(checkpointed: place.highWatermarks[name] ?? 0) : 0,
+            highWatermark: isKnown || binned != nil ? log.trustedHighWatermark(checkpointed: point.highWatermark) : 0,
             log: log, isNew: !exists, hasCrashed: exists && !place.isClean, effectHandler: effectHandler)
         partition.directoryIndex.store(index, ordering: .relaxed)
-        if isOnlyReplica { self.checkEnd(of: partition, policy.log.storage, in: place, at: time) }
+        if isOnlyReplica, binned == nil { self.checkEnd(of: partition, policy.log.storage, in: place, at: time) }
         return partition
     }
 
@@ -234,7 +238,7 @@ package final class LogStore: Sendable {
     private func place(_ id: TopicIDPartition, _ name: TopicPartition, directoryID: KafkaUUID?) -> Int {
         let preferred = self.preferredDirectories.withLock { $0.take(name) }
         if let index = self.foundDirectory(of: name, topicID: id.topicID) { return index }
-        if let index = self.retiredPlaces.withLock({ $0[id] }) { return index }
+        if let index = self.binnedLog(id)?.index ?? self.retiredPlaces.withLock({ $0[id] }) { return index }
         // It may have the records.
         if let index = self.directories.firstIndex(where: { $0.contents[name] == .unreadable }) { return index }
         if self.directories.count == 1 { return 0 }
@@ -359,10 +363,7 @@ package final class LogStore: Sendable {
         let place = self.directories[index]
         let known = plan.partitions.map(\.topicPartition) + plan.futures.map(\.partition.topicPartition)
         for name in untouched.subtracting(known).sorted() where place.hasServed(name) {
-            let point = PartitionCheckpoint(
-                recoveryPoint: place.recoveryPoints[name] ?? 0, highWatermark: place.highWatermarks[name] ?? 0,
-                logStartOffset: place.logStarts[name] ?? 0, compactedEnd: place.compactedEnds[name] ?? 0)
-            plan.untouched.append((name, point))
+            plan.untouched.append((name, place.checkpoint(of: name)))
         }
         return plan
     }

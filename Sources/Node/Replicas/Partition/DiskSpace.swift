@@ -45,6 +45,13 @@ final class DiskSpace: Sendable {
         return volumeBytes == 0 || free > DiskReserve(volumeBytes: volumeBytes).floor(for: use)
     }
 
+    /// Whether the bin must make room, so that no record is refused. Takes no lock.
+    var isFilling: Bool {
+        let volumeBytes = self.volumeBytes.load(ordering: .acquiring)
+        let free = self.fullAt.load(ordering: .relaxed) - self.taken.load(ordering: .relaxed)
+        return volumeBytes > 0 && free < max(volumeBytes / 20, DiskReserve(volumeBytes: volumeBytes).byteCount * 2)
+    }
+
     /// Counts bytes that are about to be written.
     func take(_ byteCount: Int) {
         let taken = self.taken.add(Int64(byteCount), ordering: .relaxed).newValue

@@ -11,6 +11,8 @@ struct PartitionCheckpoint: Equatable, Sendable {
     var highWatermark: Offset
     var logStartOffset: Offset
     var compactedEnd: Offset
+
+    static let zero = PartitionCheckpoint(recoveryPoint: 0, highWatermark: 0, logStartOffset: 0, compactedEnd: 0)
 }
 
 extension Partition {

@@ -271,6 +271,7 @@ extension Partition.State {
             log.configuration.storage == .local
             ? log.expiredSegmentCount(now: time, highWatermark: self.expirableEnd)
             : log.droppableSegmentCount(manifest: manifest, now: time, highWatermark: highWatermark)
+        guard log.configuration.binID == nil else { return try log.hideSegments(count) }
         result.deletedSegments = try log.dropSegments(count, now: time)
         if result.deletedSegments < count { result.needsFlush = true }
     }

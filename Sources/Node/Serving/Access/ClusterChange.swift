@@ -92,6 +92,9 @@ extension IncrementalAlterConfigsRequest: ClusterChange {
         guard !self.validateOnly else { return [] }
         return self.resources.flatMap { resource -> [String] in
             let text = ConfigResource.text(resource.resourceType, resource.resourceName)
+            if resource.resourceType == ConfigResource.Kind.bin.rawValue {
+                return resource.configs.map { "\(text) \(($0.value ?? "").auditedName)" }
+            }
             guard resource.resourceType == ConfigResource.Kind.role.rawValue else { return [text] }
             // A name with a space could pass for a change of another role.
             guard RoleMember.problem(withRole: resource.resourceName) == nil else { return ["invalid role"] }
@@ -112,6 +115,7 @@ extension ConfigResource {
             case .clientMetrics: "client-metrics"
             case .group: "group"
             case .role: "role"
+            case .bin: "bin"
             default: "type-\(type)"
             }
         return "\(kind):\(name.isEmpty ? "<default>" : name)"

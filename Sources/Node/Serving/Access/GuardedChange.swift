@@ -26,6 +26,7 @@ struct GuardedResource {
     static func config(_ type: Int8, _ name: String) -> GuardedResource {
         switch ConfigResource.Kind(rawValue: type) {
         case .topic: .topic(name)
+        case .bin: GuardedResource(type: .topic, name: name, operation: .delete)
         case .group: .group(name)
         case .role: GuardedResource(type: .cluster, name: ResourceType.clusterName, operation: .alter)
         default: .cluster

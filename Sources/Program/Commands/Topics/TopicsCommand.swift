@@ -8,7 +8,7 @@ enum TopicsCommand {
     static var command: Command {
         Command(
             CommandDeclaration(
-                "topics", "Create, list, describe, alter and delete topics.",
+                "topics", "Create, list, describe, alter, delete and undelete topics.",
                 examples: [
                     "apus topics create --topic orders --partitions 12 --replication-factor 3",
                     "apus topics describe --topic orders",
@@ -20,7 +20,7 @@ enum TopicsCommand {
                 Command(self.alterDeclaration) { try self.alter($0, $1) },
                 Command(self.deleteDeclaration) { try self.delete($0, $1) },
                 Command(DeleteRecordsCommand.declaration) { try DeleteRecordsCommand.run($0, $1) },
-            ])
+            ] + BinCommands.all)
     }
 
     private static let createDeclaration = CommandDeclaration(
@@ -112,8 +112,11 @@ enum TopicsCommand {
         ])
 
     private static let deleteDeclaration = CommandDeclaration(
-        "delete", "Delete topics and their records.",
-        discussion: "Exits with 3 if only some of the topics were deleted.",
+        "delete", "Move topics to the bin.",
+        discussion: """
+            For a day, 'apus topics undelete' brings a topic back, and 'apus topics purge' erases it. Exits with 3 if \
+            only some of the topics were deleted.
+            """,
         options: [
             OptionDeclaration(
                 "--topic", short: "-t", value: "NAME", required: true, repeated: true,

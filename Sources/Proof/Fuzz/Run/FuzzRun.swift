@@ -35,7 +35,7 @@ package struct FuzzRun {
                 // Groups are created and lose their members while a client waits for a response.
                 "group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1",
                 // What requests leave behind does not outlive them for long.
-                "offsets.retention.minutes=1", "offsets.retention.check.interval.ms=10000",
+                "offsets.retention.minutes=1", "offsets.retention.check.interval.ms=10000", "apus.bin.ms=10000",
                 "producer.id.expiration.ms=30000", "transactional.id.expiration.ms=60000",
                 "transaction.remove.expired.transaction.cleanup.interval.ms=10000",
             ])

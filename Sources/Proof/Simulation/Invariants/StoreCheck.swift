@@ -85,7 +85,7 @@ final class StoreCheck: Check {
     private func checkDeletion(of key: String, _ memory: ClusterMemory) throws(Violation) {
         switch ObjectKeys.parse(key) {
         case .partition(let id, _, let object):
-            guard memory.metadata.partition(id) != nil, let manifest = self.current[id] else { return }
+            guard memory.metadata.keptName(of: id.topicID) != nil, let manifest = self.current[id] else { return }
             if manifest.id == object || manifest.segments.contains(where: { $0.id == object })
                 || manifest.pages.contains(where: { $0.id == object })
             {

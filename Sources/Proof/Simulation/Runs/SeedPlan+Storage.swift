@@ -12,6 +12,8 @@ extension SeedPlan {
         if self.isTogether { kinds = [.local, .tiered, .cloud] }
         // A collector that was down during the deletion of a topic keeps its objects for this time.
         self.shape = self.shape.withObjectStore.with("apus.log.stray.delete.delay.ms", "3000")
+        // The run ends only when the objects of deleted topics are gone.
+        self.shape = self.shape.with("apus.bin.ms", "3000")
         for (key, values) in Self.storeSettings {
             if let value = values.randomElement(using: &random) ?? nil { self.shape.properties[key] = value }
         }

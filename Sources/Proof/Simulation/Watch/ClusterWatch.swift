@@ -31,6 +31,8 @@ package final class ClusterWatch {
     private var rotten: Set<NodeID> = []
     private var nextCacheChecks: [NodeID: Instant] = [:]
     private var states: [TopicIDPartition: PartitionState] = [:]
+    /// The committed records of deleted topics, which must all be there if a topic comes back.
+    private var binned: [TopicIDPartition: BatchList] = [:]
     private var metadata = CommittedMetadata()
 
     package init(_ cluster: SimulatedCluster, checks: [any Check] = ClusterWatch.allChecks()) {
@@ -171,6 +173,7 @@ package final class ClusterWatch {
         switch observation {
         case .partition(let id, let state):
             self.memory.noteLeader(of: id, state)
+            if let committed = self.binned.removeValue(forKey: id) { self.memory.committed[id] = committed }
             guard let before = self.states.updateValue(state, forKey: id) else {
                 self.memory.committed[id] = BatchList()
                 self.memory.topicNames[id.topicID] = self.memory.metadata.topic(id: id.topicID)?.name
@@ -190,7 +193,9 @@ package final class ClusterWatch {
                 self.memory.forks[id, default: []].append(fork)
             }
         case .deleted(let topic, _):
-            for id in self.memory.committed.keys where id.topicID == topic { self.memory.committed[id] = nil }
+            for id in self.memory.committed.keys where id.topicID == topic {
+                self.binned[id] = self.memory.committed.removeValue(forKey: id)
+            }
         case .started, .ended, .emptied, .quorum, .replica, .removed, .committed, .served, .located, .acknowledged:
             break
         }

@@ -1,5 +1,6 @@
 import ApusCore
 import Authorization
+import ClusterMetadata
 import EventLoop
 import KafkaAdmin
 import KafkaClient
@@ -182,6 +183,11 @@ extension IncrementalAlterConfigsRequest {
     init(_ changes: [SettingChange], of owner: SettingOwner) {
         self.init()
         self.resources = [AlterConfigsResource(changes, of: owner)]
+    }
+
+    init(_ action: BinEntry.Action, of entry: BinEntry) {
+        self.init([SettingChange(.set, entry.topicID.description, action.rawValue)], of: .topic(entry.name))
+        self.resources[0].resourceType = ConfigResource.Kind.bin.rawValue
     }
 }
 

@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 import EventLoop
 import KafkaAdmin
 import KafkaClient
@@ -7,7 +8,7 @@ import KafkaProtocol
 import LossReports
 import Serving
 
-/// An administrator who creates, extends and deletes topics, changes their configs and requests elections.
+/// An administrator who creates, extends, deletes and undeletes topics, changes their configs and requests elections.
 package final class AdminWorkload: Workload, @unchecked Sendable {
     // Unchecked: only the thread that runs the world uses it.
 
@@ -37,7 +38,7 @@ package final class AdminWorkload: Workload, @unchecked Sendable {
     package var isQuiet: Bool { self.requests.isQuiet }
 
     private func act(_ admin: AdminClient) {
-        switch Int.random(in: 0..<10, using: &self.requests.random) {
+        switch Int.random(in: 0..<12, using: &self.requests.random) {
         case 0, 1: self.make(admin)
         case 2: self.delete(admin)
         case 3, 4: self.grow(admin)
@@ -46,6 +47,7 @@ package final class AdminWorkload: Workload, @unchecked Sendable {
             let topic = self.context.topics.randomElement(using: &self.requests.random)
             admin.electPreferred(topic, self.requests.start("electing preferred leaders"))
         case 8: self.recover()
+        case 9, 10: self.changeBin(admin)
         default: admin.electPreferred(nil, self.requests.start("electing all preferred leaders"))
         }
     }
@@ -90,6 +92,18 @@ package final class AdminWorkload: Workload, @unchecked Sendable {
         }
         self.context.doom(topic.name)
         admin.delete(topic.name, self.requests.start("deleting \(topic.name)"))
+    }
+
+    private func changeBin(_ admin: AdminClient) {
+        let entries = self.context.watch.memory.metadata.bin.values.oldestFirst.filter {
+            !$0.isRestored && self.context.topic($0.name) != nil
+        }
+        guard let entry = entries.randomElement(using: &self.requests.random) else {
+            return self.requests.start("the bin is empty")(.noError)
+        }
+        let action: BinEntry.Action = Int.random(in: 0..<4, using: &self.requests.random) == 0 ? .purge : .restore
+        let note = self.requests.start("asking the bin to \(action.rawValue) \(entry.name)")
+        admin.ask(IncrementalAlterConfigsRequest(action, of: entry), note) { $0.responses.first?.errorCode }
     }
 
     private func grow(_ admin: AdminClient) {

@@ -22,7 +22,7 @@ enum EntryName: Hashable {
         CompactionGaps.allCases.map(\.rawValue) + [
             LeaderEpochCheckpoint.name, LoweredRecoveryPoint.name, CompactionGaps.markName,
             ListedTransactionIndex.fileName, RestartOffset.name, CompactedRange.fileName, StoreMark.name,
-            SpareSnapshot.name, LogStartFile.name,
+            SpareSnapshot.name, LogStartFile.name, BinFile.offsets.rawValue, BinFile.start.rawValue,
         ])
     private static let externalNames: Set<String> = [
         PartitionMetadata.name, QuorumState.fileName, LogDirectory.cacheMarkName, LogDirectory.recreatedMarkName,

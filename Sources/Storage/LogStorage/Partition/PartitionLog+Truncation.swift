@@ -133,6 +133,7 @@ extension PartitionLog {
         }
         guard offset > self.logStartOffset else { return false }
         return try self.changing { () throws(LogError) in
+            try self.noteBinnedStart()
             self.logStartOffset = offset
             self.producers.table.logStartAdvanced(to: offset)
             if self.epochs.truncate(before: offset) { try self.writeEpochs() }

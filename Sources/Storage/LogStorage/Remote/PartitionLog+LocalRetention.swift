@@ -66,8 +66,7 @@ extension PartitionLog {
     /// then, with the durability of `advanceLogStart`.
     package func expireWithoutUpload(now: Timestamp, highWatermark: Offset) throws(LogError) {
         guard self.configuration.isUploadDisabled, self.localStartOffset == self.logStartOffset else { return }
-        let count = self.expiredSegmentCount(now: now, highWatermark: highWatermark)
-        if count > 0 { _ = try self.advanceLogStart(to: self.endOffset(ofSegment: count - 1)) }
+        try self.hideSegments(self.expiredSegmentCount(now: now, highWatermark: highWatermark))
     }
 
     /// Whether a newer manifest than `manifest` could let this log delete a segment.

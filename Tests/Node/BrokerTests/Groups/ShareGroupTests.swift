@@ -70,7 +70,7 @@ import Testing
         let node = try self.serving()
         defer { node.kill() }
         for value in ["done", "waiting"] { try node.produce(value, to: "events") }
-        try node.repeating { try node.alterQueue(to: 1) == [.noError] }
+        try node.repeating { try node.alterQueue(to: 1) == [.noError, .noError] }
         let id = try AccessCase.topicID(node)
         #expect(try node.deleteTopic("events") == .noError)
         _ = node.machine.run(for: .seconds(5)) { false }

@@ -120,6 +120,7 @@ import Testing
     func retentionLimits(key: String, value: String) throws {
         let test = try self.serving([
             "log.retention.check.interval.ms": "1000", "log.initial.task.delay.ms": "0", "log.roll.ms": "1000",
+            "apus.bin.ms": "0",
         ])
         for _ in 0..<3 {
             #expect(try self.produce(test).errorCode == .noError)
@@ -167,17 +168,16 @@ import Testing
 
     @Test(
         "Retention can be set in minutes and in hours",
-        arguments: [
-            ("log.retention.minutes", "89", true), ("log.retention.minutes", "91", false),
-            ("log.retention.hours", "1", true), ("log.retention.hours", "2", false),
-        ])
-    func retentionUnits(key: String, value: String, isDeleted: Bool) throws {
+        arguments: [("log.retention.minutes", "2", 120), ("log.retention.hours", "1", 3600)]
+            as [(String, String, Int64)])
+    func retentionUnits(key: String, value: String, seconds: Int64) throws {
         let test = try self.serving([
             "log.retention.check.interval.ms": "1000", "log.initial.task.delay.ms": "0", key: value,
         ])
-        #expect(try self.produce(test, age: 90 * 60_000).errorCode == .noError)
+        #expect(try self.produce(test).errorCode == .noError)
         let partition = try self.partition(test)
-        #expect(test.machine.run(for: .seconds(3)) { partition.figures.logStartOffset == 1 } == isDeleted)
+        #expect(!test.machine.run(for: .seconds(seconds - 3)) { partition.figures.logStartOffset == 1 })
+        #expect(test.machine.run(for: .seconds(6)) { partition.figures.logStartOffset == 1 })
     }
 
     @Test(

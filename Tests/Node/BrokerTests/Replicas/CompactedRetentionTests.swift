@@ -6,7 +6,8 @@ struct CompactedRetentionTests {
     @Test("expired segments go at the cleaner's next look, before it can merge them with newer ones")
     func beforeCompaction() throws {
         let test = try TestNode(
-            seed: 1, properties: ["log.cleaner.backoff.ms": "20000", "log.initial.task.delay.ms": "3600000"])
+            seed: 1,
+            properties: ["log.cleaner.backoff.ms": "20000", "log.initial.task.delay.ms": "3600000", "apus.bin.ms": "0"])
         try test.start()
         #expect(test.runUntilServing())
         let settings: KeyValuePairs = [

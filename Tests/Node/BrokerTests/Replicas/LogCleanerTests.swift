@@ -76,7 +76,7 @@ import Testing
     func deletionDuringCompaction() throws {
         // A step of 64 KiB, followed by a long pause.
         let slow = ["log.cleaner.io.max.bytes.per.second": "100", "log.cleaner.io.buffer.size": "65536"]
-        let test = try self.start(4, slow)
+        let test = try self.start(4, slow.merging(["apus.bin.ms": "1000"]) { $1 })
         let settings: KeyValuePairs = ["cleanup.policy": "compact", "internal.segment.bytes": "200000"]
         #expect(try test.createTopic("table", settings) == .noError)
         let value = String(repeating: "x", count: 10_000)
@@ -172,7 +172,7 @@ import Testing
             [
                 "log.cleaner.io.max.bytes.per.second": "6500", "log.cleaner.io.buffer.size": "65536",
                 "log.cleaner.threads": "\(threads)", "log.initial.task.delay.ms": "0",
-                "log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "5000",
+                "log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "5000", "apus.bin.ms": "0",
             ])
         for topic in topics {
             #expect(

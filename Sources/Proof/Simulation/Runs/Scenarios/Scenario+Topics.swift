@@ -1,5 +1,5 @@
 package import ApusCore
-import ClusterMetadata
+package import ClusterMetadata
 import ControllerRole
 import KafkaAdmin
 import KafkaClient
@@ -123,6 +123,18 @@ extension Scenario {
         request.topics = [topic]
         try self.askController(request) { $0.responses.first?.errorCode }
         try self.wait(until: "\(partition) is removed") { self.replica(of: partition, on: leader) == nil }
+    }
+
+    /// Applies an action to the oldest entry of the bin with the topic's name, and waits until that is committed.
+    package func changeBin(_ action: BinEntry.Action, of partition: TopicPartition) throws(Violation) {
+        var found: BinEntry?
+        try self.wait(until: "\(partition.topic) is in the bin") {
+            found = self.committedMetadata.bin.values.oldestFirst.first { $0.name == partition.topic && !$0.isRestored }
+            return found != nil
+        }
+        guard let entry = found else { return }
+        try self.askController(IncrementalAlterConfigsRequest(action, of: entry)) { $0.responses.first?.errorCode }
+        try self.wait(until: "the bin has changed") { self.committedMetadata.bin[entry.topicID] != entry }
     }
 
     /// Has the controller elect another in-sync replica, and waits until that is committed. Brokers may not know it yet.

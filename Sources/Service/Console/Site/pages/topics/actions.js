@@ -55,7 +55,7 @@ export function deleteTopic({ name, records, bytes: local, remote_bytes: remote 
   change({
     title: `Delete ${name}`,
     text: `This deletes all records of the topic${amount}, and the offsets that groups have committed for it. ` +
-      "It cannot be undone.",
+      "While the topic is in the bin, `apus topics undelete` brings it back.",
     submit: "Delete topic",
     destructive: true,
     confirm: name,

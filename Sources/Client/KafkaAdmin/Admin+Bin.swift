@@ -1,0 +1,35 @@
+import ApusCore
+package import ClusterMetadata
+package import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
+
+extension Admin {
+    /// The entries of the bin whose topics the user may describe, the oldest first.
+    ///
+    /// - Throws: `refused` if the cluster has no bin, or the errors of `ClusterClient.request`.
+    package func bin() async throws(ClientError) -> [BinEntry] {
+        var resource = DescribeConfigsRequest.DescribeConfigsResource()
+        resource.resourceType = ConfigResource.Kind.bin.rawValue
+        var request = DescribeConfigsRequest()
+        request.resources = [resource]
+        let result = try await self.cluster.request(request, timeout: self.timeout).results.first
+        guard let result, result.errorCode == .noError else {
+            throw .refused(result?.errorCode ?? .unknownServerError, "the bin needs Apus 0.5.0", "listing the bin")
+        }
+        return result.configs.compactMap { $0.value.flatMap(BinEntry.init(hexadecimal:)) }
+    }
+
+    /// Restores or purges an entry. The call can be repeated.
+    ///
+    /// - Throws: `refused`, or the errors of `ClusterClient.request`. In the latter case the change may have been made.
+    package func changeBin(_ action: BinEntry.Action, _ entry: BinEntry) async throws(ClientError) {
+        let change = SettingChange(.set, entry.topicID.description, action.rawValue)
+        var request = IncrementalAlterConfigsRequest()
+        request.resources = [.init([change], of: .topic(entry.name))]
+        request.resources[0].resourceType = ConfigResource.Kind.bin.rawValue
+        let answer = try await self.askController(request) { $0.responses.map(\.errorCode) }.responses.first
+        let task = "\(action == .purge ? "purging" : "undeleting") topic '\(entry.name)'"
+        try AdminOutcome((), answer?.errorCode, answer?.errorMessage, task, ()).result.get()
+    }
+}

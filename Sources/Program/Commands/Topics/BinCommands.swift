@@ -1,0 +1,80 @@
+import ApusCore
+import ClusterMetadata
+import CommandLineArguments
+import KafkaAdmin
+import KafkaClient
+
+/// `apus topics bin`, `undelete` and `purge`.
+enum BinCommands {
+    static var all: [Command] {
+        [
+            Command(self.listDeclaration) { try self.list($0, $1) },
+            Command(self.undeleteDeclaration) { try self.change($0.has("--replace") ? .replace : .restore, $0, $1) },
+            Command(self.purgeDeclaration) { try self.change(.purge, $0, $1) },
+        ]
+    }
+
+    private static let options =
+        [
+            OptionDeclaration("--topic", short: "-t", value: "NAME", required: true, "The name of the topic."),
+            OptionDeclaration("--topic-id", value: "ID", "Only this one of the topics with the name."),
+        ] + AdminOutput.options
+
+    private static let listDeclaration = CommandDeclaration(
+        "bin", "List the deleted topics and the lowered retentions that can be undone.", options: AdminOutput.options)
+
+    private static let undeleteDeclaration = CommandDeclaration(
+        "undelete", "Bring back a deleted topic, or what its lowered retention has removed.",
+        discussion: "A topic returns with its configs, its table and the offsets of its groups.",
+        options: [.flag("--replace", "If another topic has the name now, move that one to the bin.")] + Self.options)
+
+    private static let purgeDeclaration = CommandDeclaration(
+        "purge", "Erase what the bin has of a topic. This cannot be undone.", options: Self.options)
+
+    private static func list(_ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32 {
+        let entries = try ClientSession.administer(parsed) { try await $0.bin() }
+        var table = TextTable([.init("Topic"), .init("Id"), .init("Cause"), .init("Since"), .init("Until")])
+        for entry in entries {
+            let times = [entry.time, entry.expiry].map { UTCTime($0).wholeSeconds }
+            table.add([entry.name, entry.topicID.description, self.cause(of: entry)] + times)
+        }
+        let text = entries.isEmpty ? "The bin is empty.\n" : table.text
+        terminal.write(parsed.has("--json") ? self.json(entries).indentedText + "\n" : text)
+        return 0
+    }
+
+    private static func change(_ action: BinEntry.Action, _ parsed: ParsedCommand, _ terminal: Terminal) throws -> Int32
+    {
+        let name = parsed.required("--topic")
+        let id = parsed.value("--topic-id")
+        let entries = try ClientSession.administer(parsed) { admin in
+            let entries = try await admin.bin().filter {
+                $0.name == name && (id == nil || id == $0.topicID.description)
+            }
+            guard !entries.isEmpty else { throw CommandFailure("the bin has no such topic; see 'apus topics bin'") }
+            guard action == .purge || entries.count == 1 else {
+                throw CommandFailure(
+                    "the bin has \(entries.count) topics of this name; choose a --topic-id from 'apus topics bin'")
+            }
+            for entry in entries { try await admin.changeBin(action, entry) }
+            return entries
+        }
+        let verb = action == .purge ? "Purged" : "Brought back"
+        let lines = entries.map { "\(verb) \($0.retention == nil ? "topic" : "the old records of topic") \(name)." }
+        AdminOutput.show(self.json(entries), or: lines, parsed, terminal)
+        return 0
+    }
+
+    private static func cause(of entry: BinEntry) -> String { entry.retention == nil ? "deletion" : "retention" }
+
+    private static func json(_ entries: [BinEntry]) -> JSONValue {
+        let values = entries.map { entry in
+            JSONValue.object([
+                "topic": .string(entry.name), "topicId": .string(entry.topicID.description),
+                "cause": .string(self.cause(of: entry)), "since": .string(UTCTime(entry.time).description),
+                "until": .string(UTCTime(entry.expiry).description),
+            ])
+        }
+        return .array(values)
+    }
+}
