@@ -159,6 +159,10 @@ package struct ApplyPlan: Sendable {
     private mutating func declare(_ resource: Resource) {
         let declaration = SetFact(self.options.set, .declares, resource.key)
         if !self.facts[resource.key, default: []].contains(declaration) { self.recorded.append(declaration) }
+        let mark = SetFact(self.options.set, .keeps, resource.key)
+        if resource.isKept != self.facts[resource.key, default: []].contains(mark) {
+            if resource.isKept { self.recorded.append(mark) } else { self.withdrawn.append(mark) }
+        }
         guard resource.isManaged else { return }
         guard self.state.copies[resource.key] == nil else {
             self.notes.append("\(resource.label) is not compared: a mirror manages it")
@@ -212,6 +216,8 @@ package struct ApplyPlan: Sendable {
         }
         if let other = self.otherSet(declaring: key) {
             self.notes.append("\(key) is not in the files, and stays: set '\(other)' declares it")
+        } else if self.facts[key, default: []].contains(where: { $0.verb == .keeps }) {
+            self.notes.append("\(key) is not in the files, and stays: its last file said to keep it")
         } else if TopicRules.isProtected(old) {
             self.notes.append("\(key) is not in the files, and stays: it is protected against deletion")
         } else if self.state.copies[key] != nil {

@@ -16,6 +16,8 @@ package struct Resource: Hashable, Sendable {
     package var password: Password?
     /// If false, it is neither created, changed nor pruned.
     package var isManaged = true
+    /// Whether it stays when it has left the files.
+    package var isKept = false
     /// The id of an existing topic. Other kinds have none.
     package var id = ""
     /// `file:line`; empty for a resource of the cluster.

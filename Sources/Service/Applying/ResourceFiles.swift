@@ -56,6 +56,7 @@ package struct ResourceFiles {
                 for var resource in try self.parse(node) {
                     resource.origin = "\(self.file):\(node.line)"
                     resource.isManaged = node["managed"]?.scalar?.lowercased() != "false"
+                    resource.isKept = !resource.isManaged || node["keep"]?.scalar?.lowercased() == "true"
                     if let first = self.origins[resource.key] {
                         if resource.acl != nil { continue }
                         throw YAMLError(line: node.line, "\(resource.key) is already declared at \(first)")
@@ -80,8 +81,10 @@ package struct ResourceFiles {
         let others: [String] = hasConfig ? ["kind", "config"] : kind == .user ? ["kind", "password"] : ["kind"]
         let naming: [ResourceField] = isNamed ? [ResourceField("name", or: nil)] : []
         var fields = try ResourceField.read(
-            naming + ResourceField.all(of: kind) + [ResourceField("managed", .flag)], in: node, others: others)
+            naming + ResourceField.all(of: kind) + [ResourceField("managed", .flag), ResourceField("keep", .flag)],
+            in: node, others: others)
         fields["managed"] = nil
+        fields["keep"] = nil
         let name = fields.removeValue(forKey: "name")?.string ?? ""
         try node.require(!isNamed || !name.isEmpty, "name", "is empty")
         for list in ["mechanisms", "versions", "operations", "topics"] {

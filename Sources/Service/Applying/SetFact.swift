@@ -14,6 +14,8 @@ package struct SetFact: Hashable, Sendable {
     package enum Verb: String, Sendable {
         /// The resource was in the files of the last run.
         case declares
+        /// The last file that declared it said that it must not be pruned.
+        case keeps
         /// A run was about to create it.
         case attempted
         /// The cluster has confirmed the creation. For a topic, the detail is its id.

@@ -11,6 +11,7 @@ struct Strimzi {
     private var notes: [YAMLError] = []
     /// Whether the current object may be changed. If not, it is still declared, so that it is not pruned.
     private var isManaged = true
+    private var isKept = false
     /// The label `strimzi.io/cluster` of the earlier objects of a list.
     private var cluster: String?
 
@@ -23,6 +24,14 @@ struct Strimzi {
     private static let quotas = [
         "producerByteRate": "producer_byte_rate", "consumerByteRate": "consumer_byte_rate",
         "requestPercentage": "request_percentage", "controllerMutationRate": "controller_mutation_rate",
+    ]
+    /// The annotations and labels with which GitOps tools keep an object that has left their files, in lower case.
+    private static let keepMarks: [String: [String]] = [
+        "argocd.argoproj.io/sync-options": ["prune=false", "prune=confirm", "delete=false", "delete=confirm"],
+        "helm.sh/resource-policy": ["keep"], "kustomize.toolkit.fluxcd.io/prune": ["disabled"],
+        "kustomize.toolkit.fluxcd.io/reconcile": ["disabled"], "kapp.k14s.io/delete-strategy": ["orphan"],
+        "cli-utils.sigs.k8s.io/on-remove": ["keep"], "client.lifecycle.config.k8s.io/deletion": ["detach"],
+        "configmanagement.gke.io/managed": ["disabled"],
     ]
     /// The topic configs that Kafka 4.0 has removed.
     private static let removedConfigs = [
@@ -76,6 +85,10 @@ struct Strimzi {
                 throw YAMLError(line: label.line, "the list has resources of several clusters; \(remedy)")
             }
             self.cluster = label.scalar
+        }
+        self.isKept = Self.keepMarks.contains { key, marks in
+            let texts = ["annotations", "labels"].compactMap { metadata[$0]?[key]?.scalar?.lowercased() }
+            return texts.flatMap { ConfigValue.entries($0) }.contains(where: marks.contains)
         }
         self.isManaged = true
         for entry in try metadata["annotations"]?.pairs() ?? [] where entry.key.hasPrefix("strimzi.io/") {
@@ -207,6 +220,7 @@ struct Strimzi {
         var fields = fields
         fields["kind"] = place.replaced(by: kind.rawValue)
         if !self.isManaged { fields["managed"] = place.replaced(by: "false") }
+        if self.isKept { fields["keep"] = place.replaced(by: "true") }
         self.resources.append(place.replaced(byMap: fields))
     }
 
