@@ -15,6 +15,8 @@ extension GroupCoordinator {
     mutating func cleanUp(_ turn: inout Turn) {
         var round = self.cleanup.resume(
             turn.context.now, interval: self.configuration.offsetRetentionCheckInterval)
+        turn.records = self.recordsOfTopicsThatLeftBin()
+        guard turn.records.isEmpty else { return self.cleanup.stop(round, hasTombstones: true) }
         if round.position == 0, self.topics.hasGrown { self.forgetUnusedTopics() }
         let end = min(round.position + Self.groupsPerTick, self.groups.positionRange.upperBound)
         var visitedCount = 0
@@ -26,6 +28,7 @@ extension GroupCoordinator {
             visitedCount += entry.offsets.count
             let limit = Self.tombstonesPerTick - turn.records.count
             let deleted = self.outdatedOffsets(of: entry, round, turn.context.time, limit: limit)
+            turn.records += deleted.compactMap { self.recordForBin($0, of: entry.id) }
             turn.records += deleted.map { self.tombstone(entry.id, $0) }
             // If a group has more to delete, it is visited again after these tombstones are applied.
             guard deleted.count < limit else { break }

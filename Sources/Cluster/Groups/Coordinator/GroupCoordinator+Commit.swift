@@ -180,6 +180,7 @@ extension GroupCoordinator {
     mutating func apply(
         _ key: OffsetCommitKey, _ value: OffsetCommitValue?, _ producer: TransactionalProducer?, at offset: Offset
     ) {
+        if self.binned.apply(key, value) { return }
         let id = GroupID(key.group)
         guard let value else {
             guard let topic = self.topics.number(of: key.topic) else { return }

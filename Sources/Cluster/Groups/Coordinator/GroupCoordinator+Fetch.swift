@@ -23,6 +23,7 @@ extension GroupCoordinator {
         if let topics = request.topics {
             var told: Set<GroupOffsets.Partition> = []
             response.topics = topics.map { self.answer($0, offsets, requireStable, &told) }
+            self.binned.complete(&response)
         } else {
             response.topics = self.answerAll(offsets, requireStable)
         }

@@ -23,6 +23,7 @@ package struct GroupCoordinator: CoordinatorMachine {
     /// True after `activated`. Records applied afterwards were written by this coordinator.
     private(set) var isActive = false
     var cleanup = OffsetCleanup()
+    var binned = BinnedOffsets()
     /// The offset after the last applied record.
     private var endOffset: Offset = 0
     private var random: SeededRandom
@@ -212,6 +213,7 @@ extension GroupCoordinator {
         // Topics may have been deleted while no broker or another one was the coordinator.
         let topics = self.environment.topics.image.topics
         if self.topics.knownIDs.contains(where: { topics[$0] == nil }) { self.cleanup.forgetMissingTopics() }
+        self.reviewBin()
         var turn = Turn(context, self.configuration)
         for position in self.groups.positionRange {
             self.groups[position: position]?.group.classic?.activated(&turn)
@@ -266,6 +268,7 @@ extension GroupCoordinator {
         hasChangedTopics: Bool = true
     ) {
         self.environment.topics.update(image, hasNewTopics: hasNewTopics, hasChangedTopics: hasChangedTopics)
+        self.reviewBin()
         // The deletion visits all groups, which is not needed for topics that never had offsets here.
         let committed = deletedTopics.values.filter { self.topics.number(of: $0) != nil }
         self.cleanup.forget(committed, before: self.endOffset)
