@@ -422,11 +422,12 @@ struct TableCoordinatorTests {
         try bench.expect([new], upTo: 20)
     }
 
-    @Test("the files of a deleted topic stay for the delay, which continues under a new coordinator")
+    @Test("the files of a topic that vanished unseen stay for the delay, which continues under a new coordinator")
     func drop() throws {
         let bench = try TableBench()
         let file = try bench.commit()
         try bench.deleteTopic()
+        try bench.elect()
         bench.wait(0)
         bench.wait(999)
         try bench.elect()

@@ -27,6 +27,7 @@ declare namespace API {
     "client-metrics/{instance}": ClientMetricsList;
     "clients": ConnectedClientPage;
     "configs": ConfigList;
+    "configs/losses": ConfigLossList;
     "connect": ConnectClusterList;
     "connect/{cluster}": ConnectOverview;
     "features": FeatureList;
@@ -308,6 +309,10 @@ declare namespace API {
 
   interface ConfigList {
     data: Config[];
+  }
+
+  interface ConfigLossList {
+    data: string[];
   }
 
   interface ConnectCluster {
