@@ -2,6 +2,7 @@ import ApusCore
 import Authorization
 import ClusterMetadata
 import Connectors
+import KafkaAdmin
 
 /// What a run may do.
 package struct ApplyOptions: Sendable {
@@ -308,7 +309,7 @@ package struct ApplyPlan: Sendable {
             step.details.append(Self.change(name, old[name], new))
         }
         guard step.old != nil, !step.configs.isEmpty else { return }
-        step.losses = TopicRules.losses(
+        step.losses = ConfigLosses.losses(
             by: step.configs, from: self.state.effectiveConfigs[step.key.name] ?? [:],
             defaults: self.state.defaultConfigs)
         if let topic = step.old, TopicRules.isProtected(topic), TopicRules.liftsProtection(step.resource) {

@@ -1,7 +1,6 @@
 import ApusCore
 import ClusterMetadata
 import Configuration
-import KafkaAdmin
 
 /// What the configs of topics mean for a plan.
 enum TopicRules {
@@ -29,12 +28,5 @@ enum TopicRules {
             // Another version of the broker may allow more.
             return text
         }
-    }
-
-    /// What `ConfigLosses` says about the changes of a topic.
-    static func losses(by changes: [String: String?], from effective: [String: String], defaults: [[String: String]])
-        -> [String]
-    {
-        ConfigLosses.losses(by: changes, from: effective, defaults: defaults)
     }
 }
