@@ -11,21 +11,24 @@ package struct LateTransaction: Hashable, Sendable {
     /// The last stable offset cannot pass this offset, so `read_committed` consumers see no later records.
     package var firstOffset: Offset
     package var lastWrittenAt: Timestamp
+    /// Whether it was open while its topic was in the bin. It is late then, however recent it is.
+    package var wasBinned: Bool
 
     package init(
         partition: TopicPartition, producer: TransactionalProducer, coordinatorEpoch: Int32, firstOffset: Offset,
-        lastWrittenAt: Timestamp
+        lastWrittenAt: Timestamp, wasBinned: Bool = false
     ) {
         self.partition = partition
         self.producer = producer
         self.coordinatorEpoch = coordinatorEpoch
         self.firstOffset = firstOffset
         self.lastWrittenAt = lastWrittenAt
+        self.wasBinned = wasBinned
     }
 }
 
 /// Detects hanging transactions: late ones that no coordinator knows. Each is reported once, and aborted after a timeout
-/// if this is configured.
+/// if this is configured. One that has missed its marker in the bin is always aborted.
 ///
 /// A late transaction may be in progress, because the timestamps of records can be old, and a new coordinator may not know
 /// it yet. Therefore two searches in a row must find nothing.
@@ -85,8 +88,7 @@ package struct HangingTransactionWatch: Sendable {
         self.suspects[transaction.partition] = suspect
         guard suspect.misses >= Self.missesMin else { return Verdict() }
         let (idle, overflow) = now.rawValue.subtractingReportingOverflow(transaction.lastWrittenAt.rawValue)
-        return Verdict(
-            isNew: suspect.misses == Self.missesMin,
-            isExpired: self.abortAfter.map { overflow || idle >= $0.milliseconds } ?? false)
+        let isOverdue: Bool = self.abortAfter.map { overflow || idle >= $0.milliseconds } ?? false
+        return Verdict(isNew: suspect.misses == Self.missesMin, isExpired: isOverdue || transaction.wasBinned)
     }
 }

@@ -134,11 +134,10 @@ package final class BrokerCoordinators: NodeComponent {
         }
     }
 
-    private func watchHangingTransactions() {
-        _ = self.storage.schedule(after: HangingTransactions.interval) {
+    private func watchHangingTransactions(after pause: Interval = HangingTransactions.interval) {
+        _ = self.storage.schedule(after: pause) {
             guard !self.isStopped.load(ordering: .relaxed) else { return }
-            self.hangingTransactions.look()
-            self.watchHangingTransactions()
+            self.watchHangingTransactions(after: self.hangingTransactions.look())
         }
     }
 

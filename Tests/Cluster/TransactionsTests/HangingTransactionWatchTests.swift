@@ -41,6 +41,16 @@ struct HangingTransactionWatchTests {
         #expect(self.look(&watch, at: second, isKnown: false) == Verdict(isNew: true))
     }
 
+    @Test("One that was in the bin is aborted without a configured time, but not while a coordinator knows it")
+    func binned() {
+        var watch = HangingTransactionWatch(abortAfter: nil)
+        var transaction = self.late(.a0, at: 5)
+        transaction.wasBinned = true
+        let answers = [true, true, false, false] as [Bool?]
+        let verdicts = answers.map { self.look(&watch, at: transaction, isKnown: $0) }
+        #expect(verdicts.map(\.isExpired) == [false, false, false, true])
+    }
+
     @Test("It is aborted after the configured time, not before")
     func aborts() {
         var watch = HangingTransactionWatch(abortAfter: .milliseconds(500))

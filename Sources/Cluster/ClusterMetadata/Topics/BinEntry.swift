@@ -31,6 +31,8 @@ package struct BinEntry: Hashable, Sendable {
     package static let key = "entry"
     package static let configPrefix = "config."
     package static let partitionPrefix = "partition."
+    /// The key of `MetadataImage.undeletedEpoch`, which outlasts the entry.
+    package static let undeletedEpochKey = "undeleted.epoch"
     private static let namePrefix = "bin:"
 
     package init(of topic: TopicImage, isCloud: Bool, offset: Offset, time: Timestamp, expiry: Timestamp, user: String)

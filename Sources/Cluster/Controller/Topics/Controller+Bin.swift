@@ -110,6 +110,11 @@ extension Controller {
         try self.checkNewName(entry.name, in: draft.image, collisions: self.collisions)
         let unchanged = configs.filter { $0.key == TableConfig.holdChangeKey }
         try Self.checkTable(of: entry.name, changingFrom: unchanged, to: configs, in: &draft)
+        let states = draft.image.partitionStates(of: entry)
+        guard states.count == entry.partitionCount, var epoch = states.map(\.leaderEpoch).max() else {
+            throw ControllerError(.invalidRequest, "This release cannot read the topic's entry in the bin.")
+        }
+        epoch += 1
         var record = TopicRecord()
         record.name = entry.name
         record.topicId = entry.topicID
@@ -117,10 +122,9 @@ extension Controller {
         for key in configs.keys.sorted() { draft.set(key, to: configs[key], of: .topic(entry.name)) }
         var partitions: [TopicIDPartition] = []
         var brokers: Set<NodeID> = []
-        for index in 0..<entry.partitionCount {
-            guard var state = stored["\(BinEntry.partitionPrefix)\(index)"].flatMap(PartitionState.init(hexadecimal:))
-            else { throw ControllerError(.invalidRequest, "This release cannot read the topic's entry in the bin.") }
-            state.leaderEpoch += 1
+        for index in states.indices {
+            var state = states[index]
+            state.leaderEpoch = epoch
             state.partitionEpoch += 1
             let id = TopicIDPartition(topicID: entry.topicID, partition: PartitionIndex(Int32(index)))
             draft.append(.partition(state.record(topic: id.topicID, partition: id.partition)))
@@ -129,6 +133,17 @@ extension Controller {
         }
         draft.catchUp(partitions, with: brokers, since: entry.offset, policy: self.policy)
         draft.purge(entry.topicID)
+        draft.set(BinEntry.undeletedEpochKey, to: "\(epoch.rawValue)", of: BinEntry.resource(of: entry.topicID))
+    }
+}
+
+extension MetadataImage {
+    /// The partitions of a deleted topic in their order, without those that this release cannot read.
+    fileprivate func partitionStates(of entry: BinEntry) -> [PartitionState] {
+        let stored = self.configuration(of: BinEntry.resource(of: entry.topicID))
+        return (0..<entry.partitionCount).compactMap { index -> PartitionState? in
+            stored["\(BinEntry.partitionPrefix)\(index)"].flatMap(PartitionState.init(hexadecimal:))
+        }
     }
 }
 

@@ -118,7 +118,9 @@ extension Controller {
                     present: topic.partitions, in: draft.image)
         }
         try self.charge(additional, to: &charge)
-        let epoch = Self.firstLeaderEpoch(in: topic)
+        // In an earlier epoch, a transaction would seem to be from before the topic's deletion.
+        let undeleted: LeaderEpoch = draft.image.undeletedEpoch(of: topic.id) ?? 0
+        let epoch: LeaderEpoch = max(Self.firstLeaderEpoch(in: topic), undeleted)
         for index in states.indices {
             var state = states[index]
             state.leaderEpoch = epoch

@@ -46,7 +46,9 @@ final class HangingTransactions: Sendable {
     }
 
     /// Checks all partitions that this broker is leader of.
-    func look() {
+    ///
+    /// - Returns: the time until the next check.
+    func look() -> Interval {
         let now = self.services.clock.wall
         let late = self.late(at: now)
         self.watch.withLock { $0.look(at: late) }
@@ -57,6 +59,8 @@ final class HangingTransactions: Sendable {
                 if verdict.isExpired { self.abort(transaction) }
             }
         }
+        // An undeleted partition may have many, and a check sees only the oldest.
+        return late.contains { $0.wasBinned } ? Interval.seconds(5) : Self.interval
     }
 
     /// Aborts a transaction in each partition that was open when the cluster was restored from an object store, or when its

@@ -24,6 +24,7 @@ final class TopicPolicies: Sendable {
         let isInternal: Bool
         let defaultRetention: TopicRetention?
         let binEntry: BinEntry?
+        let undeletedEpoch: LeaderEpoch?
     }
 
     init(configuration: BrokerConfiguration, producerTally: ProducerTally) {
@@ -39,10 +40,11 @@ final class TopicPolicies: Sendable {
 
     func policy(of topic: String, _ image: MetadataImage) -> TopicPolicy {
         let configs = [.topic(topic), .broker(self.configuration.nodeID), .defaultBroker].map(image.configuration(of:))
+        let id = image.topicIDs[topic]
         let inputs = Inputs(
             configs: configs, isUpgraded: image.isUpgraded, isInternal: InternalTopic.isInternal(topic),
             defaultRetention: self.defaultRetention.withLock { $0 },
-            binEntry: image.topicIDs[topic].flatMap { image.bin[$0] })
+            binEntry: id.flatMap { image.bin[$0] }, undeletedEpoch: id.flatMap { image.undeletedEpoch(of: $0) })
         if let last = self.last.withLock({ $0 }), last.inputs == inputs { return last.policy }
         let policy = self.resolve(topic, image, inputs)
         self.last.withLock { $0 = (inputs, policy) }
@@ -96,7 +98,8 @@ final class TopicPolicies: Sendable {
             throttledAsLeader: ThrottledPartitions(values.leaderThrottledReplicas, broker: broker),
             throttledAsFollower: ThrottledPartitions(values.followerThrottledReplicas, broker: broker),
             producerLimits: limits, writers: writers, isTurning: image.mirrorTopic(named: topic)?.isTurning == true,
-            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil, retentionMilliseconds: values.retentionMs)
+            tableHoldMax: table.isOn && hold > Interval.zero ? hold : nil, retentionMilliseconds: values.retentionMs,
+            undeletedEpoch: inputs.undeletedEpoch)
     }
 
     private func verifiesTransactions(_ image: MetadataImage) -> Bool {

@@ -205,6 +205,8 @@ extension Partition.State {
             if let epoch = coordinator.leaderEpoch, !self.replica.leads(since: epoch) { return .notLeaderOrFollower }
             return error
         }
+        // The commit of this batch would also commit the earlier records, which may have been aborted.
+        if error == .noError, self.hasBinnedTransaction(of: header.producerID) { return .invalidTxnState }
         // The client repeats the batch, and the cause may be gone when its next one arrives.
         let isPassing = error == .notEnoughReplicas || error == .notLeaderOrFollower || error == .kafkaStorageError
         if isPassing { self.expect(header, time: time) }

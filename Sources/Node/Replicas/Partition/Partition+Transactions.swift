@@ -39,9 +39,11 @@ extension Partition {
         self.withState { $0.log.producerStates }.entries
     }
 
-    /// The oldest open transaction of a leader partition, if it has exceeded the maximum timeout.
+    /// The oldest open transaction of a leader partition, if it has exceeded the maximum timeout or was in the bin.
     package func lateTransaction(now: Timestamp, timeoutMax: Int64) -> LateTransaction? {
-        self.oldestTransaction { $0.hasLateTransaction(now: now, transactionTimeoutMaxMs: timeoutMax) }
+        self.oldestTransaction { producers, wasBinned in
+            wasBinned || producers.hasLateTransaction(now: now, transactionTimeoutMaxMs: timeoutMax)
+        }
     }
 
     /// The oldest open transaction of a leader, if it is one of another cluster: of the source of a promoted mirror, or of
@@ -49,22 +51,25 @@ extension Partition {
     ///
     /// - Parameter first: the first producer id of this cluster.
     package func foreignTransaction(below first: ProducerID) -> LateTransaction? {
-        self.oldestTransaction { $0.firstUndecidedProducer.map { $0 < first || $0 >= .firstMirrored } ?? false }
+        self.oldestTransaction { producers, _ in
+            producers.firstUndecidedProducer.map { $0 < first || $0 >= .firstMirrored } ?? false
+        }
     }
 
     /// The transactions of a mirror are ended by its source.
-    private func oldestTransaction(if isWanted: (ProducerStateTable) -> Bool) -> LateTransaction? {
+    private func oldestTransaction(if isWanted: (ProducerStateTable, _ wasBinned: Bool) -> Bool) -> LateTransaction? {
         self.withState { state in
             let producers = state.log.producerStates
             guard state.replica.isLeader, state.policy.writers == .clients || state.policy.writers == .coordinators,
-                isWanted(producers),
                 let first = producers.firstUndecidedOffset, let id = producers.firstUndecidedProducer,
                 let entry = producers[id]
             else { return nil }
+            let wasBinned = state.hasBinnedTransaction(of: id)
+            guard isWanted(producers, wasBinned) else { return nil }
             return LateTransaction(
                 partition: self.topicPartition, producer: TransactionalProducer(id: id, epoch: entry.epoch),
                 coordinatorEpoch: entry.coordinatorEpoch, firstOffset: first,
-                lastWrittenAt: entry.lastTimestamp)
+                lastWrittenAt: entry.lastTimestamp, wasBinned: wasBinned)
         }
     }
 }
@@ -82,6 +87,16 @@ package struct ConfirmedTransaction: Sendable {
 }
 
 extension Partition.State {
+    /// Whether the producer has an open transaction from before the topic was deleted. No marker reaches a topic in the
+    /// bin, so its coordinator may have ended it.
+    func hasBinnedTransaction(of producer: ProducerID) -> Bool {
+        guard let undeleted = self.policy.undeletedEpoch,
+            let first = self.log.producerStates[producer]?.transactionFirstOffset,
+            let epoch = self.log.epochs.epoch(of: max(first, self.log.logStartOffset))
+        else { return false }
+        return epoch < undeleted
+    }
+
     /// The transaction state that is relevant for a client's batch.
     func admission(of batch: LeaderBatch, _ confirmed: ConfirmedTransaction?) -> TransactionAdmission {
         guard batch.header.isTransactional else { return .notRequired }

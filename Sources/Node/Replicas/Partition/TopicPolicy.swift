@@ -20,6 +20,8 @@ package final class TopicPolicy: Sendable {
     let tableHoldMax: Interval?
     /// `retention.ms`, which `log` lacks for a mirror.
     let retentionMilliseconds: Int64
+    /// See `MetadataImage.undeletedEpoch`.
+    let undeletedEpoch: LeaderEpoch?
     let producerLimits: ProducerLimits
     /// `leader.replication.throttled.replicas`
     package let throttledAsLeader: ThrottledPartitions
@@ -31,12 +33,13 @@ package final class TopicPolicy: Sendable {
         verifiesTransactions: Bool = true, throttledAsLeader: ThrottledPartitions = ThrottledPartitions(),
         throttledAsFollower: ThrottledPartitions = ThrottledPartitions(),
         producerLimits: ProducerLimits = ProducerLimits(), writers: TopicWriters = .clients, isTurning: Bool = false,
-        tableHoldMax: Interval? = nil, retentionMilliseconds: Int64 = -1
+        tableHoldMax: Interval? = nil, retentionMilliseconds: Int64 = -1, undeletedEpoch: LeaderEpoch? = nil
     ) {
         self.writers = writers
         self.isTurning = isTurning
         self.tableHoldMax = tableHoldMax
         self.retentionMilliseconds = retentionMilliseconds
+        self.undeletedEpoch = undeletedEpoch
         self.log = log
         self.replica = replica
         self.validation = validation

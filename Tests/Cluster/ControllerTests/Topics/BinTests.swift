@@ -91,6 +91,17 @@ struct BinTests {
         #expect(test.image.configuration(of: .topic("t"))[DeletionProtection.key] == nil)
     }
 
+    @Test("A partition that is added after an undelete has no epoch from before the deletion")
+    func addedPartition() throws {
+        var test = try Self.cluster()
+        let id = try test.createAndDelete("t")
+        #expect(try test.ask(.restore, "t", id) == [.noError])
+        try test.addPartitions("t", count: 2)
+        let added = try test.partition(id, 1)
+        let undeleted: LeaderEpoch = try #require(test.image.undeletedEpoch(of: id))
+        #expect(undeleted.rawValue == 1 && added.leaderEpoch == undeleted)
+    }
+
     @Test("A full bin loses the oldest entries of the account that has the most")
     func fairShares() throws {
         var test = try Self.cluster()

@@ -86,6 +86,29 @@ struct BinScenarios {
         }
     }
 
+    @Test(
+        "A transaction that was open at the deletion takes no more records, and ends after the undelete",
+        arguments: [true, false])
+    func openTransaction(endsInBin: Bool) throws {
+        try Scenario.run(.brokers(3)) { s in
+            let events = try s.topic("events", on: [1, 2, 3])
+            let producer = try s.transactionalProducer(on: [1, 2, 3])
+            try producer.write(to: events)
+            try s.deleteTopic(of: events)
+            try s.pass(.seconds(1))
+            if endsInBin { try producer.commit() }
+            try s.pass(.seconds(1))
+            try s.changeBin(.restore, of: events)
+            try self.waitForEnd(1, of: events, s)
+            #expect(try s.result(of: producer.beginWrite(to: events)) == .invalidTxnState)
+            if !endsInBin { try producer.commit() }
+            for _ in 0..<(endsInBin ? 15 : 1) { try s.pass(.seconds(5)) }
+            // The record and its marker.
+            #expect(try s.lastStableOffset(of: events) == 2)
+            try producer.write(to: events)
+        }
+    }
+
     @Test("An entry expires, and its logs are erased, also on a broker that was down")
     func expiry() throws {
         let cluster = ClusterShape.brokers(3).with("apus.bin.ms", "10000").with("apus.log.stray.delete.delay.ms", "0")
