@@ -159,7 +159,7 @@ extension Controller {
 
     /// UnregisterBroker, key 64, version 0: removes the registration of a broker.
     ///
-    /// As in Kafka, the broker may have replicas, unless it is decommissioned.
+    /// As in Kafka, the broker may have replicas, or the last copy of a topic in the bin, unless it is decommissioned.
     package mutating func unregisterBroker(
         _ request: UnregisterBrokerRequest, context: ControllerContext
     ) -> CommandResult<MetadataRecord, UnregisterBrokerResponse> {
@@ -177,6 +177,13 @@ extension Controller {
                 response.errorMessage =
                     "Broker \(request.brokerId) is being decommissioned and still has \(count) replica(s). Wait until "
                     + "they have moved, or recommission it."
+                return CommandResult(records: [], response: response)
+            }
+            if let topic = self.binnedTopic(needing: request.brokerId) {
+                response.errorCode = .invalidRequest
+                response.errorMessage =
+                    "Broker \(request.brokerId) has the last copy of the deleted topic '\(topic)'. Purge the topic, "
+                    + "or start the broker and undelete the topic."
                 return CommandResult(records: [], response: response)
             }
         }

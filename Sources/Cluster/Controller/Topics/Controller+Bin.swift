@@ -52,6 +52,18 @@ extension Controller {
             user: context.client?.user.excerpt ?? "")
     }
 
+    /// The name of a topic in the bin that could not come back without this broker. Its logs do not move.
+    func binnedTopic(needing broker: NodeID) -> String? {
+        let image = self.image
+        for entry in image.bin.values.oldestFirst where !entry.isCloud && image.isBinned(entry.topicID) {
+            for state in image.partitionStates(of: entry) {
+                let complete: [NodeID] = (state.isr + state.eligibleLeaders).filter { image.brokers[$0] != nil }
+                if complete == [broker] { return entry.name }
+            }
+        }
+        return nil
+    }
+
     // MARK: - Leaving
 
     /// Applies all actions for the entries with one name, or none. An action that has taken effect can be repeated.

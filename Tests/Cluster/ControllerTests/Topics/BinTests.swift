@@ -111,6 +111,21 @@ struct BinTests {
         #expect(test.binnedNames == ["small", "large-2", "large-3"])
     }
 
+    @Test("A decommissioned broker stays registered while it has the last copy of a topic in the bin")
+    func lastCopy() throws {
+        var test = try Self.cluster()
+        let id = try test.createAndDelete("t")
+        try test.join(2)
+        _ = try test.setDefault(BrokerListConfig.decommissioned.rawValue, "1")
+        var request = UnregisterBrokerRequest()
+        request.brokerId = 1
+        let refused = try test.run { $0.unregisterBroker(request, context: $1) }
+        #expect(refused.response.errorCode == .invalidRequest)
+        #expect(try test.ask(.purge, "t", id) == [.noError])
+        let accepted = try test.run { $0.unregisterBroker(request, context: $1) }
+        #expect(accepted.response.errorCode == .noError)
+    }
+
     @Test("A retention that ends with the last broker whose file had it makes entries too")
     func lastLongFile() throws {
         var test = try Self.cluster()
