@@ -20,10 +20,26 @@ extension Admin {
         return result.configs.compactMap { $0.value.flatMap(BinEntry.init(hexadecimal:)) }
     }
 
-    /// Restores or purges an entry. The call can be repeated.
+    /// Restores the only entry with a topic's name, or purges all of them, and returns them.
     ///
-    /// - Throws: `refused`, or the errors of `ClusterClient.request`. In the latter case the change may have been made.
-    package func changeBin(_ action: BinEntry.Action, _ entry: BinEntry) async throws(ClientError) {
+    /// - Parameter id: chooses one of several topics with the name.
+    /// - Throws: `refused`, `invalidArgument`, or the errors of `ClusterClient.request`. After the latter, the change may
+    ///   have been made.
+    package func changeBin(_ action: BinEntry.Action, topic: String, id: String?) async throws(ClientError)
+        -> [BinEntry]
+    {
+        let entries = try await self.bin().filter { $0.name == topic && (id == nil || id == $0.topicID.description) }
+        guard !entries.isEmpty else {
+            throw ClientError(.refused(.unknownTopicOrPartition), "the bin has no such topic; see 'apus topics bin'")
+        }
+        guard action == .purge || entries.count == 1 else {
+            throw ClientError(.invalidArgument, "the bin has several topics of this name; choose one by its id")
+        }
+        for entry in entries { try await self.changeBin(action, entry) }
+        return entries
+    }
+
+    private func changeBin(_ action: BinEntry.Action, _ entry: BinEntry) async throws(ClientError) {
         let change = SettingChange(.set, entry.topicID.description, action.rawValue)
         var request = IncrementalAlterConfigsRequest()
         request.resources = [.init([change], of: .topic(entry.name))]

@@ -8,7 +8,7 @@ package enum AdministrationRoutes {
         let topicCounts = TopicCountsCache()
         let lists: [[Route]] = [
             OverviewRoutes(reports: reports, topicCounts: topicCounts).all,
-            TopicRoutes(reports: reports, notes: notes).all,
+            TopicRoutes(reports: reports, notes: notes).all, BinRoutes.all,
             PartitionRoutes(reports: reports).all, ConfigRoutes.all, BrokerRoutes.all, LogDirectoryRoutes.all,
             ReassignmentRoutes.all, BalancerRoutes.all, QuorumRoutes.all, TransactionRoutes.all, UserRoutes.all,
             AccountRoutes.all, ACLRoutes.all, RoleRoutes.all, QuotaRoutes.all,

@@ -52,6 +52,25 @@ struct AdministrationRouteTests {
         }
     }
 
+    @Test("a deleted topic is listed in the bin, comes back in place of a namesake, and that one is purged")
+    func bin() throws {
+        try APICluster.run { api in
+            try api.createTopic("orders", [[1]])
+            try api.produce(["a", "b", "c"], at: [1, 2, 3], to: "orders")
+            try api.play(
+                #"""
+                DELETE topics/orders -> 204
+                GET bin -> 200 data.topic=[orders]; data.cause=[deletion]
+                POST topics {"name":"orders"} -> 201
+                POST topics/orders/undelete -> 400
+                POST topics/orders/undelete?replace=true -> 200 data.topic=[orders]
+                until GET records?topic=orders -> 200 records.value.data=[a,b,c]
+                POST topics/orders/purge -> 200 data.topic=[orders]
+                POST topics/orders/undelete -> 404
+                """#)
+        }
+    }
+
     @Test("records are deleted before an offset or a time, and a dry run deletes nothing")
     func deletingRecords() throws {
         try APICluster.run { api in

@@ -99,7 +99,7 @@ struct RouteWalkTests {
     private static let obstacles = [
         "getClientMetrics": 404, "getDecommission": 404, "getKafkaReassignment": 404, "drainZone": 400, "addVoter": 400,
         "removeVoter": 400, "unregisterController": 400, "answerMirrorPeer": 409, "redriveLetters": 400,
-        "getTable": 404,
+        "getTable": 404, "undeleteTopic": 404,
         "emptyLogDir": 400, "decommissionBrokers": 400, "unregisterBroker": 400,
         "getSignOn": 404, "signOn": 404, "beginDeviceLogin": 404, "getLoginToken": 404, "revokeLogin": 404,
     ]
@@ -111,7 +111,8 @@ struct RouteWalkTests {
         "deleteRecords", "deleteOffsets", "deleteGroup",
         "emptyLogDir",
         "cordonLogDir",
-        "decommissionBrokers", "recommissionBroker", "deleteTopic", "deleteKafkaTopic", "unregisterBroker",
+        "decommissionBrokers", "recommissionBroker", "deleteTopic", "purgeTopic", "undeleteTopic", "deleteKafkaTopic",
+        "unregisterBroker",
     ]
 
     private static let methods = ["GET", "POST", "PUT", "PATCH", "DELETE"]

@@ -47,6 +47,9 @@ package struct BinEntry: Hashable, Sendable {
         self.isCloud = isCloud
     }
 
+    /// The word for its kind in lists.
+    package var cause: String { self.retention == nil ? "deletion" : "retention" }
+
     /// Where the entry of a topic is stored. Group coordinators store its offsets under the same name.
     package static func resource(of id: TopicID) -> ConfigResource { .topic("\(Self.namePrefix)\(id)") }
 

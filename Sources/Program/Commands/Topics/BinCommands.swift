@@ -1,8 +1,10 @@
+import AdministrationAPI
 import ApusCore
 import ClusterMetadata
 import CommandLineArguments
 import KafkaAdmin
 import KafkaClient
+import ManagementAPI
 
 /// `apus topics bin`, `undelete` and `purge`.
 enum BinCommands {
@@ -36,10 +38,10 @@ enum BinCommands {
         var table = TextTable([.init("Topic"), .init("Id"), .init("Cause"), .init("Since"), .init("Until")])
         for entry in entries {
             let times = [entry.time, entry.expiry].map { UTCTime($0).wholeSeconds }
-            table.add([entry.name, entry.topicID.description, self.cause(of: entry)] + times)
+            table.add([entry.name, entry.topicID.description, entry.cause] + times)
         }
         let text = entries.isEmpty ? "The bin is empty.\n" : table.text
-        terminal.write(parsed.has("--json") ? self.json(entries).indentedText + "\n" : text)
+        APIView(entries, as: BinRoutes.entry.list).print(or: text, parsed, terminal)
         return 0
     }
 
@@ -47,34 +49,10 @@ enum BinCommands {
     {
         let name = parsed.required("--topic")
         let id = parsed.value("--topic-id")
-        let entries = try ClientSession.administer(parsed) { admin in
-            let entries = try await admin.bin().filter {
-                $0.name == name && (id == nil || id == $0.topicID.description)
-            }
-            guard !entries.isEmpty else { throw CommandFailure("the bin has no such topic; see 'apus topics bin'") }
-            guard action == .purge || entries.count == 1 else {
-                throw CommandFailure(
-                    "the bin has \(entries.count) topics of this name; choose a --topic-id from 'apus topics bin'")
-            }
-            for entry in entries { try await admin.changeBin(action, entry) }
-            return entries
-        }
+        let entries = try ClientSession.administer(parsed) { try await $0.changeBin(action, topic: name, id: id) }
         let verb = action == .purge ? "Purged" : "Brought back"
-        let lines = entries.map { "\(verb) \($0.retention == nil ? "topic" : "the old records of topic") \(name)." }
-        AdminOutput.show(self.json(entries), or: lines, parsed, terminal)
+        let lines = entries.map { "\(verb) \($0.retention == nil ? "topic" : "the old records of topic") \(name).\n" }
+        APIView(entries, as: BinRoutes.entry.list).print(or: lines.joined(), parsed, terminal)
         return 0
-    }
-
-    private static func cause(of entry: BinEntry) -> String { entry.retention == nil ? "deletion" : "retention" }
-
-    private static func json(_ entries: [BinEntry]) -> JSONValue {
-        let values = entries.map { entry in
-            JSONValue.object([
-                "topic": .string(entry.name), "topicId": .string(entry.topicID.description),
-                "cause": .string(self.cause(of: entry)), "since": .string(UTCTime(entry.time).description),
-                "until": .string(UTCTime(entry.expiry).description),
-            ])
-        }
-        return .array(values)
     }
 }

@@ -133,7 +133,7 @@ struct TopicRoutes: Sendable {
     }
 
     private static let delete = V1.route(
-        .delete, "/topics/{topic}", id: "deleteTopic", tag: "Topics", "Delete a topic with its records."
+        .delete, "/topics/{topic}", id: "deleteTopic", tag: "Topics", "Move a topic to the bin."
     ) { r in
         let name = r.path("topic", .topic)
         return r.returnsNothing { call in try await call.admin.deleteTopic(call[name]) }

@@ -20,6 +20,7 @@ declare namespace API {
     "availability": MonthAvailability;
     "balancer": Balancer;
     "balancer/plan": BalancerPlan;
+    "bin": BinEntryList;
     "brokers": BrokerList;
     "brokers/{broker}/decommission": Decommission;
     "brokers/{broker}/replicas": ReplicaPage;
@@ -227,6 +228,18 @@ declare namespace API {
     bytes: Int64;
     seconds: number;
     obstacles: string[];
+  }
+
+  interface BinEntry {
+    topic: string;
+    topic_id: string;
+    cause: "deletion" | "retention";
+    since: Time;
+    until: Time;
+  }
+
+  interface BinEntryList {
+    data: BinEntry[];
   }
 
   interface Broker {
