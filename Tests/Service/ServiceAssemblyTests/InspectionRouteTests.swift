@@ -40,7 +40,7 @@ struct InspectionRouteTests {
         }
     }
 
-    @Test("reports are found by their day, and a note ends with its topic")
+    @Test("reports are found by their day, and a note follows its topic through the bin")
     func reports() throws {
         try APICluster.run(APICluster.inspection) { api in
             try api.createTopic("t")
@@ -58,6 +58,8 @@ struct InspectionRouteTests {
                 POST topics {"name":"t"} -> 201
                 GET topics/t -> 200 remark=; tags={}
                 """#)
+            api.pass(.seconds(5))
+            try api.play("POST topics/t/undelete?replace=true -> 200\nuntil GET topics/t -> 200 tags.team=a")
         }
     }
 

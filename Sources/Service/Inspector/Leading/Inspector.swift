@@ -323,7 +323,7 @@ final class Inspector: @unchecked Sendable {
         self.connectors.tidy(machine)
         if !machine.notes.isEmpty {
             self.shard.run({ machine, _ in
-                machine.forgetNotes(metadataOffset: image.lastOffset) { image.topic(id: $0) != nil }
+                machine.forgetNotes(metadataOffset: image.lastOffset) { image.keptName(of: $0) != nil }
             }) { result in
                 guard case .success(let topics) = result, !topics.isEmpty else { return }
                 self.parts.log.info(
