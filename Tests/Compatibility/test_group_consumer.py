@@ -1,16 +1,20 @@
 """`apus consume --group` shares partitions with other members and commits the offsets of printed records."""
 
+import contextlib
 import signal
 import subprocess
 import uuid
 
-from confluent_kafka.admin import AdminClient
+import pytest
+from confluent_kafka import Consumer
+from confluent_kafka.admin import AdminClient, NewPartitions
 
 from cluster import kafka_tool, wait_until
 from group_members import committed, fill, make_consumer, numbers, poll_until
 from messages import Connection
+from records import produce
 from tools import needs_kafka
-from topics import new_topic
+from topics import leader, new_topic
 
 
 class Member:
@@ -43,6 +47,23 @@ def test_a_limit_commits_what_was_printed(cluster, apus, tmp_path):
     rest = Member(cluster, apus, tmp_path, topic, group, "--exit-at-end")
     assert rest.process.wait(60) == 0
     assert sorted(first.printed() + rest.printed()) == list(range(30))
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_group_that_begins_at_the_end_reads_an_added_partition_from_its_start(cluster, protocol):
+    topic, group, found = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}", []
+    fill(cluster, topic, 30)
+    settings = {"group.id": group, "group.protocol": protocol, "auto.offset.reset": "latest", "topic.metadata.refresh.interval.ms": 500}
+    with contextlib.closing(Consumer(cluster.settings() | settings)) as consumer:
+        consumer.subscribe([topic])
+        poll_until([consumer], lambda: numbers(consumer) == [0, 1, 2], 60, "the consumer has the partitions", found)
+        admin = AdminClient(cluster.settings())
+        admin.create_partitions([NewPartitions(topic, 4)])[topic].result(20)
+        wait_until(lambda: committed(cluster, group, topic) == {3: 0}, 20, "the group has an offset for the partition")
+        leader(cluster, topic, 3)
+        produce(cluster.settings(), topic, ({"value": str(index), "partition": 3} for index in range(100, 110)))
+        poll_until([consumer], lambda: len(found) >= 10, 60, "the records come", found)
+    assert found == list(range(100, 110))
 
 
 def test_it_shares_partitions_with_other_clients_and_leaves_at_once(cluster, apus, tmp_path):

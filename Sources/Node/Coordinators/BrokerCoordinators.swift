@@ -47,12 +47,13 @@ package final class BrokerCoordinators: NodeComponent {
         self.shares = ShareCoordinators(services: services, log: log)
         self.shareState = ShareStateClient(
             self.shares, services: services, topicCreation: topicCreation, access: access)
+        self.ends = PartitionEnds(services: services, replicas: replicas, access: access)
         let groupMetrics = GroupMetrics()
         let groups = CoordinatorShards.groups(
             services, seeds: seeds, log: log, metrics: groupMetrics, rebalances: self.rebalances,
-            shareState: ShareStateDriver(client: self.shareState, metadata: services.metadata, log: log))
+            shareState: ShareStateDriver(client: self.shareState, metadata: services.metadata, log: log),
+            ends: self.ends)
         self.groups = groups
-        self.ends = PartitionEnds(services: services, replicas: replicas, access: access)
         self.census = GroupCensus(shards: groups, shares: self.shares.shards, ends: self.ends, services: services)
         groupMetrics.register(metrics, self.census)
         self.transactions = TransactionService(

@@ -16,6 +16,8 @@ final class GroupHarness {
     private(set) var events: [GroupEvent] = []
     /// The requests to the share coordinators that have no outcome yet.
     var shareStateChanges: [ShareStateChange] = []
+    /// What the leaders answer for the log start offsets.
+    var logStarts: [TopicPartition: Offset] = [:]
     private var answers: [CallID: GroupAnswer] = [:]
     private var callCount: UInt64 = 0
     /// If set, appends fail with this error.
@@ -139,6 +141,8 @@ final class GroupHarness {
                 }
             case .event(let event): self.events.append(event)
             case .changeShareState(let change): self.shareStateChanges.append(change)
+            case .findLogStarts(let partitions):
+                self.coordinator.noteLogStarts(self.logStarts.filter { partitions.contains($0.key) })
             }
         }
     }

@@ -19,6 +19,7 @@ extension Controller {
                 Self.partitionsResult(name, ControllerError(.invalidRequest, "Duplicate topic name.")))
         }
         var charge = context.charge(strictFrom: 3)
+        var growths: [PartitionGrowth] = []
         for topic in request.topics where !repeated.contains(topic.name) {
             do throws(ControllerError) {
                 guard draft.image.writers(ofTopic: topic.name) == .clients else {
@@ -32,7 +33,12 @@ extension Controller {
                         "The topic has a table with upserts, where a key that moves to another partition would have two "
                             + "rows. Copy the records to a topic with more partitions.")
                 }
+                let before = draft.image.topic(named: topic.name)
                 try self.addPartitions(topic, to: &draft, charge: &charge)
+                if let before, !InternalTopic.isInternal(topic.name) {
+                    let added = Int32(before.partitions.count)..<topic.count
+                    growths.append(PartitionGrowth(topic: before.id, partitions: added, time: context.time))
+                }
                 response.results.append(Self.partitionsResult(topic.name, nil))
             } catch {
                 response.results.append(Self.partitionsResult(topic.name, error))
@@ -40,7 +46,19 @@ extension Controller {
         }
         response.throttleTimeMs = Int32(clamping: charge.wait.milliseconds)
         if request.validateOnly { return CommandResult(records: [], response: response) }
+        Self.store(growths, in: &draft, time: context.time)
         return self.finish(draft, response, now: context.now)
+    }
+
+    /// Each new one removes up to two outdated ones, so they cannot pile up.
+    private static func store(_ growths: [PartitionGrowth], in draft: inout RecordDraft, time: Timestamp) {
+        let (image, resource) = (draft.image, PartitionGrowth.resource)
+        guard !growths.isEmpty, image.isUpgraded else { return }
+        let outdated = PartitionGrowth.all(in: image.configuration(of: resource)).filter {
+            $0.isOutdated(in: image, at: time)
+        }
+        for growth in outdated.prefix(2 * growths.count) { draft.set(growth.key, to: nil, of: resource) }
+        for growth in growths { draft.set(growth.key, to: growth.value, of: resource) }
     }
 
     private static func partitionsResult(

@@ -1,4 +1,4 @@
-import ApusCore
+package import ApusCore
 import ClusterMetadata
 import KafkaProtocol
 import StateMachine
@@ -27,7 +27,7 @@ extension GroupCoordinator {
             }
             visitedCount += entry.offsets.count
             let limit = Self.tombstonesPerTick - turn.records.count
-            let deleted = self.outdatedOffsets(of: entry, round, turn.context.time, limit: limit)
+            let deleted = self.outdatedOffsets(of: entry, &round, turn.context.time, limit: limit)
             turn.records += deleted.compactMap { self.recordForBin($0, of: entry.id) }
             turn.records += deleted.map { self.tombstone(entry.id, $0) }
             // If a group has more to delete, it is visited again after these tombstones are applied.
@@ -44,9 +44,15 @@ extension GroupCoordinator {
             }
             round.position += 1
         }
-        self.cleanup.stop(
-            round.position < self.groups.positionRange.upperBound ? round : nil, hasTombstones: !turn.records.isEmpty)
+        let isDone = round.position >= self.groups.positionRange.upperBound
+        self.cleanup.stop(isDone ? nil : round, hasTombstones: !turn.records.isEmpty)
+        guard isDone, round.expires else { return }
+        self.cleanup.logStarts = [:]
+        if !round.spared.isEmpty { turn.effects.append(.findLogStarts(round.spared)) }
     }
+
+    /// Takes the log start offsets that are known. The next expiry check uses them.
+    package mutating func noteLogStarts(_ starts: [TopicPartition: Offset]) { self.cleanup.logStarts = starts }
 
     /// The number of topic names and ids in memory.
     package var storedTopicCount: Int { self.topics.count }
@@ -83,7 +89,7 @@ extension GroupCoordinator {
 
     /// Up to `limit` partitions whose offsets must be deleted.
     private func outdatedOffsets(
-        of entry: GroupEntry, _ round: OffsetCleanup.Round, _ now: Timestamp, limit: Int
+        of entry: GroupEntry, _ round: inout OffsetCleanup.Round, _ now: Timestamp, limit: Int
     ) -> [GroupOffsets.Partition] {
         guard !entry.offsets.isEmpty else { return [] }
         var outdated: [GroupOffsets.Partition] = []
@@ -106,8 +112,16 @@ extension GroupCoordinator {
             for offset in offsets.entries {
                 guard outdated.count < limit else { return outdated }
                 let partition = GroupOffsets.Partition(topic: topic, index: offset.partition)
-                let isExpired =
-                    mayExpire && self.isExpired(offset, expiry, now) && !entry.offsets.hasPending(partition)
+                var isExpired =
+                    mayExpire && self.isExpired(offset, expiry, now, after: self.configuration.offsetRetention)
+                    && !entry.offsets.hasPending(partition)
+                let place = TopicPartition(topic: name, partition: offset.partition)
+                if isExpired, let most = self.configuration.offsetRetentionMax,
+                    !self.isExpired(offset, expiry, now, after: most), self.mayHaveRecord(at: offset.offset, of: place)
+                {
+                    isExpired = false
+                    round.spared.insert(place)
+                }
                 let isDeleted = self.isOfDeletedTopic(offset, deletion) && !renewed.contains(partition)
                 if isExpired || isDeleted { outdated.append(partition) }
             }
@@ -129,7 +143,14 @@ extension GroupCoordinator {
         return deletion.map { offset.recordOffset < $0 } ?? false
     }
 
-    private func isExpired(_ offset: CommittedOffset, _ expiry: OffsetExpiry, _ now: Timestamp) -> Bool {
+    /// Whether a consumer could continue at this offset, as far as the coordinator knows.
+    private func mayHaveRecord(at offset: Offset, of partition: TopicPartition) -> Bool {
+        self.environment.topics.image.partition(partition) != nil && offset >= self.cleanup.logStarts[partition] ?? 0
+    }
+
+    private func isExpired(
+        _ offset: CommittedOffset, _ expiry: OffsetExpiry, _ now: Timestamp, after retention: Interval
+    ) -> Bool {
         if let time = offset.expireTimestamp { return now >= time }
         let since: Timestamp
         switch expiry {
@@ -139,7 +160,7 @@ extension GroupCoordinator {
         }
         // The timestamp may be an arbitrary number sent by a client.
         let (age, overflow) = now.rawValue.subtractingReportingOverflow(since.rawValue)
-        return overflow ? since.rawValue < 0 : age >= self.configuration.offsetRetention.milliseconds
+        return overflow ? since.rawValue < 0 : age >= retention.milliseconds
     }
 
     // MARK: - Requests

@@ -86,7 +86,7 @@ extension GroupCoordinator {
         return .offset(self.key(request.groupId, topic.name, partition.partitionIndex), value, nil)
     }
 
-    private static func key(_ group: String, _ topic: String, _ partition: PartitionIndex) -> OffsetCommitKey {
+    static func key(_ group: String, _ topic: String, _ partition: PartitionIndex) -> OffsetCommitKey {
         var key = OffsetCommitKey()
         key.group = group
         key.topic = topic
@@ -182,6 +182,11 @@ extension GroupCoordinator {
     ) {
         if self.binned.apply(key, value) { return }
         let id = GroupID(key.group)
+        if !self.owedStarts.partitions.isEmpty, producer == nil,
+            let topic = self.environment.topics.image.topicIDs[key.topic]
+        {
+            self.owedStarts.remove(TopicIDPartition(topicID: topic, partition: key.partition), of: id)
+        }
         guard let value else {
             guard let topic = self.topics.number(of: key.topic) else { return }
             self.groups[id]?.offsets.remove(GroupOffsets.Partition(topic: topic, index: key.partition))

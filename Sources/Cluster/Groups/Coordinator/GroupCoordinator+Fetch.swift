@@ -22,7 +22,8 @@ extension GroupCoordinator {
         let offsets = entry?.offsets ?? GroupOffsets()
         if let topics = request.topics {
             var told: Set<GroupOffsets.Partition> = []
-            response.topics = topics.map { self.answer($0, offsets, requireStable, &told) }
+            let starts = entry.map { self.unstoredStarts(of: $0, for: topics) } ?? []
+            response.topics = topics.map { self.answer($0, offsets, requireStable, starts: starts, &told) }
             self.binned.complete(&response)
         } else {
             response.topics = self.answerAll(offsets, requireStable)
@@ -34,19 +35,23 @@ extension GroupCoordinator {
     ///   omitted, which limits the size of the response.
     private func answer(
         _ wanted: OffsetFetchRequest.OffsetFetchRequestTopics, _ offsets: GroupOffsets, _ requireStable: Bool,
-        _ told: inout Set<GroupOffsets.Partition>
+        starts: Set<TopicIDPartition>, _ told: inout Set<GroupOffsets.Partition>
     ) -> OffsetFetchResponse.OffsetFetchResponseTopics {
         var answer = OffsetFetchResponse.OffsetFetchResponseTopics()
         answer.name = wanted.name
         answer.topicId = wanted.topicId
         let topic = self.topics.number(of: wanted.name)
         answer.partitions = wanted.partitionIndexes.compactMap { index in
-            guard let topic else { return Self.result(index, nil) }
+            var missing = Self.result(index, nil)
+            if starts.contains(TopicIDPartition(topicID: wanted.topicId, partition: index)) {
+                missing.committedOffset = 0
+            }
+            guard let topic else { return missing }
             let partition = GroupOffsets.Partition(topic: topic, index: index)
             if requireStable, offsets.hasPending(partition) { return Self.unstable(index) }
             let committed = offsets[partition]
             if committed?.metadata.isEmpty == false, !told.insert(partition).inserted { return nil }
-            return Self.result(index, committed.flatMap { self.isOf(wanted.topicId, $0) ? $0 : nil })
+            return committed.flatMap { self.isOf(wanted.topicId, $0) ? Self.result(index, $0) : nil } ?? missing
         }
         return answer
     }

@@ -24,6 +24,7 @@ package struct GroupCoordinator: CoordinatorMachine {
     private(set) var isActive = false
     var cleanup = OffsetCleanup()
     var binned = BinnedOffsets()
+    var owedStarts = OwedStarts()
     /// The offset after the last applied record.
     private var endOffset: Offset = 0
     private var random: SeededRandom
@@ -214,6 +215,9 @@ extension GroupCoordinator {
         let topics = self.environment.topics.image.topics
         if self.topics.knownIDs.contains(where: { topics[$0] == nil }) { self.cleanup.forgetMissingTopics() }
         self.reviewBin()
+        let image = self.environment.topics.image
+        let growths = PartitionGrowth.all(in: image.configuration(of: PartitionGrowth.resource))
+        self.oweStarts(for: growths.filter { !$0.isOutdated(in: image, at: context.time) }, recalledAt: context.time)
         var turn = Turn(context, self.configuration)
         for position in self.groups.positionRange {
             self.groups[position: position]?.group.classic?.activated(&turn)
@@ -227,11 +231,15 @@ extension GroupCoordinator {
     }
 
     package var nextDeadline: Instant {
-        self.isActive ? min(self.timers.next, self.cleanup.nextDeadline) : .distantFuture
+        self.isActive ? min(self.timers.next, self.cleanup.nextDeadline, self.owedStarts.deadline) : .distantFuture
     }
 
     package mutating func tick(_ context: MachineContext) -> CommandResult<GroupRecord, [GroupEffect]> {
         var turn = Turn(context, self.configuration)
+        if self.owedStarts.deadline <= context.now {
+            self.commitOwedStarts(&turn)
+            return self.finish(turn, isAtomic: false)
+        }
         if self.cleanup.nextDeadline <= context.now {
             self.cleanUp(&turn)
             return self.finish(turn, isAtomic: false)
@@ -267,8 +275,13 @@ extension GroupCoordinator {
         _ image: MetadataImage, deletedTopics: [TopicID: String] = [:], hasNewTopics: Bool = true,
         hasChangedTopics: Bool = true
     ) {
+        let known = self.environment.topics.image.configuration(of: PartitionGrowth.resource)
+        let growths = image.configuration(of: PartitionGrowth.resource)
         self.environment.topics.update(image, hasNewTopics: hasNewTopics, hasChangedTopics: hasChangedTopics)
         self.reviewBin()
+        if self.isActive, growths != known {
+            self.oweStarts(for: PartitionGrowth.all(in: growths.filter { known[$0.key] != $0.value }), recalledAt: nil)
+        }
         // The deletion visits all groups, which is not needed for topics that never had offsets here.
         let committed = deletedTopics.values.filter { self.topics.number(of: $0) != nil }
         self.cleanup.forget(committed, before: self.endOffset)

@@ -17,6 +17,8 @@ package struct GroupConfiguration: Hashable, Sendable {
     package var offsetMetadataMax = 4096
     /// `offsets.retention.minutes`.
     package var offsetRetention: Interval = .seconds(7 * 24 * 60 * 60)
+    /// Until this age, an offset also stays while its partition has the record there; nil if it does not.
+    package var offsetRetentionMax: Interval?
     /// `offsets.retention.check.interval.ms`.
     package var offsetRetentionCheckInterval: Interval = .seconds(10 * 60)
 

@@ -90,6 +90,8 @@ package enum GroupEffect: CoordinatorEffect, Equatable {
     /// An event for the log and the metrics.
     case event(GroupEvent)
     case changeShareState(ShareStateChange)
+    /// Answered with `noteLogStarts`.
+    case findLogStarts(Set<TopicPartition>)
 
     package var answer: (call: CallID, answer: GroupAnswer)? {
         guard case .answer(let call, let answer) = self else { return nil }

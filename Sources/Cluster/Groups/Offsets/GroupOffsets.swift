@@ -64,6 +64,8 @@ struct GroupOffsets: Equatable, Sendable {
 
     subscript(partition: Partition) -> CommittedOffset? { self.topics[partition.topic]?[partition.index] }
 
+    func entries(of topic: TopicNames.Number) -> ContiguousArray<CommittedOffset> { self.topics[topic]?.entries ?? [] }
+
     /// The topics with committed offsets, in ascending order of number.
     var sortedTopics: [(topic: TopicNames.Number, offsets: PartitionOffsets)] {
         self.topics.map { (topic: $0.key, offsets: $0.value) }.sorted { $0.topic < $1.topic }

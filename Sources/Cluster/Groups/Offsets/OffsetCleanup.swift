@@ -13,10 +13,14 @@ struct OffsetCleanup: Equatable, Sendable {
         var deletedTopics: [String: Offset] = [:]
         /// True for a pass that searches all topics for offsets of deleted ones.
         var visitsAllTopics = false
+        /// The partitions with old offsets that stay because their records may exist.
+        var spared: Set<TopicPartition> = []
 
         var isNeeded: Bool { self.expires || self.visitsAllTopics || !self.deletedTopics.isEmpty }
     }
 
+    /// The log start offsets of the partitions that the last expiry check has spared. They only rise.
+    var logStarts: [TopicPartition: Offset] = [:]
     private var current: Round?
     /// The state of the pass before the last tick, until its tombstones are appended. It is restored if the append fails.
     private var previous: Round?

@@ -125,7 +125,7 @@ extension BrokerConfigs {
             "How often expired offsets are removed."),
         ConfigKey(
             "offsets.retention.minutes", .int, "10080", valid: .atLeast(1), .high,
-            "How long offsets are kept after their group has become empty."),
+            "How long an empty group keeps its offsets. If unset, they also stay with their records, up to a year."),
         ConfigKey(
             "offsets.topic.compression.codec", .int, "0", valid: .between(0, 4), .high,
             "The compression of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),

@@ -117,13 +117,17 @@ extension CoordinatorShards where Machine == GroupCoordinator {
     /// Creates the coordinators for the partitions of `__consumer_offsets`.
     static func groups(
         _ services: CoordinatorServices, seeds: SeedSource, log: Logger, metrics: GroupMetrics,
-        rebalances: GroupRebalances, shareState: ShareStateDriver
+        rebalances: GroupRebalances, shareState: ShareStateDriver, ends: PartitionEnds
     )
         -> CoordinatorShards
     {
         CoordinatorShards(topic: InternalTopic.offsets, services: services) { _ in
             var configuration = GroupConfiguration(services.configuration.settings)
             configuration.brokerID = services.configuration.nodeID
+            // A year limits the groups that are never used again.
+            if !services.configuration.isSet("offsets.retention.minutes") {
+                configuration.offsetRetentionMax = .seconds(365 * 86_400)
+            }
             var machine = GroupCoordinator(configuration: configuration, seed: seeds.next())
             machine.metadataChanged(services.metadata.current.image)
             return machine
@@ -137,6 +141,10 @@ extension CoordinatorShards where Machine == GroupCoordinator {
             switch effect {
             case .answer: break
             case .changeShareState(let change): shareState.perform(change, for: shard)
+            case .findLogStarts(let partitions):
+                ends.offsets(at: ListOffsetsTimestamp.earliest, of: partitions) { starts in
+                    shard.home.loop.execute { shard.update { $0.noteLogStarts(starts) } }
+                }
             case .event(let event):
                 log.note(event)
                 metrics.note(event)

@@ -25,6 +25,23 @@ struct OffsetCleanupTests {
         #expect(harness.coordinator.groupCount == 0)
     }
 
+    @Test("An old offset stays while its record may exist, up to the limit")
+    func withRecords() throws {
+        var configuration = GroupConfiguration()
+        configuration.offsetRetentionMax = .seconds(30 * 24 * 60 * 60)
+        let harness = Harness(configuration)
+        try harness.createTopics(["t": 3])
+        #expect(try harness.commit("g", [0: 5, 1: 5, 2: 5]) == [.noError, .noError, .noError])
+        // The leader of the last partition does not answer.
+        harness.logStarts = [TopicPartition(topic: "t", partition: 0): 5, TopicPartition(topic: "t", partition: 1): 6]
+        harness.advance(.seconds(6 * 24 * 60 * 60))
+        #expect(try harness.fetch("g", [0, 1, 2]) == [5, 5, 5])
+        harness.advance(.seconds(23 * 24 * 60 * 60))
+        #expect(try harness.fetch("g", [0, 1, 2]) == [5, -1, 5])
+        harness.advance(Self.day + .seconds(600))
+        #expect(harness.coordinator.groupCount == 0)
+    }
+
     @Test("Topics that no offset uses any more leave the memory, and the others keep their offsets")
     func unusedTopics() throws {
         let harness = Harness()
