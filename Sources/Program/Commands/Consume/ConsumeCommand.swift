@@ -22,8 +22,10 @@ enum ConsumeCommand {
             applies to partitions without a committed offset.
 
             With --share-group, the topic is a queue: each record goes to one member, which accepts it when it has printed it. \
-            A record in a pipe can count as printed even if it is never read, so prefer --max-messages to head. \
             The group's configs share.auto.offset.reset and share.isolation.level say which records it reads.
+
+            In either kind of group, a record in a pipe counts as printed only when the reader has taken it, and the command \
+            waits for that.
             """,
         options: [
             OptionDeclaration("--topic", short: "-t", value: "NAME", "The topic to read."),

@@ -3,6 +3,9 @@ import CommandLineArguments
 import EventLoop
 
 /// The lines of one batch on their way to the output. It knows which of them are written.
+///
+/// A reader like `head` takes more from a pipe than it uses. So a member's pipe gets the lines in steps, and the last line of a
+/// step only after the reader has taken the others. A reader that comes back for that line has used them.
 struct PendingOutput {
     /// The owner appends a line, and then calls `endLine`.
     var bytes: [UInt8] = []
@@ -10,23 +13,21 @@ struct PendingOutput {
     private(set) var printedCount = 0
     /// Why the output cannot be written.
     var error: CInt?
-    /// How much longer the waits for the reader of a pipe may take in all.
-    private var patience = Interval.zero
+    /// Whether lines count as written only when the reader has taken their step.
+    private(set) var awaitsReader = false
     private let terminal: Terminal
     /// Where each record's line ends in `bytes`.
     private var lines: [(end: Int, offset: Offset)] = []
     /// Where the first line begins. The rest of a line that `cut` has left comes before it.
     private var start = 0
     private var position = 0
-    /// The bytes from `position` on that are in the pipe. They do not count as written yet.
-    private var unreadCount = 0
+    /// The step in progress: where its last line begins and ends, and the end of the bytes that the pipe has got.
+    private var step: (lastLine: Int, end: Int, sent: Int)?
 
     /// How long `cut` waits. It leaves time to acknowledge within the 5 s in which a member leaves.
     private static let cutMax = Interval.seconds(2)
-    /// A parent may read only after the command has ended. Less than `cutMax`, so that `cut` leaves no line undecided.
-    private static let patienceMax = Interval.seconds(1)
-    /// How long `drain` waits. It is enough for a reader like `jq`, and delays a parent that reads only after the end.
-    private static let drainMax = Interval.seconds(2)
+    /// A step has one line for this many that were printed. That limits what a reader that ends gets twice.
+    private static let printedPerStepLine = 100
 
     init(_ terminal: Terminal) {
         self.terminal = terminal
@@ -34,16 +35,11 @@ struct PendingOutput {
 
     var isEmpty: Bool { self.bytes.isEmpty }
 
-    /// Whether a pipe gets one line at a time, which counts as written when the reader has taken it.
-    var awaitsReader: Bool { self.patience > Interval.zero }
-
     /// The first record that is not written whole.
     var firstUnwritten: Offset? { self.lines.dropFirst(self.lineCount(before: self.position)).first?.offset }
 
-    /// Keeps a reader like `head` from getting more lines than it wants.
-    mutating func awaitReaderAtFirst() {
-        if self.terminal.isPipe { self.patience = Self.patienceMax }
-    }
+    /// Has no effect on a file or a terminal.
+    mutating func awaitReader() { self.awaitsReader = self.terminal.hasReader }
 
     mutating func endLine(of offset: Offset) { self.lines.append((self.bytes.count, offset)) }
 
@@ -51,32 +47,34 @@ struct PendingOutput {
     mutating func write(until deadline: Instant?) {
         let countBefore = self.position == 0 ? 0 : self.lineCount(before: self.position)
         while self.waitForReader(until: deadline), self.position < self.bytes.count, self.error == nil {
-            var end = self.awaitsReader ? self.endOfCurrentLine : self.bytes.count
+            let step = self.step ?? self.nextStep
+            var end = step.sent < step.lastLine ? step.lastLine : step.end
             if let deadline {
                 let room = self.terminal.room(withinMilliseconds: (deadline - MonotonicClock.now()).milliseconds)
                 if room == 0 { break }
-                end = self.position + min(room, end - self.position)
+                end = step.sent + min(room, end - step.sent)
                 // Only a line that is longer than the room is split.
-                if let line = self.lines.prefix(self.lineCount(before: end)).last, line.end > self.position {
+                if let line = self.lines.prefix(self.lineCount(before: end)).last, line.end > step.sent {
                     end = line.end
                 }
             }
-            let isAll = end - self.position == self.bytes.count
-            self.error = self.terminal.tryWriting(isAll ? self.bytes : Array(self.bytes[self.position..<end]))
+            let isAll = end - step.sent == self.bytes.count
+            self.error = self.terminal.tryWriting(isAll ? self.bytes : Array(self.bytes[step.sent..<end]))
             guard self.error == nil else { break }
-            if self.awaitsReader { self.unreadCount = end - self.position } else { self.position = end }
+            if self.awaitsReader { self.step = (step.lastLine, step.end, end) } else { self.position = end }
         }
         if self.position == 0, !self.isEmpty { return }
         self.printedCount += self.lineCount(before: self.position) - countBefore
         if self.position == self.bytes.count { self.forgetLines() }
     }
 
-    /// Discards the lines that are not begun, and waits briefly to complete one that is. If that fails, its rest stays.
+    /// Discards the lines that are not begun, and waits briefly to complete the line or step that is. If that fails, its rest stays.
     ///
     /// - Returns: the first record that is not written whole.
     mutating func cut() -> Offset? {
-        var count = self.lineCount(before: self.position)
-        if count < self.lines.count, self.position + self.unreadCount > self.end(ofLines: count) { count += 1 }
+        let begun = self.step?.end ?? self.position
+        var count = self.lineCount(before: begun)
+        if count < self.lines.count, begun > self.end(ofLines: count) { count += 1 }
         let discarded = self.lines.dropFirst(count).first?.offset
         let surplus = self.bytes.count - self.end(ofLines: count)
         self.bytes.removeLast(surplus)
@@ -87,42 +85,27 @@ struct PendingOutput {
         return first
     }
 
-    /// Waits briefly until the reader of a pipe or a socket has taken the written records, or has gone.
-    ///
-    /// - Returns: whether records stay unread and need a warning.
-    func drain() -> Bool {
-        guard self.printedCount > 0, self.unreadCount == 0 else { return false }
-        // A warning in the same pipe would be read only after the records, and would block if the pipe is full.
-        guard !self.terminal.mixesErrorsWithResults else { return false }
-        let deadline: Instant = MonotonicClock.now() + Self.drainMax
-        while self.terminal.outputError == nil, MonotonicClock.now() < deadline {
-            if self.terminal.isDrained(withinMilliseconds: 50) { return false }
-        }
-        return self.terminal.hasUnreadResults
-    }
-
-    /// Returns whether all bytes in the pipe count as written.
+    /// Returns whether more can be written, and ends a step that the reader has taken.
     private mutating func waitForReader(until deadline: Instant?) -> Bool {
-        guard self.unreadCount > 0 else { return true }
-        let began = MonotonicClock.now()
-        let left: Int64 = deadline.map { ($0 - began).milliseconds } ?? 0
-        let wait: Int64 = self.error == nil ? min(left, self.patience.milliseconds + 1) : 0
-        _ = self.terminal.isDrained(withinMilliseconds: wait)
-        let waited: Interval = MonotonicClock.now() - began
-        self.patience = self.patience - waited
+        guard let step = self.step, step.sent == step.lastLine || step.sent == step.end else { return true }
+        let left: Int64 = deadline.map { ($0 - MonotonicClock.now()).milliseconds } ?? 0
+        _ = self.terminal.isDrained(withinMilliseconds: self.error == nil ? left : 0)
         // A reader may take its last line just before it goes, so the pipe is examined after the error.
         let error: CInt? = self.error ?? self.terminal.outputError
-        if error != nil || self.awaitsReader, !self.terminal.isDrained(withinMilliseconds: 0) {
+        guard self.terminal.isDrained(withinMilliseconds: 0) else {
             self.error = error
             return false
         }
-        self.position += self.unreadCount
-        self.unreadCount = 0
-        return true
+        if step.sent == step.end { (self.position, self.step) = (step.end, nil) }
+        // A reader that never makes the member wait must not keep it from its heartbeats.
+        return left > 0
     }
 
-    private var endOfCurrentLine: Int {
-        self.position < self.start ? self.start : self.end(ofLines: self.lineCount(before: self.position) + 1)
+    private var nextStep: (lastLine: Int, end: Int, sent: Int) {
+        guard self.awaitsReader else { return (self.position, self.bytes.count, self.position) }
+        let written = self.lineCount(before: self.position)
+        let count = min(written + max(1, self.printedCount / Self.printedPerStepLine), self.lines.count)
+        return (self.end(ofLines: count - 1), self.end(ofLines: count), self.position)
     }
 
     private func lineCount(before position: Int) -> Int { self.lines.partitioningIndex { $0.end > position } }
@@ -133,6 +116,8 @@ struct PendingOutput {
         self.bytes.removeFirst(self.position)
         self.lines.removeAll(keepingCapacity: true)
         self.start = self.bytes.count
+        let removed = self.position
+        self.step = self.step.map { ($0.lastLine - removed, $0.end - removed, $0.sent - removed) }
         self.position = 0
     }
 }

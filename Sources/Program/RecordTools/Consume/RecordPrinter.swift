@@ -58,15 +58,6 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         case group(GroupConsumer)
         case queue(ShareConsumer)
 
-        /// What the group calls the records that it does not deliver again; nil without a group.
-        var wordForFinished: String? {
-            switch self {
-            case .partitions: nil
-            case .group: "committed"
-            case .queue: "accepted"
-            }
-        }
-
         var readErrors: [ClientError] {
             switch self {
             case .partitions(let consumer): consumer.readErrors
@@ -125,7 +116,6 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             configuration, memberID: .random(using: &random), coordination: coordination, fetching: fetching,
             handler: self)
         return self.print(as: .queue(member)) {
-            self.output.awaitReaderAtFirst()
             member.recordsLeft = self.recordsLeft
             member.start()
         }
@@ -134,6 +124,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
     private func print(as reader: Reader, start: @escaping @Sendable () -> Void) -> ClientError? {
         self.loop.execute {
             self.reader = reader
+            self.output.awaitReader()
             self.lastArrival = self.loop.now
             do throws(SystemError) {
                 try SignalWatch.begin(on: self.loop) { [weak self] signal in
@@ -148,20 +139,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
             self.watchErrors()
             self.watchOutput()
         }
-        let failure = self.waitForEnd()
-        if let word = reader.wordForFinished { self.reportUnread(word) }
-        return failure
-    }
-
-    /// Warns of records in a pipe that the group does not deliver again. It waits, so it must not run on the loop.
-    private func reportUnread(_ word: String) {
-        guard self.output.drain() else { return }
-        if self.terminal.outputError == nil {
-            self.terminal.complain("\(word) records are still in the pipe; they are lost unless its reader takes them")
-        } else {
-            self.terminal.complain(
-                "the reader of the pipe has ended, and \(word) records are unread; take fewer with --max-messages")
-        }
+        return self.waitForEnd()
     }
 
     private func waitForEnd() -> ClientError? {
@@ -238,7 +216,7 @@ package final class RecordPrinter: ConsumerHandler, @unchecked Sendable {
         let next = self.progress(unwritten, countBefore: countBefore)
         self.current = nil
         if !self.output.isEmpty, self.output.error == nil {
-            self.reportRepeat("\(partition): the output has taken only a part of a record, which is delivered again")
+            self.reportRepeat("\(partition): the reader has not taken the last records, which are delivered again")
         }
         if case .group(let member) = self.reader, let next { member.consumed(partition, upTo: next) }
         if self.printedCount == self.limit {

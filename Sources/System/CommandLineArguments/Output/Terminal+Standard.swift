@@ -34,20 +34,13 @@ extension Terminal {
         return max(Self.roomMin, self.hasUnreadResults ? 0 : Int(fcntl(descriptor, Self.getPipeSize)))
     }
 
-    /// Whether results go to a pipe.
-    package var isPipe: Bool { self.descriptor.map { fcntl($0, Self.getPipeSize) > 0 } ?? false }
+    /// Whether results go to a pipe or a socket.
+    package var hasReader: Bool { !self.showsResults && self.descriptor.map { lseek($0, 0, SEEK_CUR) < 0 } == true }
 
-    /// Whether standard error goes to the same place as the results.
-    package var mixesErrorsWithResults: Bool {
-        var output = stat()
-        var errors = stat()
-        guard let descriptor = self.descriptor, fstat(descriptor, &output) == 0, fstat(STDERR_FILENO, &errors) == 0
-        else { return false }
-        return output.st_dev == errors.st_dev && output.st_ino == errors.st_ino
-    }
+    private var isPipe: Bool { self.descriptor.map { fcntl($0, Self.getPipeSize) > 0 } ?? false }
 
     /// Whether the reader of a pipe or a Unix socket has not taken all results. Node.js and ksh use these sockets as pipes.
-    package var hasUnreadResults: Bool {
+    private var hasUnreadResults: Bool {
         guard let descriptor = self.descriptor else { return false }
         var count: CInt = 0
         if self.isPipe { return ioctl(descriptor, UInt(FIONREAD), &count) == 0 && count > 0 }
