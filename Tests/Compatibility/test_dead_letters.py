@@ -7,7 +7,7 @@ import re
 import uuid
 
 import pytest
-from cluster import Cluster, alter_broker, create_topic, free_port, log, wait_until
+from cluster import Cluster, alter_broker, create_topic, free_port, wait_until
 from cold_topics import cold_topic, new_node, numbered
 from command_line import Shell
 from confluent_kafka import AcknowledgeType, ShareConsumer
@@ -258,14 +258,13 @@ def test_a_job_that_is_too_large_gets_a_letter_without_its_copy(cluster):
                                1: (None, b"reject", queue.headers(1, 1, REJECTED, "whole"))}
 
 
-def test_a_waiting_job_is_reported_as_given_up_when_dead_letters_are_turned_off(cluster):
+def test_a_waiting_job_is_kept_when_dead_letters_are_turned_off(cluster):
     queue = Queue(cluster, ["reject", "accept"])
     queue.work(lambda: queue.is_at(0, 1))
     queue.shell.run(f"configs set --group {queue.group} {TOPIC}=")
-    wait_until(lambda: queue.is_at(2), 30, "the job is finished")
-    assert queue.metric("given_up_total", "topic") == {queue.topic: 1}
-    line = f"group={queue.group} partition={queue.topic}-0 offset=0"
-    wait_until(lambda: line in log(cluster, leader(cluster, queue.topic).leader_id), 10, "the log names the job")
+    wait_until(lambda: f"{queue.topic}:0:0" in queue.shell.run(f"groups dead-letters -g {queue.group}").stdout, 30, "the job is listed")
+    queue.shell.run(f"groups redrive -g {queue.group} --all --discard")
+    assert queue.work(lambda: queue.is_at(2)) == {}
 
 
 def test_an_acknowledgement_beyond_the_acquired_jobs_is_an_invalid_request(cluster):

@@ -57,6 +57,7 @@ def watched(apus, tmp_path):
 def test_the_commands_and_the_metrics_know_both_kinds(apus, watched):
     shell, topic = Shell(apus, "--bootstrap-server", watched.plain), new_topic(watched, 1)
     write(watched, topic, list("abcde"))
+    shell.run("configs set --group queue apus.share.retry.backoff.ms=0")
     shell.run(f"groups reset-offsets -g queue -t {topic} --share --to-earliest --execute")
     member = session(watched, "queue", topic)
     with member.connection:

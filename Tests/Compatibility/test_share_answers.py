@@ -19,6 +19,9 @@ def prepare(port, name):
     """Creates a topic, and a group that begins at its offset 0. Returns the id of the topic."""
     with Connection(port) as connection:
         created = connection.ask("CreateTopics", 7, Topics=[{"Name": name, "NumPartitions": 1, "ReplicationFactor": 1}], timeoutMs=30_000)
+        # Kafka has no pauses, and refuses the config.
+        connection.ask("IncrementalAlterConfigs", 1, Resources=[{"ResourceType": 32, "ResourceName": name, "Configs": [
+            {"Name": "apus.share.retry.backoff.ms", "ConfigOperation": 0, "Value": "0"}]}])
         starts = [{"TopicName": name, "Partitions": [{"PartitionIndex": 0, "StartOffset": 0}]}]
 
         def is_initialized():

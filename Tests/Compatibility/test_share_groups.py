@@ -49,10 +49,13 @@ def java_workers(cluster, group, topic, *modes):
 @needs_kafka
 @quick_cluster
 def test_java_consumers_accept_release_reject_and_renew(own_cluster):
-    topic, group = new_topic(own_cluster, 1), new_group(own_cluster)
+    topic, group = new_topic(own_cluster, 1), new_group(own_cluster, **{"apus.share.retry.backoff.ms": "10"})
     write(own_cluster, topic, ["accept", "release", "reject", "renew", "accept"])
     with java_workers(own_cluster, group, topic, "batch_optimized", "record_limit") as lines:
-        wait_until(lambda: offsets(own_cluster, group) == [(5, 0)], 60, "all records are finished", 0.1)
+        listing = Shell(own_cluster.program, "-b", f"127.0.0.1:{own_cluster.port + 200}")
+        wait_until(lambda: offsets(own_cluster, group) == [(1, 1)] and f"{topic}:0:1" in listing.run(f"groups dead-letters -g {group}").stdout,
+                   60, "one record is kept, and the others are finished", 0.1)
+    assert "use the inter-broker listener" in Shell(own_cluster.program, "-b", own_cluster.plain).error(f"groups dead-letters -g {group}")
     deliveries = sorted((int(line[2]), int(line[3])) for line in lines if line[0] == "got")
     assert deliveries == [(0, 1), (1, 1), (1, 2), (1, 3), (1, 4), (1, 5), (2, 1), (3, 1), (3, 1), (4, 1)]
     assert not [line for line in lines if line[0] == "failed"]
@@ -83,7 +86,7 @@ def test_java_consumers_lose_nothing_when_leaders_and_coordinators_are_killed(ow
 @quick_cluster
 def test_librdkafka_reads_committed_records_and_the_command_reads_the_rest(apus, own_cluster):
     topic = new_topic(own_cluster, 1)
-    group = new_group(own_cluster, **{"share.isolation.level": "read_committed"})
+    group = new_group(own_cluster)
     producer = Producer({**own_cluster.settings(), "transactional.id": group})
     producer.init_transactions(30)
     for value, end in [("aborted", producer.abort_transaction), ("one", producer.commit_transaction),

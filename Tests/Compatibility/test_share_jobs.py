@@ -1,19 +1,21 @@
-"""A queue gives up only the jobs that fail by themselves, and says so."""
+"""A group passes no job that it has not finished, and keeps only the jobs that fail by themselves."""
 
 import contextlib
 import fcntl
 import json
+import os
 import socket
 import subprocess
 import sys
 import termios
+import threading
 import time
 import uuid
 
 import pytest
 from cluster import PATIENCE, Cluster, free_port, log, wait_until
 from command_line import Shell
-from confluent_kafka import ShareConsumer
+from confluent_kafka import AcknowledgeType, ShareConsumer
 from messages import Connection
 from share_groups import ACCEPT, QUICK, RELEASE, Session, new_group, offsets, topic_id, write
 from topics import leader, new_topic
@@ -42,8 +44,14 @@ def queue(cluster, partitions, jobs, limit=5):
     return topic, group
 
 
+def kept(cluster, group):
+    return shell(cluster).json(f"groups dead-letters -g {group}")["data"]
+
+
 def is_drained(cluster, group):
-    return {lag for _, lag in offsets(cluster, group) or []} == {0}
+    """Whether each job is finished or kept."""
+    lags = [lag for _, lag in offsets(cluster, group) or []]
+    return bool(lags) and min(lags) >= 0 and sum(lags) == len(kept(cluster, group))
 
 
 def work(cluster, group, identifier, leaders, poison, done):
@@ -76,7 +84,7 @@ def test_workers_that_die_of_poison_lose_no_healthy_job(cluster, limit, poison):
     (topic, group), done = queue(cluster, 6, 60, limit), set()
     leaders = [leader(cluster, topic, index).leader_id for index in range(6)]
     wait_until(lambda: work(cluster, group, topic_id(cluster, topic), leaders, poison, done) or is_drained(cluster, group), 30, "the lag is 0")
-    assert set(range(60)) - done == poison
+    assert set(range(60)) - done == poison == {int(job["offset"]) * 6 + job["partition"] for job in kept(cluster, group)}
 
 
 def test_librdkafka_loses_no_healthy_job_either(cluster):
@@ -94,6 +102,24 @@ def test_librdkafka_loses_no_healthy_job_either(cluster):
         return True
     wait_until(live, 60, "the lag is 0")
     assert done == set(range(1, 60))
+
+
+def test_jobs_that_are_released_during_an_outage_are_done_after_it(cluster):
+    (topic, group), done = queue(cluster, 1, 200), set()
+    outage = threading.Timer(3, lambda: None)  # It begins with the first job.
+    with ShareConsumer({**cluster.settings(), "group.id": group, "share.acknowledgement.mode": "explicit"}) as consumer:
+        consumer.subscribe([topic])
+
+        def step():
+            for job in consumer.poll(0.2):
+                if outage.ident is None:
+                    outage.start()
+                is_up = not outage.is_alive()
+                done.update([int(job.value())] * is_up)
+                consumer.acknowledge(job, AcknowledgeType.ACCEPT if is_up else AcknowledgeType.RELEASE)
+            return offsets(cluster, group) == [(200, 0)]
+        wait_until(step, 60, "all jobs are finished")
+    assert done == set(range(200))
 
 
 @pytest.mark.parametrize("count", [1, 5])
@@ -142,90 +168,49 @@ def unread(process):
     return int.from_bytes(fcntl.ioctl(process.stdout, termios.FIONREAD, bytes(4)), sys.byteorder)
 
 
-def test_head_takes_one_job_and_leaves_the_others(cluster):
-    topic, group = queue(cluster, 1, 6, limit=3)
-    for job in range(6):
-        with piped(cluster, topic, f"--share-group {group}") as process:
-            head = subprocess.Popen(["head", "-1"], stdin=process.stdout, stdout=subprocess.PIPE)
-            process.stdout.close()
+MEMBERS = ["--share-group {}", "--from-beginning --group {}"]
+
+
+def member(cluster, options, jobs):
+    """A topic with these jobs, and the options of a member of a new group."""
+    topic = new_topic(cluster, 1)
+    write(cluster, topic, map(str, range(jobs)))
+    return topic, options.format(new_group(cluster, **{LIMIT: "10"}))
+
+
+def take(cluster, topic, options, count):
+    return [int(line) for line in shell(cluster).run(f"consume -t {topic} {options} -n {count} --timeout-ms 20000").stdout.split()]
+
+
+@pytest.mark.parametrize("options", MEMBERS)
+@pytest.mark.parametrize("make_pair", [os.pipe, lambda: [end.detach() for end in socket.socketpair()]], ids=["pipe", "socket"])
+def test_head_takes_one_job_and_leaves_the_others(cluster, options, make_pair):
+    topic, options = member(cluster, options, 500)
+    for job, limit in enumerate(["", "-n 300"]):
+        reader, writer = make_pair()
+        with piped(cluster, topic, f"{options} {limit}", stdout=writer) as process:
+            head = subprocess.Popen(["head", "-1"], stdin=reader, stdout=subprocess.PIPE)
+            os.close(reader)
+            os.close(writer)
             assert head.communicate(timeout=20 * PATIENCE)[0] == b"%d\n" % job
             assert process.wait(10 * PATIENCE) == 141
-        assert offsets(cluster, group) == [(job + 1, 5 - job)]
+    assert take(cluster, topic, options, 1) == [2]
 
 
-@pytest.mark.parametrize("limit", ["-n 3", ""], ids=["limit", "signal"])
-def test_a_parent_may_read_the_pipe_after_the_command_has_ended(cluster, limit):
-    topic, group = queue(cluster, 1, 3)
-    with piped(cluster, topic, f"--share-group {group} {limit}") as process:
-        if not limit:
-            wait_until(lambda: unread(process), 20, "a job is in the pipe")
-            process.terminate()
-        assert process.wait(20 * PATIENCE) == 0
-        count = len(process.stdout.readlines())
-    assert count >= (3 if limit else 1)
-    assert offsets(cluster, group) == [(count, 3 - count)]
-
-
-MEMBERS = {b"accepted": "--share-group {}", b"committed": "--from-beginning --group {}-classic"}
-TOTAL = b"Processed a total of 3 messages\n"
-
-
-@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
-def test_finished_records_that_stay_in_the_pipe_are_reported(cluster, options, word):
-    topic, group = queue(cluster, 1, 3)
-    with piped(cluster, topic, options.format(group), stderr=subprocess.PIPE) as process:
-        wait_until(lambda: unread(process) == 6, 20, "all jobs are in the pipe")
+@pytest.mark.parametrize("options", MEMBERS)
+def test_what_a_reader_takes_ahead_is_delivered_again(cluster, options):
+    topic, options = member(cluster, options, 6000)
+    with piped(cluster, topic, options) as process:
+        assert [int(process.stdout.readline()) for _ in range(5000)] == list(range(5000))
         process.stdout.close()
         assert process.wait(10 * PATIENCE) == 141
-        assert word + b" records are unread" in process.stderr.read()
+    assert 4950 <= take(cluster, topic, options, 1)[0] <= 5000
 
 
-@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
-def test_records_that_are_in_the_pipe_when_the_command_ends_are_reported(cluster, options, word):
-    topic, group = queue(cluster, 1, 3)
-    with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.PIPE) as process:
-        assert process.wait(20 * PATIENCE) == 0
-        assert process.stderr.read() == (
-            b"%s records are still in the pipe; they are lost unless its reader takes them\n" % word + TOTAL)
-        assert process.stdout.read() == b"0\n1\n2\n"
-
-
-@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
-@pytest.mark.parametrize("taken", [2, 6])
-def test_records_that_the_reader_of_a_socket_leaves_are_reported(cluster, options, word, taken):
-    topic, group = queue(cluster, 1, 3)
-    reader, writer = socket.socketpair()
-    with reader, writer, piped(cluster, topic, options.format(group), stdout=writer, stderr=subprocess.PIPE) as process:
-        reader.settimeout(20 * PATIENCE)
-        wait_until(lambda: len(reader.recv(6, socket.MSG_PEEK)) == 6, 20, "all jobs are in the socket")
-        reader.recv(taken)
-        reader.close()
-        assert process.wait(10 * PATIENCE) == 141
-        assert (word + b" records are unread" in process.stderr.read()) == (taken < 6)
-
-
-@pytest.mark.parametrize(("word", "options"), MEMBERS.items())
-def test_records_that_are_in_a_socket_when_the_command_ends_are_reported(cluster, options, word):
-    topic, group = queue(cluster, 1, 3)
-    reader, writer = socket.socketpair()
-    with reader, writer, piped(cluster, topic, options.format(group) + " -n 3", stdout=writer, stderr=subprocess.PIPE) as process:
-        assert process.wait(20 * PATIENCE) == 0
-        assert word + b" records are still in the pipe" in process.stderr.read()
-
-
-@pytest.mark.parametrize("options", MEMBERS.values())
-def test_a_reader_that_takes_everything_causes_no_warning(cluster, options):
-    topic, group = queue(cluster, 1, 3)
-    with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.PIPE) as process:
-        assert (process.communicate(timeout=20 * PATIENCE), process.returncode) == ((b"0\n1\n2\n", TOTAL), 0)
-
-
-@pytest.mark.parametrize("options", MEMBERS.values())
-def test_no_warning_is_written_behind_the_unread_records(cluster, options):
-    topic, group = queue(cluster, 1, 3)
-    with piped(cluster, topic, options.format(group) + " -n 3", stderr=subprocess.STDOUT) as process:
-        assert process.wait(20 * PATIENCE) == 0
-        assert process.stdout.read() == b"0\n1\n2\n" + TOTAL
+@pytest.mark.parametrize("options", MEMBERS)
+def test_a_reader_that_takes_everything_leaves_nothing(cluster, options):
+    topic, options = member(cluster, options, 1001)
+    assert [take(cluster, topic, options, count) for count in (1000, 1)] == [list(range(1000)), [1000]]
 
 
 JOBS = [f"{index:04}" + "x" * 995 for index in range(400)]
@@ -234,10 +219,11 @@ SHORT_LOCKS = {"share.record.lock.duration.ms": "4000"}
 
 @contextlib.contextmanager
 def stalled(cluster, topic, options):
-    """The command, after it has begun to print more jobs than its pipe takes."""
+    """The command, after a reader has taken its first job."""
     write(cluster, topic, JOBS)
     with piped(cluster, topic, options) as process:
-        wait_until(lambda: unread(process) > 4000, 20, "the command fills the pipe")
+        assert os.read(process.stdout.fileno(), 4096).decode().split() == JOBS[:1]
+        wait_until(lambda: unread(process), 20, "the second job is in the pipe")
         yield process
 
 
@@ -245,7 +231,7 @@ def test_a_pipe_that_stalls_beyond_the_locks_gets_each_job_once(cluster):
     group = new_group(cluster, **SHORT_LOCKS)
     with stalled(cluster, new_topic(cluster, 1), f"--share-group {group} --timeout-ms 5000") as process:
         time.sleep(6)  # The stall is the input.
-        assert (process.stdout.read().decode().split(), process.wait()) == (JOBS, 0)
+        assert (process.stdout.read().decode().split(), process.wait()) == (JOBS[1:], 0)
     assert offsets(cluster, group) == [(400, 0)]
 
 
@@ -253,18 +239,16 @@ def test_a_stalled_pipe_fails_if_locks_cannot_be_renewed(cluster):
     group = new_group(cluster, **SHORT_LOCKS, **{"share.renew.acknowledge.enable": "false"})
     with stalled(cluster, new_topic(cluster, 1), f"--share-group {group}") as process:
         assert process.wait(10 * PATIENCE) == 1
-        count = len(process.stdout.readlines())
-    assert offsets(cluster, group) == [(count, 400 - count)]
+    assert offsets(cluster, group) == [(1, 399)]
 
 
 @pytest.mark.parametrize("option", ["--share-group", "--from-beginning --group"])
-def test_a_member_with_a_stalled_pipe_leaves_the_unprinted_jobs_to_the_next(cluster, option):
+def test_a_member_with_a_stalled_pipe_leaves_the_unread_jobs_to_the_next(cluster, option):
     topic, options = new_topic(cluster, 1), f"{option} {new_group(cluster)}"
     with stalled(cluster, topic, options) as process:
         process.terminate()
-        assert process.wait(10 * PATIENCE) == 0
-        printed = process.stdout.read().decode().split()
-    assert printed + shell(cluster).run(f"consume -t {topic} {options} -n {400 - len(printed)}").stdout.split() == JOBS
+        assert process.wait(10 * PATIENCE) == 1
+    assert shell(cluster).run(f"consume -t {topic} {options} -n 399").stdout.split() == JOBS[1:]
 
 
 def test_a_consumer_group_commits_while_its_pipe_stalls(cluster):
@@ -272,7 +256,7 @@ def test_a_consumer_group_commits_while_its_pipe_stalls(cluster):
     with stalled(cluster, new_topic(cluster, 1), f"--from-beginning --group {group} --exit-at-end") as process:
         wait_until(lambda: any(0 < (row["committed"] or 0) < 400 for row in shell(cluster).json(f"groups describe -g {group}")["partitions"]),
                    10, "the printed records are committed", 0.5)
-        assert (process.stdout.read().decode().split(), process.wait()) == (JOBS, 0)
+        assert (process.stdout.read().decode().split(), process.wait()) == (JOBS[1:], 0)
 
 
 @pytest.mark.parametrize("own_cluster", [[*QUICK, "share.coordinator.state.topic.min.isr=3"]], indirect=True, ids=["strict"])
@@ -304,9 +288,13 @@ def test_a_job_that_is_given_up_is_counted_logged_shown_and_a_finding(cluster):
             member.ask("ShareAcknowledge", [(0, 0, [RELEASE])])
     assert f'apus_share_given_up_total{{group="{group}",partition="0",topic="{topic}"}} 1' in cluster.scrape(node)
     assert f"group={group} partition={topic}-0 offset=0" in log(cluster, node)
-    assert "1 given up (the last at offset 0)" in shell(cluster).run(f"groups describe -g {group}").stdout
+    assert "1 failed and kept (the last at offset 0)" in shell(cluster).run(f"groups describe -g {group}").stdout
     wait_until(lambda: ("given-up", f"group {group}") in [(one["check"], one["subject"]) for one in json.loads(
         shell(cluster).run("inspect --json", code=None).stdout or "{}").get("data", [])], 20, "there is a finding", 0.5)
+    assert f"{topic}:0:0" in shell(cluster).run(f"groups dead-letters -g {group}").stdout
+    assert shell(cluster).run(f"groups redrive -g {group} --letter {topic}:0:0").stdout == "Sent back 1 letter.\n"
+    assert take(cluster, topic, f"--share-group {group}", 1) == [0]
+    assert (offsets(cluster, group), kept(cluster, group)) == ([(1, 0)], [])
 
 
 @pytest.mark.parametrize("own_cluster", [QUICK], indirect=True, ids=["quick"])

@@ -22,6 +22,19 @@ package struct QueueReport: Hashable, Sendable {
     }
 }
 
+extension [QueueReport] {
+    /// For each partition that share groups read, the first record that one of them has not finished. Nil unless the
+    /// reports cover all share coordinators.
+    package func firstUnfinished(in image: MetadataImage) -> [TopicIDPartition: Offset]? {
+        let coordinated = Set(self.flatMap(\.coordinated))
+        guard image.topic(named: InternalTopic.shares)?.partitionIndexes.allSatisfy(coordinated.contains) ?? true else {
+            return nil
+        }
+        let starts: [LogPlace] = self.flatMap(\.positions).flatMap { $0.entries ?? [] }.map(\.start)
+        return Dictionary(starts.map { ($0.partition, $0.offset) }) { Swift.min($0, $1) }
+    }
+}
+
 /// The entries of one share group in a report, one for each partition.
 package struct ReportedQueue<Entry: Hashable & ReportPart>: Hashable, Sendable {
     package var id: String
@@ -68,9 +81,9 @@ package struct QueueDelivery: Hashable, Sendable {
     package var redeliveredCount: Int64 = 0
     /// For how long new records have waited for the one at the start offset, in milliseconds; nil if they do not.
     package var stalledFor: Int64?
-    /// Not encoded: the receiver adds up what all brokers have given up, because leaders change.
+    /// Not encoded: the receiver takes it from the report of the share coordinator.
     package var givenUp: GivenUp?
-    /// Added up in the same way; nil if all counts are 0.
+    /// Not encoded: the receiver adds up those of all brokers, because leaders change. Nil if all counts are 0.
     package var jobs: QueueJobs?
 
     package init(partition: TopicIDPartition) { self.partition = partition }
@@ -124,11 +137,11 @@ package struct QueueJobs: Hashable, Sendable {
     }
 }
 
-/// The records of a partition that have reached a share group's limit of deliveries.
+/// The records of a partition that a share group keeps, because they have reached its limit of deliveries.
 package struct GivenUp: Hashable, Sendable {
     package var count: Int64
     package var last: LogPlace
-    /// The milliseconds since the last one was given up.
+    /// Only 0.4.0 reads it.
     package var age: Int64
 
     package init(count: Int64, last: LogPlace, age: Int64) {
@@ -137,13 +150,9 @@ package struct GivenUp: Hashable, Sendable {
         self.age = age
     }
 
-    /// The sums of what several brokers have reported for one group.
+    /// What several brokers have reported for one group, by partition.
     package static func totals(_ parts: [GivenUp]) -> [TopicIDPartition: GivenUp] {
-        Dictionary(parts.map { ($0.last.partition, $0) }) { one, other in
-            var sum = (one.age, one.last.offset) < (other.age, other.last.offset) ? one : other
-            sum.count = one.count.addingClamped(other.count)
-            return sum
-        }
+        Dictionary(parts.map { ($0.last.partition, $0) }) { $0.count > $1.count ? $0 : $1 }
     }
 }
 

@@ -97,9 +97,9 @@ package struct BrokerParts: Sendable {
         self.disks = Self.diskWatch(node, replication, store)
         self.tables = Self.tableService(records, self.coordinators, self.calls, self.topicCreation, seed: seed)
         var components: [any NodeComponent] = [
-            ControllerLink(forwarding.channel), forwarding, producerIDs, records.source, self.runtime, records.loops,
-            self.throttle, self.coordinators, self.coordinators.schemas, self.shares, self.calls, self.reporter,
-            self.reports, self.recoveries,
+            Self.queueRetention(records, self.calls), ControllerLink(forwarding.channel), forwarding, producerIDs,
+            records.source, self.runtime, records.loops, self.throttle, self.coordinators, self.coordinators.schemas,
+            self.shares, self.calls, self.reporter, self.reports, self.recoveries,
             BrokerAPIs.ofProducerIDs(producerIDs, transactions: self.coordinators.transactions),
             BrokerAPIs.ofAdministration(
                 configuration: configuration, metadata: metadata, forwarded: forwarded, loggers: node.loggers,
@@ -115,6 +115,13 @@ package struct BrokerParts: Sendable {
         components += Self.statementSenders(replication, store, self.calls, on: platform.largeRequests)
         components += Self.ofFailover(node, records, store, self.disks, access, self.calls, channel, quorum)
         self.components = components + [Self.telemetry(node, threads, self.calls, seed: random.next()), self.listeners]
+    }
+
+    /// It comes before the runtime, so that a replica waits for share groups as soon as it is open.
+    private static func queueRetention(_ records: RecordParts, _ calls: NodeCalls) -> any NodeComponent {
+        QueueRetention(
+            replication: records.replication, metadata: records.node.metadata, calls: calls,
+            loop: records.node.platform.largeRequests)
     }
 
     private static func tableService(

@@ -11,6 +11,7 @@ import LogStorage
 import Networking
 package import Replicas
 package import Serving
+import Shares
 import Synchronization
 
 extension NodeCallKind {
@@ -72,8 +73,12 @@ package final class BrokerReporter: NodeComponent {
             queues.readCoordinators { machines in self.compute(reply) { queues.report(machines).payload } }
         }
         calls.serve(.deliveries) { payload, reply in reply(Self.answer(payload, with: queues.deliveries)) }
-        calls.serve(.givenUp) { payload, reply in reply(Self.answer(payload, with: queues.givenUp)) }
-        calls.serve(.jobs) { payload, reply in self.jobs(payload, queues, reply) }
+        calls.serve(.givenUp) { payload, reply in
+            self.answer(payload, queues, reply) { queues.givenUp(by: $0, $1).payload }
+        }
+        calls.serve(.jobs) { payload, reply in
+            self.answer(payload, queues, reply) { queues.jobs(of: $0, $1).payload }
+        }
         calls.serve(.obstacle) { payload, reply in self.obstacle(payload, reply) }
     }
 
@@ -189,10 +194,14 @@ package final class BrokerReporter: NodeComponent {
         }
     }
 
-    private func jobs(_ payload: ByteSlice, _ queues: QueueReporter, _ reply: @escaping NodeCalls.Reply) {
+    /// Answers a question about one share group from the share coordinators.
+    private func answer(
+        _ payload: ByteSlice, _ queues: QueueReporter, _ reply: @escaping NodeCalls.Reply,
+        with report: @escaping @Sendable (String, [(PartitionIndex, ShareCoordinator)]) -> ByteSlice
+    ) {
         do {
             let group = try String(payload: payload)
-            queues.readCoordinators { machines in self.compute(reply) { queues.jobs(of: group, machines).payload } }
+            queues.readCoordinators { machines in self.compute(reply) { report(group, machines) } }
         } catch {
             reply(.failure(.refused(.invalidRequest)))
         }

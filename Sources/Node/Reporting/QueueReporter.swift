@@ -42,9 +42,9 @@ struct QueueReporter: Sendable {
             coordinated: coordinators.map(\.0),
             positions: ReportedQueue.list(positions, countMax: Self.entryCountMax, in: image),
             deliveries: ReportedQueue.list(deliveries, countMax: Self.entryCountMax, in: image))
-        let givenUp = self.leader.givenUp.all.map { (group: $0.key.group, entry: self.reported($0)) }
-        report.givenUp = ReportedQueue.list(givenUp, countMax: Self.entryCountMax, in: image)
-        let jobs = self.joined(self.leader.jobTotals.entries, figures, coordinators.map { $0.1.letterCounts })
+        let failed = coordinators.map { $0.1.failedJobs }
+        report.givenUp = ReportedQueue.list(self.kept(failed), countMax: Self.entryCountMax, in: image)
+        let jobs = self.joined(self.leader.jobTotals.entries, figures, failed)
         report.jobs = ReportedQueue.list(jobs, countMax: Self.entryCountMax, in: image)
         return report
     }
@@ -52,13 +52,13 @@ struct QueueReporter: Sendable {
     func jobs(of group: String, _ coordinators: [(PartitionIndex, ShareCoordinator)]) -> [QueueJobs] {
         let id = ExactText(group)
         let totals = self.leader.jobTotals.entries.filter { $0.key.group == id }
-        let stored: [[SharePartitionKey: Int64]] = coordinators.map { $0.1.letterCounts(of: id) }
+        let stored: [[SharePartitionKey: FailedJobs]] = coordinators.map { $0.1.failedJobs(of: id) }
         return self.joined(totals, self.leader.figures(of: id), stored).map { $0.entry }
     }
 
     private func joined(
         _ totals: [SharePartitionKey: JobTotals.Entry], _ current: [(key: SharePartitionKey, figures: ShareFigures)],
-        _ letterCounts: [[SharePartitionKey: Int64]]
+        _ failed: [[SharePartitionKey: FailedJobs]]
     ) -> [(group: ExactText, entry: QueueJobs)] {
         var all: [SharePartitionKey: QueueJobs] = [:]
         for (key, total) in totals {
@@ -80,23 +80,27 @@ struct QueueReporter: Sendable {
             }
             all[key] = jobs
         }
-        for counts in letterCounts {
-            for (key, count) in counts {
-                var jobs = all[key] ?? QueueJobs(partition: key.partition)
-                jobs.storedLetterCount = count
-                jobs.letterTopic = self.metadata.current.image.deadLetterTopic(ofGroup: key.group.text)
-                all[key] = jobs
-            }
+        for (key, stored) in failed.joined() {
+            guard let topic = self.metadata.current.image.deadLetterTopic(ofGroup: key.group.text) else { continue }
+            var jobs = all[key] ?? QueueJobs(partition: key.partition)
+            jobs.storedLetterCount = stored.count
+            jobs.letterTopic = topic
+            all[key] = jobs
         }
         return all.sorted { $0.key < $1.key }.map { (group: $0.key.group, entry: $0.value) }
     }
 
-    func givenUp(by group: String) -> [GivenUp] { self.leader.givenUp.all(of: ExactText(group)).map(self.reported) }
+    func givenUp(by group: String, _ coordinators: [(PartitionIndex, ShareCoordinator)]) -> [GivenUp] {
+        self.kept(coordinators.map { $0.1.failedJobs(of: ExactText(group)) }).map { $0.entry }
+    }
 
-    private func reported(_ entry: GivenUpRecords.Entry) -> GivenUp {
-        GivenUp(
-            count: entry.count, last: LogPlace(partition: entry.key.partition, offset: entry.lastOffset),
-            age: (self.clock.monotonic - entry.lastAt).milliseconds)
+    private func kept(_ failed: [[SharePartitionKey: FailedJobs]]) -> [(group: ExactText, entry: GivenUp)] {
+        let image = self.metadata.current.image
+        let kept = failed.joined().filter { image.deadLetterTopic(ofGroup: $0.key.group.text) == nil }
+        return kept.sorted { $0.key < $1.key }.map { key, jobs in
+            let last = LogPlace(partition: key.partition, offset: jobs.lastOffset)
+            return (group: key.group, entry: GivenUp(count: jobs.count, last: last, age: 0))
+        }
     }
 
     func deliveries(to group: String) -> [QueueDelivery] {

@@ -50,7 +50,7 @@ import Testing
         #expect(test.fetch(self.bob) == "0-0x2 5-5x2 6-8x1")
     }
 
-    @Test("Records that keep failing come in smaller numbers, alone at last, and are then archived")
+    @Test("Records that keep failing come in smaller numbers, alone at last, and are then kept")
     func poison() {
         let test = PartitionHarness(sizes: [8])
         var seen: [String] = []
@@ -59,7 +59,7 @@ import Testing
             test.acknowledge((0...last, .release))
         }
         #expect(seen == ["0-7x1", "0-7x2", "0-7x3", "0-3x4", "0-0x5"])
-        #expect(test.stored.startOffset == 1)
+        #expect(test.stored.ranges.first == range(0...0, .archiving, 5))
         #expect(test.takeEffects().tally.givenUp == [0])
     }
 

@@ -91,15 +91,14 @@ extension PartitionHarness {
         #expect(test.stored.startOffset == 3)
     }
 
-    @Test("A letter outlasts the last session, and its record is given up if the group no longer wants letters")
+    @Test("A letter outlasts the last session, and its record is kept if the group no longer wants letters")
     func unwanted() {
         let test = self.rejecting()
         test.detachAll()
         #expect(!test.takeEffects().hasEnded)
-        test.answerLetters(.unwanted([0]))
-        let effects = test.takeEffects()
-        #expect(effects.hasEnded)
-        #expect(effects.tally.givenUp == [0])
+        test.answerLetters(.unwanted)
+        #expect(test.takeEffects().hasEnded)
+        #expect(test.stored.ranges.first == range(0...0, .archiving, 1))
     }
 
     @Test(

@@ -25,6 +25,7 @@ final class PartitionHarness {
         _ configure: (inout SharePolicy) -> Void = { _ in }
     ) {
         var policy = SharePolicy()
+        policy.backoff = .zero
         configure(&policy)
         self.machine = SharePartition(leaderEpoch: 5, policy: policy)
         self.stored = stored

@@ -114,9 +114,9 @@ private final class Harness {
         coordinator.apply(.snapshot(first, snapshot), at: 0, epoch: 1)
         coordinator.apply(.snapshot(other, snapshot), at: 1, epoch: 1)
         coordinator.apply(.update(second, snapshotEpoch: 0, state), at: 2, epoch: 1)
-        #expect(coordinator.letterCounts(of: first.group) == [first: 3, second: 3])
+        #expect(coordinator.failedJobs(of: first.group).mapValues(\.count) == [first: 3, second: 3])
         coordinator.apply(.snapshot(first, nil), at: 3, epoch: 1)
-        #expect(coordinator.letterCounts(of: first.group) == [second: 3])
+        #expect(coordinator.failedJobs(of: first.group).mapValues(\.count) == [second: 3])
         coordinator.apply(.snapshot(second, nil), at: 4, epoch: 1)
         #expect(Array(coordinator.partitions.keys) == [other.group])
     }

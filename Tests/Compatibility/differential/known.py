@@ -391,6 +391,15 @@ def invalid_expression_first(difference):
     )
 
 
+@known(ends_run=True)
+def offset_of_added_partition(difference: Difference) -> bool:
+    if difference.step.api != "OffsetFetch" or not any(step.api == "CreatePartitions" for step in difference.run.steps):
+        return False
+    values = flatten(difference.responses[1], (), (), collections.defaultdict(list))
+    return any(path[-1] == "CommittedOffset" and keys[: len(difference.keys)] == difference.keys and int(keys[-1]) >= 2 and 0 in found
+               for (path, keys), found in values.items())
+
+
 # Share groups
 
 
@@ -556,6 +565,12 @@ def overflowing_cursor(difference):
 def own_configs(difference):
     prefixes = ("apus.", "confluent.", "errors.deadletterqueue.")
     return difference.field.endswith("Configs") and difference.keys[-1].startswith(prefixes) and not difference.kafka
+
+
+@known()
+def default_isolation(difference: Difference) -> bool:
+    is_default = (set(difference.kafka), set(difference.apus)) == ({"read_uncommitted"}, {"read_committed"})
+    return difference.step.api == "DescribeConfigs" and "share.isolation.level" in difference.keys and is_default
 
 
 @known(ends_run=True)

@@ -11,6 +11,9 @@ struct GroupKindRouteTests {
     private static let creation =
         #"POST group/offsets?id=q {"share":true,"offsets":[{"topic":"t","partition":0,"offset":0}]} -> 204"#
 
+    private static let withoutPauses =
+        #"PATCH configs?type=group&name=q {"set":{"apus.share.retry.backoff.ms":"0"}} -> 204"#
+
     /// A session of the share group `q` in partition 0 of `t`.
     private final class Session {
         private let api: APICluster
@@ -69,6 +72,7 @@ struct GroupKindRouteTests {
             try api.createTopic("t", [[1], [1]])
             try api.produce(["a", "b", "c", "d", "e"], at: [1, 2, 3, 4, 5], to: "t")
             try api.play(Self.creation)
+            try api.play(Self.withoutPauses)
             try Self.heartbeat(api, epoch: 0)
             let session = try Session(api)
             #expect(try session.fetch(4) == 4)
@@ -124,6 +128,7 @@ struct GroupKindRouteTests {
             try api.createTopic("t")
             try api.produce(Array(repeating: "a", count: 110), at: Array(repeating: 1, count: 110), to: "t")
             try api.play(Self.creation)
+            try api.play(Self.withoutPauses)
             let session = try Session(api)
             #expect(try session.fetch(100) == 100)
             #expect(try session.fetch(1) == 0)
@@ -138,6 +143,49 @@ struct GroupKindRouteTests {
                 """#)
             try session.fetch(0, after: [(0...0, 1)])
             try api.play("until GET findings -> 200 data=[]")
+        }
+    }
+
+    @Test(
+        "jobs that keep failing are listed and a finding until a caller with the rights sends them back or discards them"
+    )
+    func kept() throws {
+        var properties = APICluster.inspection
+        properties["group.share.delivery.count.limit"] = "2"
+        try APICluster.run(properties) { api in
+            api.cluster.environment.collected = { _, _ in }
+            try api.createTopic("t")
+            try api.produce(["a", "b", "c"], at: [1, 2, 3], to: "t")
+            try api.play(Self.creation)
+            let session = try Session(api)
+            #expect(try session.fetch(3) == 3)
+            // Released jobs pause by default.
+            #expect(try session.fetch(3, after: [(0...2, 2)]) == 0)
+            api.pass(.seconds(2))
+            for offset in [0, 1, 2] as [Offset] {
+                #expect(try session.fetch(3) == 1)
+                try session.fetch(0, after: [(offset...offset, 2)])
+            }
+            for acl in ["DESCRIBE GROUP q", "DESCRIBE_CONFIGS GROUP q", "READ TOPIC t"] { try api.allow("bob", acl) }
+            try api.play(
+                #"""
+                until GET findings -> 200 data.check=[given-up]; data.value~it keeps 3 failed jobs
+                GET group?id=q -> 200 offsets.given_up=[3]; offsets.last_given_up=[2]; lag.records=3
+                bob: GET group/dead-letters?id=q&limit=2 -> 200 data.id=[t:0:0,t:0:1]; data.time=[null,null];
+                    data.delivery_count=[2,2]; cursor=0:2-9223372036854775807
+                GET group/dead-letters?id=q&cursor=0:2-9223372036854775807 -> 200 data.id=[t:0:2]; cursor=null
+                bob: POST group/redrive?id=q {"all":true} -> 403 message~needs Read
+                POST group/redrive?id=q {"letters":["t:0:0","t:0:9","0:1"],"discard":true} -> 200 done=1; failed=2
+                POST group/redrive?id=q {"all":true} -> 200 done=2
+                POST group/redrive?id=q {"all":true} -> 200 done=0
+                until GET findings -> 200 data=[]
+                """#)
+            api.pass(.seconds(3))
+            for offset in [1, 2] as [Offset] {
+                #expect(try session.fetch(3) == 1)
+                try session.fetch(0, after: [(offset...offset, 1)])
+            }
+            try api.play("until GET group?id=q -> 200 offsets.committed=[3]; offsets.end=[3]")
         }
     }
 

@@ -16,7 +16,7 @@ struct RedriveTests {
                 #"""
                 POST group/offsets?id=q {"share":true,"offsets":[{"topic":"t","partition":0,"offset":0}]} -> 204
                 GET group/dead-letters?id=q -> 200 topic=null; data=[]
-                POST group/redrive?id=q {"all":true} -> 400 message~has no dead-letter topic
+                POST group/redrive?id=q {"all":true} -> 200 done=0
                 PATCH features {"levels":{"share.version":2}} -> 200
                 until PATCH configs?type=group&name=q {"set":{"errors.deadletterqueue.topic.name":"dlq.t"}} -> 204
                 until GET group/dead-letters?id=q -> 200 topic=dlq.t

@@ -46,7 +46,7 @@ package struct InspectorTerm: Sendable {
         self.adviser.take(groups)
         results.add(ClusterChecks.results(of: groups))
         results.add(QueueCheck.results(of: groups, pace: self.pace, at: view.time))
-        results.add(GivenUpCheck.results(of: groups, pace: self.pace))
+        results.add(GivenUpCheck.results(of: groups))
         results.add(DeadLetterCheck.results(of: groups, pace: self.pace))
         results.add(self.rules.results(rules, of: groups, context, at: view.time))
         return results

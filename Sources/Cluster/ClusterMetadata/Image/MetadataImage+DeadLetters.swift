@@ -17,6 +17,13 @@ package enum DeadLetterConfigKey {
 }
 
 extension MetadataImage {
+    /// Whether the topic takes dead letters and has no retention of its own. The brokers' retention then spares it.
+    package func keepsDeadLetters(inTopic topic: String) -> Bool {
+        let configs = self.configuration(of: .topic(topic))
+        return configs[DeadLetterConfigKey.isEnabled]?.lowercased() == "true" && configs["retention.ms"] == nil
+            && configs["retention.bytes"] == nil
+    }
+
     /// Nil if the group has none. The controller allows none at level 1 of `share.version`.
     package func deadLetterTopic(ofGroup group: String) -> String? {
         DeadLetterConfigKey.topicName(in: self.configuration(of: ConfigResource(kind: .group, name: group)))

@@ -106,8 +106,8 @@ package struct GroupsView: Sendable {
         package var finishedCount: Int64
         /// For how many milliseconds newer records have waited for the first one; nil if they do not.
         package var stalledFor: Int64?
-        /// The records that have reached the limit of deliveries, the last of them, and the milliseconds since then.
-        package var givenUp: (count: Int64, lastOffset: Offset, age: Int64)?
+        /// The records that the group keeps, because they have reached the limit of deliveries.
+        package var keptCount: Int64 = 0
         /// The records that wait for their dead letters, and the milliseconds for which the first has waited: nil if
         /// no worker has connected to the leader.
         package var letters: (count: Int64, wait: Int64?, topic: String, problem: String?)?

@@ -1,17 +1,15 @@
 import ApusCore
 
-/// Finds share groups that have lately given up records at their limit of deliveries.
+/// Finds share groups that keep jobs which have reached their limit of deliveries.
 package enum GivenUpCheck {
     package static let name = "given-up"
 
-    /// No later delivery mends it, so the finding ends this long after the last record.
-    private static let minutes: Int64 = 60
-    private static let consequencesMax = 10
+    private static let topicsMax = 10
 
-    package static func results(of view: GroupsView, pace: Pace) -> CheckResults {
+    package static func results(of view: GroupsView) -> CheckResults {
         var results = CheckResults()
         for group in view.groups where group.isQueue {
-            if let seen = self.observation(of: group, within: pace.minutes(self.minutes)) {
+            if let seen = self.observation(of: group) {
                 results.observations.append(seen)
             } else if !group.hasAllPositions || group.positions.contains(where: { $0.delivery == nil }) {
                 results.unknownKeys.insert(FindingKey(check: self.name, subject: "group \(group.id)"))
@@ -21,28 +19,17 @@ package enum GivenUpCheck {
         return results
     }
 
-    private static func observation(of group: GroupsView.Group, within time: Interval) -> Observation? {
-        let all = group.positions.compactMap { position in
-            position.delivery?.givenUp.map { (partition: position.partition, records: $0) }
-        }
-        let recent = all.filter { $0.records.age < time.milliseconds }.sorted { $0.records.age < $1.records.age }
-            .prefix(self.consequencesMax)
-        guard let last = recent.first else { return nil }
-        let count = all.reduce(Int64(0)) { $0.addingClamped($1.records.count) }
+    private static func observation(of group: GroupsView.Group) -> Observation? {
+        let keeping = group.positions.filter { $0.delivery?.keptCount ?? 0 > 0 }
+        guard !keeping.isEmpty else { return nil }
+        let count = keeping.reduce(Int64(0)) { $0.addingClamped($1.delivery?.keptCount ?? 0) }
         var seen = Observation(
             check: self.name, subject: "group \(group.id)", severity: .warning,
-            value: "it has given up \(Wording.count(count, "record")) at the limit of deliveries",
-            cause:
-                "No member has accepted or rejected them in share.delivery.count.limit deliveries. The last one is offset "
-                + "\(last.records.lastOffset) of \(Wording.partition(last.partition)).",
-            remedy:
-                "The leaders' logs have all offsets, and apus consume --partition --offset shows a record. Mend the "
-                + "consumers, and produce the records again.")
-        seen.consequences = recent.map {
-            "\(Wording.partition($0.partition)): \(Wording.count($0.records.count, "record")), the last at offset \($0.records.lastOffset)"
-        }
+            value: "it keeps \(Wording.count(count, "failed job"))",
+            cause: "No member has accepted or rejected them in share.delivery.count.limit deliveries.",
+            remedy: "apus groups dead-letters lists them. Send them back or discard them with apus groups redrive.")
         seen.group = group.id
-        seen.topics = Set(recent.map(\.partition.topic)).sorted()
+        seen.topics = Array(Set(keeping.map(\.partition.topic)).sorted().prefix(self.topicsMax))
         return seen
     }
 }

@@ -38,12 +38,12 @@ package enum QueueCheck {
             value: "an unfinished record has stalled \(Wording.partition(position.partition)) for "
                 + Wording.duration(milliseconds: time)
                 + (count > 1 ? ", and others stall \(Wording.count(count - 1, "more partition"))" : ""),
-            cause: "No member finishes the record at offset \(position.committed). The leader has delivered "
-                + "share.partition.max.record.locks records from there on, and newer ones wait. With retry pauses or "
-                + "dead letters, the limit is 10,000 unfinished records instead.",
-            remedy: "Find the consumer that holds or renews the record, and make it accept or reject it; apus consume "
-                + "--offset shows the record. If such jobs are normal, raise share.partition.max.record.locks. "
-                + "apus groups describe shows whether records wait for retries or dead letters instead.")
+            cause: "No member finishes the record at offset \(position.committed). The partition is at its limit of "
+                + "10,000 unfinished records, and newer ones wait. Without retry pauses, the limit can also be "
+                + "share.partition.max.record.locks records from there on.",
+            remedy:
+                "apus groups describe shows whether records wait for retries or dead letters, or are kept. Otherwise "
+                + "find the consumer that holds or renews the record, and make it accept or reject it.")
         seen.group = group.id
         seen.topics = [position.partition.topic]
         return seen

@@ -13,7 +13,7 @@ package struct DeadLetter: Hashable, Sendable {
         /// The letters of these records were acknowledged with `acks=all`.
         case written([Offset])
         /// The group no longer has a dead-letter topic.
-        case unwanted([Offset])
+        case unwanted
         /// Nothing was tried, as while records are on their way from the object store.
         case postponed
         /// Nothing was tried, because the worker is over a quota. Has the cause and its remedy.
@@ -67,7 +67,7 @@ struct LetterSchedule: Sendable {
     mutating func proceed(_ window: DeliveryWindow, _ policy: SharePolicy, now: Instant, _ effects: inout ShareEffects)
         -> Instant
     {
-        guard window.counts.archiving > 0, self.offeredCount == 0 else { return .distantFuture }
+        guard policy.hasDeadLetters, window.counts.archiving > 0, self.offeredCount == 0 else { return .distantFuture }
         if let end = self.pausedUntil, now < end { return end }
         let letters = window.dueLetters(policy)
         guard let offset = letters.first?.offset else { return .distantFuture }
@@ -80,7 +80,8 @@ struct LetterSchedule: Sendable {
     mutating func answered(_ answer: DeadLetter.Answer, now: Instant, _ effects: inout ShareEffects) {
         precondition(self.offeredCount > 0, "only an attempt is answered")
         switch answer {
-        case .written(let offsets), .unwanted(let offsets):
+        case .unwanted: self.forgetFirst()
+        case .written(let offsets):
             precondition((1...self.offeredCount).contains(offsets.count), "a write has some of the offered letters")
             self.pausedUntil = offsets.count == self.offeredCount ? now + Self.linger : nil
             if offsets.first == self.first?.offset { self.forgetFirst() }

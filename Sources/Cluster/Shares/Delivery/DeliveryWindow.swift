@@ -11,7 +11,8 @@ struct DeliveryWindow: Sendable {
         case void
         /// Released, and available after a pause. It is stored as available.
         case delayed
-        /// Not delivered again, and finished when its dead letter is written.
+        /// Failed. It is finished when its dead letter is written. Without a dead-letter topic, it is *kept* until an
+        /// operator sends it back or discards it.
         case archiving
 
         var stored: DeliveryRange.State {
@@ -113,9 +114,14 @@ struct DeliveryWindow: Sendable {
         self.advance()
     }
 
+    /// Whether failed records can wait for long, so that the group must be able to run far ahead of them.
+    func letsRecordsWait(_ policy: SharePolicy) -> Bool {
+        policy.hasDeadLetters || policy.backoff > .zero || self.counts.archiving > 0
+    }
+
     /// The number of new offsets that may be acquired. It is negative after a batch was completed beyond the limit.
     func room(_ policy: SharePolicy) -> Int64 {
-        guard policy.letsRecordsWait else {
+        guard self.letsRecordsWait(policy) else {
             let span: Int64 = self.endOffset - self.startOffset
             return policy.lockCountMax - (span - self.counts.void)
         }
@@ -124,7 +130,7 @@ struct DeliveryWindow: Sendable {
 
     /// Whether new offsets wait until old ones are finished.
     func isFull(_ policy: SharePolicy) -> Bool {
-        policy.letsRecordsWait ? self.counts.unfinished >= Self.unfinishedMax : self.room(policy) <= 0
+        self.letsRecordsWait(policy) ? self.counts.unfinished >= Self.unfinishedMax : self.room(policy) <= 0
     }
 
     /// Whether the coordinator must have a range for a record that is delayed or archiving.
@@ -209,6 +215,7 @@ struct DeliveryWindow: Sendable {
         guard offset > self.startOffset else { return false }
         if policy.hasDeadLetters || self.counts.archiving > 0 {
             let voidCount = self.counts.void
+            if !policy.hasDeadLetters { self.change(self.startOffset, offset - 1, in: .archiving) { $0.state = .void } }
             self.change(self.startOffset, offset - 1, in: .available) { $0.state = .void }
             self.change(self.startOffset, offset - 1, in: .delayed) { $0.state = .void }
             if offset > self.endOffset { self.append(through: offset - 1, .void) }
@@ -388,6 +395,21 @@ struct DeliveryWindow: Sendable {
         }
     }
 
+    /// Takes over what an operator has decided for kept records.
+    ///
+    /// - Parameter stored: as the coordinator has returned them after the last confirmed write.
+    mutating func adopt(_ stored: [DeliveryRange]) {
+        let (confirmed, write) = (self.confirmedWrite, self.begunWrite + 1)
+        for range in stored where range.state != .archiving {
+            self.change(range.firstOffset, range.lastOffset, in: .archiving) { run in
+                guard run.write <= confirmed else { return }
+                run.state = range.state.isFinished ? .archived : .available
+                run.deliveryCount = max(run.deliveryCount, range.deliveryCount)
+                run.write = write
+            }
+        }
+    }
+
     // MARK: - Writes
 
     /// Begins the next write. It has all changes that are not confirmed, so it also replaces one that has failed.
@@ -396,11 +418,11 @@ struct DeliveryWindow: Sendable {
     ///   as any worker. It delivers the records of other sessions again.
     mutating func beginWrite(_ policy: SharePolicy, letterWriters: Set<ShareHolder>) -> ShareState {
         self.begunWrite += 1
-        if policy.letsRecordsWait { self.joinFinishedRuns() }
+        if self.letsRecordsWait(policy) { self.joinFinishedRuns() }
         let open = self.runs.drop(while: \.isFinished)
         var state = ShareState(startOffset: open.first?.first ?? self.endOffset)
         for run in open where run.write > self.confirmedWrite && run.state != .void {
-            let isForbidden = run.state == .archiving && !letterWriters.contains(run.holder)
+            let isForbidden = policy.hasDeadLetters && run.state == .archiving && !letterWriters.contains(run.holder)
             state.ranges.extend(
                 DeliveryRange(
                     firstOffset: run.first, lastOffset: run.last, state: isForbidden ? .available : run.state.stored,
@@ -443,16 +465,13 @@ struct DeliveryWindow: Sendable {
 
 extension DeliveryWindow.Run {
     fileprivate mutating func giveBack(_ policy: SharePolicy, _ tally: inout ShareTally) {
-        if policy.hasDeadLetters, self.isLastAttempt || self.isSingledOut, self.deliveryCount >= policy.deliveryCountMax
-        {
-            self.state = .archiving
-            self.cause = .exhausted
-            return
-        }
         if !policy.hasDeadLetters { self.isSingledOut = false }
         // If the limit was lowered during a delivery with other records, one more follows.
-        let isExhausted = self.isLastAttempt && self.deliveryCount >= policy.deliveryCountMax
-        self.state = isExhausted ? .archived : .available
-        if isExhausted { tally.givenUp.append(self.first) }
+        let isExhausted = (self.isLastAttempt || self.isSingledOut) && self.deliveryCount >= policy.deliveryCountMax
+        self.state = .available
+        guard isExhausted else { return }
+        self.state = policy.hasDeadLetters || policy.keepsJobs ? .archiving : .archived
+        self.cause = .exhausted
+        if !policy.hasDeadLetters { tally.givenUp.append(self.first) }
     }
 }

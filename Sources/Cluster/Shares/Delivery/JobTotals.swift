@@ -8,6 +8,7 @@ package struct JobTotals: Sendable {
         package var released: Int64 = 0
         package var rejected: Int64 = 0
         package var dead: Int64 = 0
+        package var givenUp: Int64 = 0
         fileprivate var lastChange: UInt64 = 0
         fileprivate let account: Account
 
@@ -16,6 +17,7 @@ package struct JobTotals: Sendable {
             self.released += tally.released + tally.expired
             self.rejected += tally.rejected
             self.dead += tally.dead
+            self.givenUp += Int64(tally.givenUp.count)
             self.lastChange = change
         }
     }

@@ -86,7 +86,7 @@ package struct ShareTally: Hashable, Sendable {
     package var released: Int64 = 0
     /// Their lock ended.
     package var expired: Int64 = 0
-    /// Released or expired at the limit of deliveries, and archived without a dead letter.
+    /// Released or expired at the limit of deliveries, and kept without a dead letter.
     package var givenUp: [Offset] = []
     /// Their dead letters were acknowledged.
     package var dead: Int64 = 0

@@ -70,6 +70,8 @@ package struct SharePartition: Sendable {
 
     /// Limits the reads of a share partition that has waiting records, but no sessions.
     private static let idleReadPause = Interval.milliseconds(500)
+    /// How soon the leader notices that kept records were sent back.
+    private static let keptReadPause = Interval.seconds(2)
     private static let retryPause = Interval.milliseconds(50)
     private static let failuresMax = 16
     /// Timers are not cancelled, so those for long pauses would pile up.
@@ -93,9 +95,11 @@ package struct SharePartition: Sendable {
             acquiredCount: self.window.counts.acquired,
             redeliveredCount: self.redeliveredCount,
             stalledSince: isStalled ? self.stall?.since : nil, delayedCount: self.window.counts.delayed,
-            archivingCount: self.window.counts.archiving, archivingSince: self.letters.first?.since,
+            archivingCount: self.window.counts.archiving - self.keptCount, archivingSince: self.letters.first?.since,
             letterProblem: self.letters.problem)
     }
+
+    private var keptCount: Int64 { self.policy.hasDeadLetters ? 0 : self.window.counts.archiving }
 
     private var refusal: ShareRefusal? {
         guard case .ended(let refusal) = self.phase else { return nil }
@@ -231,9 +235,7 @@ package struct SharePartition: Sendable {
         case .written(let offsets):
             self.window.archive(offsets)
             effects.tally.dead += Int64(offsets.count)
-        case .unwanted(let offsets):
-            self.window.archive(offsets)
-            effects.tally.givenUp += offsets
+        case .unwanted: self.policy.hasDeadLetters = false
         case .postponed, .throttled, .failed: break
         }
         self.proceed(now, &effects)
@@ -246,9 +248,10 @@ package struct SharePartition: Sendable {
         let delayedCount = self.window.counts.delayed
         self.window.expire(now: now, self.policy, &effects.tally)
         if self.window.counts.delayed < delayedCount { effects.woken += self.line.watching }
-        // Without sessions, only a read shows that the group was deleted or reset.
-        if self.holders.isEmpty, self.window.counts.waiting > 0, (self.nextIdleRead ?? now) <= now {
-            self.nextIdleRead = now + Self.idleReadPause
+        // Only a read shows that kept records were sent back, or that a group without sessions was deleted or reset.
+        let isIdle = self.holders.isEmpty && self.window.counts.waiting > 0
+        if isIdle || self.keptCount > 0, (self.nextIdleRead ?? now) <= now {
+            self.nextIdleRead = now + (isIdle ? Self.idleReadPause : Self.keptReadPause)
             self.wantedRead = self.begunRead + 1
         }
         self.proceed(now, &effects)
@@ -259,7 +262,7 @@ package struct SharePartition: Sendable {
         guard self.refusal == nil else { return }
         if let retryAt = self.retryAt, retryAt <= now { self.retryAt = nil }
         if self.call == nil {
-            guard !self.holders.isEmpty || self.mustWrite || self.window.counts.waiting > 0 else {
+            guard !self.holders.isEmpty || self.mustWrite || self.window.counts.waiting > self.keptCount else {
                 return self.end(.notLeader, &effects)
             }
             if self.retryAt == nil, let call = self.nextCall() { (self.call, effects.call) = (call, call) }
@@ -267,6 +270,7 @@ package struct SharePartition: Sendable {
         let nextLetters = self.letters.proceed(self.window, self.policy, now: now, &effects)
         var deadline = min(self.window.nextExpiry, self.retryAt ?? .distantFuture, nextLetters)
         if self.window.counts.delayed > 0 { deadline = min(deadline, now + Self.pauseTimerMax) }
+        if self.keptCount > 0 { deadline = min(deadline, self.nextIdleRead ?? now) }
         if deadline < self.timer { (self.timer, effects.timer) = (deadline, deadline) }
     }
 
@@ -364,7 +368,10 @@ extension SharePartition {
             stored.stateEpoch == self.stateEpoch && stored.startOffset >= self.storedStart
             && stored.startOffset <= self.window.endOffset
         let lacksRanges = stored.ranges.isEmpty && self.window.hasStoredWaiting
-        guard self.phase != .active || !isKnown || lacksRanges else { return }
+        guard self.phase != .active || !isKnown || lacksRanges else {
+            if self.keptCount > 0 { self.window.adopt(stored.ranges) }
+            return
+        }
         self.unload(&effects)
         self.stateEpoch = stored.stateEpoch
         self.storedStart = stored.startOffset
@@ -385,7 +392,8 @@ extension SharePartition {
     }
 
     private mutating func confirm(_ written: ShareState, _ effects: inout ShareEffects) {
-        let wasHeldUp = self.storedStart < 0 || self.policy.letsRecordsWait || self.window.isFull(self.policy)
+        let wasHeldUp =
+            self.storedStart < 0 || self.window.letsRecordsWait(self.policy) || self.window.isFull(self.policy)
         self.storedStart = written.startOffset
         self.window.confirmWrite()
         let count = self.acknowledgers.partitioningIndex { $0.write > self.window.confirmedWrite }

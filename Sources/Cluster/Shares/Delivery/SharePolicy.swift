@@ -12,15 +12,14 @@ package struct SharePolicy: Hashable, Sendable {
     package var allowsRenewal = true
     /// Whether `errors.deadletterqueue.topic.name` is set.
     package var hasDeadLetters = false
+    /// False while a broker of Kafka or of an earlier release is registered. It would not know what to do with a kept record.
+    package var keepsJobs = true
     /// `apus.share.retry.backoff.ms`
-    package var backoff = Interval.zero
+    package var backoff = Interval.seconds(1)
     /// `apus.share.retry.backoff.max.ms`
     package var backoffMax = Interval.seconds(300)
 
     package init() {}
-
-    /// Whether failed records can wait for long, so that the group must be able to run far ahead of them.
-    var letsRecordsWait: Bool { self.hasDeadLetters || self.backoff > .zero }
 
     /// When a record that is released now may be delivered again. The time is rounded up to a quarter of the pause, so that
     /// retries share their fetches.

@@ -1,7 +1,7 @@
 /// The warnings by which a leader reports failed records. The simulator's checks read them too.
 package enum ShareWarning {
-    /// A record has failed its last delivery.
-    package static let givenUp = "a share group gives up a record at its limit of deliveries"
+    /// A record has failed its last delivery in a group without a dead-letter topic.
+    package static let givenUp = "a job has used up its deliveries; see 'apus groups dead-letters'"
     /// Dead letters cannot be written.
     package static let lettersWait = "records of a share group wait for their dead letters"
     /// The group copies records, but some letters have only their headers.

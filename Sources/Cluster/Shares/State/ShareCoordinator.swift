@@ -45,17 +45,19 @@ package struct ShareCoordinator: CoordinatorMachine {
         self.entries.map { (key: $0.key, state: $0.value.current.state) }.sorted { $0.key < $1.key }
     }
 
-    /// The number of records that are stored as archiving, for the share partitions that have any.
-    package var letterCounts: [SharePartitionKey: Int64] { self.entries.compactMapValues { $0.letterCount } }
+    /// The records that are stored as archiving, for the share partitions that have any.
+    package var failedJobs: [SharePartitionKey: FailedJobs] {
+        self.entries.compactMapValues { FailedJobs($0.current.state) }
+    }
 
-    /// The `letterCounts` of one group. Its work does not grow with the other groups.
-    package func letterCounts(of group: ExactText) -> [SharePartitionKey: Int64] {
-        var counts: [SharePartitionKey: Int64] = [:]
+    /// The `failedJobs` of one group. Its work does not grow with the other groups.
+    package func failedJobs(of group: ExactText) -> [SharePartitionKey: FailedJobs] {
+        var found: [SharePartitionKey: FailedJobs] = [:]
         for partition in self.partitions[group, default: []] {
             let key = SharePartitionKey(group: group, partition: partition)
-            counts[key] = self.entries[key]?.letterCount
+            found[key] = self.entries[key].flatMap { FailedJobs($0.current.state) }
         }
-        return counts
+        return found
     }
 
     /// Takes new metadata. Called before `activated`.
@@ -202,16 +204,6 @@ package struct ShareCoordinator: CoordinatorMachine {
 }
 
 extension ShareCoordinator.Entry {
-    /// Nil instead of 0.
-    fileprivate var letterCount: Int64? {
-        var count: Int64 = 0
-        for range in self.current.state.ranges where range.state == .archiving {
-            let span: Int64 = range.lastOffset - range.firstOffset
-            count = count.addingClamped(span).addingClamped(1)
-        }
-        return count > 0 ? count : nil
-    }
-
     fileprivate mutating func add(_ write: ShareState) {
         self.current.state.add(write)
         self.updateCount += 1

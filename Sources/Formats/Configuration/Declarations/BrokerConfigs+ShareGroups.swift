@@ -2,6 +2,9 @@ extension BrokerConfigs {
     /// Share groups (KIP-932).
     static let shareGroups: [ConfigKey] = [
         ConfigKey(
+            "apus.share.hold.ms", .long, "604800000", valid: .atLeast(0), .medium,
+            "How much longer than `retention.ms` a record stays if a share group has not finished it."),
+        ConfigKey(
             "errors.deadletterqueue.auto.create.topics.enable", .boolean, "false", .medium, update: .clusterWide,
             "Whether a missing dead-letter topic is created, with the permissions of the group's consumer."),
         ConfigKey(

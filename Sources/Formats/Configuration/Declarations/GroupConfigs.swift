@@ -8,7 +8,7 @@ enum GroupConfigs {
             "apus.share.retry.backoff.max.ms", .int, "300000", valid: .between(0, 43_200_000), .medium,
             "The pause of a released record stops growing at this length."),
         ConfigKey(
-            "apus.share.retry.backoff.ms", .int, "0", valid: .between(0, 43_200_000), .medium,
+            "apus.share.retry.backoff.ms", .int, "1000", valid: .between(0, 43_200_000), .medium,
             "The pause before a released record is delivered again. It doubles with each delivery; 0 for none."),
         ConfigKey(
             "consumer.assignment.interval.ms", .int, "1000", valid: .atLeast(0), .medium,
@@ -38,7 +38,7 @@ enum GroupConfigs {
             "share.heartbeat.interval.ms", .int, "5000", valid: .atLeast(1), .medium,
             "How often the share group's members send a heartbeat."),
         ConfigKey(
-            "share.isolation.level", .string, "read_uncommitted",
+            "share.isolation.level", .string, "read_committed",
             valid: .oneOf(["read_committed", "read_uncommitted"]),
             .medium, "With `read_committed`, the share group gets no records of open or aborted transactions."),
         ConfigKey(

@@ -101,7 +101,7 @@ final class DeadLetterWriter: Sendable {
         let image = self.source.metadata.current.image
         let configs = image.configuration(of: ConfigResource(kind: .group, name: group))
         guard let name = DeadLetterConfigKey.topicName(in: configs) else {
-            return completion(.unwanted(letters.map(\.offset)))
+            return completion(.unwanted)
         }
         do throws(DeadLetterError) {
             guard let writer = try workers.writer(of: letters, to: name) else { return completion(.postponed) }

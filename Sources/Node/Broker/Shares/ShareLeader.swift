@@ -19,7 +19,6 @@ package final class ShareLeader: NodeComponent {
     private struct State {
         var sessions: ShareSessions
         var queues: [ExactText: [TopicIDPartition: ShareQueue]] = [:]
-        var givenUp = GivenUpRecords()
         /// The groups that the log has warned of, until `warningsEnd`.
         var warned: Set<ExactText> = []
         var warningsEnd = Instant(nanoseconds: 0)
@@ -59,20 +58,9 @@ package final class ShareLeader: NodeComponent {
         self.defaults = ShareDefaults(settings)
         self.state = Mutex(State(sessions: ShareSessions(countMax: settings.int("group.share.max.share.sessions"))))
         self.serveClaims()
+        KeptJobsCommand(coordinators: coordinators, metadata: source.metadata).serve(on: calls)
         self.metrics.register(registry)
         self.registerJobMetrics(registry)
-        registry.counters("apus_share_given_up_total", "Records of a group that have reached the limit of deliveries.")
-        { [weak self] in
-            guard let self else { return [] }
-            let image = self.source.metadata.current.image
-            return self.givenUp.all.compactMap { entry -> MetricRegistry.Sample? in
-                let id = entry.key.partition
-                guard let topic = image.topic(id: id.topicID)?.name else { return nil }
-                return (
-                    ["group": entry.key.group.text, "topic": topic, "partition": "\(id.partition)"], Double(entry.count)
-                )
-            }
-        }
         registry.gauge("apus_share_sessions", "Sessions of share consumers.") { [weak self] in
             Double(self?.state.withLock { $0.sessions.count } ?? 0)
         }
@@ -118,20 +106,6 @@ package final class ShareLeader: NodeComponent {
     }
 
     package var jobTotals: JobTotals { self.metrics.jobs.withLock { $0 } }
-
-    package var givenUp: GivenUpRecords { self.state.withLock { $0.givenUp } }
-
-    /// Reports a record before it is stored as finished, so that no crash can hide it.
-    func gaveUp(_ offset: Offset, in queue: ShareQueue, account: Account) {
-        let now = self.clock.monotonic
-        self.state.withLock { $0.givenUp.add(offset, of: queue.key, account: account, now: now) }
-        self.log.warn(
-            ShareWarning.givenUp,
-            [
-                "group": LogValue(queue.key.group.text), "partition": LogValue(queue.replica.topicPartition),
-                "offset": LogValue(offset),
-            ])
-    }
 
     func settings(of group: ExactText) -> ShareSettings {
         self.defaults.settings(of: group, self.source.metadata.current.image)

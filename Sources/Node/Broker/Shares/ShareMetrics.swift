@@ -45,7 +45,7 @@ final class ShareMetrics: Sendable {
                 Double(counter.value)
             }
         }
-        registry.counter("apus_share_exhausted_total", "Records that were archived at the limit of deliveries.") {
+        registry.counter("apus_share_exhausted_total", "Records that were kept at the limit of deliveries.") {
             Double(self.exhausted.value)
         }
     }
@@ -63,6 +63,16 @@ extension ShareLeader {
                 sums.add(entry.released, of: key, "outcome", "released")
                 sums.add(entry.rejected, of: key, "outcome", "rejected")
                 sums.add(entry.dead, of: key, "outcome", "dead")
+            }
+            return sums.samples
+        }
+        registry.counters("apus_share_given_up_total", "Records of a group that have reached the limit of deliveries.")
+        { [weak self] in
+            guard let self else { return [] }
+            var sums = TopicSums(image: self.source.metadata.current.image)
+            for (key, entry) in self.jobTotals.entries.filter({ $0.value.givenUp > 0 }).sorted(by: { $0.key < $1.key })
+            {
+                sums.add(entry.givenUp, of: key, "partition", "\(key.partition.partition)")
             }
             return sums.samples
         }

@@ -90,7 +90,14 @@ final class ShareQueue: Sendable {
     func execute(_ effects: ShareEffects) {
         if effects.hasEnded { self.leader.forget(self) }
         self.leader.metrics.add(effects.tally, of: self.key, account: self.account)
-        for offset in effects.tally.givenUp { self.leader.gaveUp(offset, in: self, account: self.account) }
+        for offset in effects.tally.givenUp {
+            self.leader.log.warn(
+                ShareWarning.givenUp,
+                [
+                    "group": LogValue(self.key.group.text), "partition": LogValue(self.replica.topicPartition),
+                    "offset": LogValue(offset),
+                ])
+        }
         if !effects.woken.isEmpty || !effects.completions.isEmpty {
             self.source.loops.wake(
                 fetches: effects.woken.map { FetchWaiterID(rawValue: $0) },

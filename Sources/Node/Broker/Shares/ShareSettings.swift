@@ -7,7 +7,7 @@ import Shares
 /// The settings with which this broker delivers the records of a share group.
 struct ShareSettings: Sendable {
     var policy = SharePolicy()
-    var isolation = FetchIsolation.highWatermark
+    var isolation = FetchIsolation.lastStable
     var reset = ShareOffsetReset.latest
     var letterTopic: String?
 }
@@ -57,13 +57,10 @@ struct ShareDefaults: Sendable {
         settings.policy.allowsRenewal = configs["share.renew.acknowledge.enable"]?.trimmed.lowercased() != "false"
         settings.letterTopic = DeadLetterConfigKey.topicName(in: configs)
         settings.policy.hasDeadLetters = settings.letterTopic != nil
-        if let backoff = Self.interval(configs["apus.share.retry.backoff.ms"]) {
-            settings.policy.backoff = backoff
-            if let most = Self.interval(configs["apus.share.retry.backoff.max.ms"]) {
-                settings.policy.backoffMax = most
-            }
-        }
-        if configs["share.isolation.level"]?.trimmed == "read_committed" { settings.isolation = .lastStable }
+        settings.policy.keepsJobs = image.isUpgraded
+        if let backoff = Self.interval(configs["apus.share.retry.backoff.ms"]) { settings.policy.backoff = backoff }
+        if let most = Self.interval(configs["apus.share.retry.backoff.max.ms"]) { settings.policy.backoffMax = most }
+        if configs["share.isolation.level"]?.trimmed == "read_uncommitted" { settings.isolation = .highWatermark }
         settings.reset = configs["share.auto.offset.reset"].flatMap { ShareOffsetReset($0.trimmed) } ?? .latest
         return settings
     }

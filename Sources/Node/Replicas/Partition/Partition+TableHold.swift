@@ -1,4 +1,5 @@
 package import ApusCore
+import ClusterMetadata
 import LogStorage
 import Replication
 
@@ -13,20 +14,31 @@ extension Partition {
     /// - Returns: their offsets; nil if the table has them all.
     package func expireTableHold(now: Instant) -> Range<Offset>? {
         self.change { (state, _) -> Range<Offset>? in
-            let before = state.heldOffset
-            let end = state.replica.highWatermark
-            let committed = EpochEndOffset(leaderEpoch: state.log.epochs.epoch(of: end - 1) ?? .unknown, endOffset: end)
+            let before = state.tableOffset
+            let committed = state.committedEnd
             let limit = state.policy.tableHoldMax
             state.tableHold.tick(committed: committed, limit: limit, now: now)
-            let after = state.heldOffset
+            let after = state.tableOffset
             return before < after ? before..<after : nil
         }
     }
 }
 
 extension Partition.State {
-    /// Retention and compaction leave the records from here on to the topic's table.
+    /// The high watermark, with the epoch of the record before it.
+    var committedEnd: EpochEndOffset {
+        let end = self.replica.highWatermark
+        return EpochEndOffset(leaderEpoch: self.log.epochs.epoch(of: end - 1) ?? .unknown, endOffset: end)
+    }
+
+    /// Retention leaves the records from here on to the topic's table and to share groups. A mirror follows its source,
+    /// which has waited for the groups.
     var heldOffset: Offset {
+        self.policy.writers == .clients ? min(self.tableOffset, self.queuedOffset) : self.tableOffset
+    }
+
+    /// Retention and compaction leave the records from here on to the topic's table.
+    fileprivate var tableOffset: Offset {
         guard self.policy.tableHoldMax != nil else { return Offset(Int64.max) }
         return max(
             self.log.logStartOffset, self.sharedEnd(with: self.tableHold.position),
@@ -37,10 +49,10 @@ extension Partition.State {
     var expirableEnd: Offset { min(self.replica.highWatermark, self.heldOffset) }
 
     /// The end of the records that compaction may change.
-    var compactableEnd: Offset { min(self.lastStableOffset, self.heldOffset) }
+    var compactableEnd: Offset { min(self.lastStableOffset, self.tableOffset) }
 
     /// After an unclean election, a cut or a restore, the offsets below a position may have other records.
-    private func sharedEnd(with position: EpochEndOffset?) -> Offset {
+    func sharedEnd(with position: EpochEndOffset?) -> Offset {
         guard let position else { return 0 }
         guard position.leaderEpoch >= 0 else { return position.endOffset }
         let end = self.log.epochs.end(of: position.leaderEpoch, logEndOffset: self.log.logEndOffset)

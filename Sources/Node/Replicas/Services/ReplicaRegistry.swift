@@ -26,6 +26,8 @@ package final class ReplicaRegistry: Sendable {
     private let flushIntervals = Mutex<[TopicIDPartition: Interval]>([:])
     /// What the tables have committed. Locked before the index and before any partition.
     private let tablePositions = Mutex<[TopicID: [PartitionIndex: EpochEndOffset]]>([:])
+    /// Whether retention waits for share groups. Locked before the index and before any partition.
+    private let awaitsQueues = Mutex(false)
 
     package init() {}
 
@@ -70,11 +72,14 @@ package final class ReplicaRegistry: Sendable {
     package var changes: Int { self.index.withLock { $0.changes } }
 
     package func add(_ partition: Partition) {
-        self.index.withLock { index in
-            index.byID[partition.id] = partition
-            index.byName[partition.topicPartition] = partition
-            index.byTopic[partition.id.topicID, default: []].insert(partition.id.partition)
-            index.changed(partition.id)
+        self.awaitsQueues.withLock { (isOn) -> Void in
+            if isOn { partition.holdAllForQueues(true) }
+            self.index.withLock { index in
+                index.byID[partition.id] = partition
+                index.byName[partition.topicPartition] = partition
+                index.byTopic[partition.id.topicID, default: []].insert(partition.id.partition)
+                index.changed(partition.id)
+            }
         }
         self.tablePositions.withLock { (known) -> Void in
             if let positions = known[partition.id.topicID] {
@@ -91,6 +96,16 @@ package final class ReplicaRegistry: Sendable {
             for partition in self.partitions(of: [topic]) {
                 partition.noteTablePosition(positions[partition.id.partition])
             }
+        }
+    }
+
+    /// Begins or ends the wait of retention for share groups. During it, a replica keeps all records until it learns what
+    /// the groups need.
+    package func awaitQueues(_ isOn: Bool) {
+        self.awaitsQueues.withLock { (wasOn) -> Void in
+            guard wasOn != isOn else { return }
+            wasOn = isOn
+            for partition in self.all { partition.holdAllForQueues(isOn) }
         }
     }
 

@@ -19,12 +19,13 @@ enum DeadLetterCommands {
     static let redriveDeclaration = CommandDeclaration(
         "redrive", "Send dead letters of a share group back to their topics.",
         discussion: """
-            Each job is appended to its partition again, so all groups that read the topic get it. After an \
-            interruption, run the same command again. Exits with 3 if only some of the letters were sent.
+            With a dead-letter topic, each job is appended to its partition again, so all groups that read the topic get \
+            it. Otherwise only this group gets the job, for one more delivery. After an interruption, run the same command \
+            again. Exits with 3 if only some of the letters were sent.
             """,
         options: [
             GroupsCommand.groupOption,
-            OptionDeclaration("--letter", value: "PARTITION:OFFSET", repeated: true, "A letter of the list."),
+            OptionDeclaration("--letter", value: "ID", repeated: true, "A letter of the list."),
             OptionDeclaration.flag("--all", "All letters of the list."),
             OptionDeclaration.flag("--trust-letters", "Also send jobs that their topic does not confirm."),
             OptionDeclaration.flag("--allow-duplicates", "Also send jobs that an earlier redrive may have sent."),
@@ -158,7 +159,7 @@ enum DeadLetterCommands {
         }
         order.letters = try texts.map { text throws -> LetterID in
             guard let id = LetterID(text: text) else {
-                throw parsed.misuse("--letter needs PARTITION:OFFSET, such as 0:17, and not '\(text.excerpt)'")
+                throw parsed.misuse("--letter needs [TOPIC:]PARTITION:OFFSET as in the list, and not '\(text.excerpt)'")
             }
             return id
         }
@@ -166,7 +167,6 @@ enum DeadLetterCommands {
     }
 
     private static func text(of page: DeadLetterPage) -> String {
-        guard page.topic != nil else { return "The group has no dead-letter topic.\n" }
         guard !page.letters.isEmpty else { return "The group has no dead letters.\n" }
         var table = TextTable([
             .init("Letter"), .init("Time"), .init("Topic"), .init("Partition", .right), .init("Offset", .right),
@@ -174,8 +174,9 @@ enum DeadLetterCommands {
         ])
         for letter in page.letters {
             let note = letter.isInterrupted ? " (redrive not finished)" : ""
+            let time: String = letter.time == Timestamp.none ? "-" : UTCTime(letter.time).wholeSeconds
             table.add([
-                "\(letter.id)", UTCTime(letter.time).wholeSeconds, letter.source.topic, "\(letter.source.partition)",
+                "\(letter.id)", time, letter.source.topic, "\(letter.source.partition)",
                 "\(letter.sourceOffset)", letter.deliveryCount?.description ?? "-", letter.cause + note,
             ])
         }

@@ -73,11 +73,12 @@ extension GroupReport {
         if let time = row.delivery?.stalledFor {
             // Where jobs can wait, more locks do not help.
             let kinds: [String] = ["delayed", "awaiting_letter"]
-            let hasWaiting = kinds.contains { (kind: String) -> Bool in (row.delivery?.jobs[kind] ?? 0) > 0 }
+            let hasKept: Bool = row.delivery?.lastGivenUp != nil
+            let hasWaiting = hasKept || kinds.contains { (kind: String) -> Bool in (row.delivery?.jobs[kind] ?? 0) > 0 }
             notes.append("at the limit of \(hasWaiting ? "unfinished jobs" : "locks") for \(Self.duration(time))")
         }
         if let count = row.delivery?.givenUp, let last = row.delivery?.lastGivenUp {
-            notes.append("\(count) given up (the last at offset \(last))")
+            notes.append("\(count) failed and kept (the last at offset \(last))")
         }
         if let count = row.delivery?.jobs["delayed"], count > 0 { notes.append("\(count) awaiting a retry") }
         if let count = row.delivery?.jobs["awaiting_letter"], count > 0 {

@@ -467,11 +467,12 @@ declare namespace API {
   }
 
   interface DeadLetter {
-    /** PARTITION:OFFSET in the dead-letter topic. */
+    /** PARTITION:OFFSET in the dead-letter topic, or TOPIC:PARTITION:OFFSET of a kept job. */
     id: string;
     partition: number;
     offset: Int64;
-    time: Time;
+    /** Null for a kept job. */
+    time: Time | null;
     source_topic: string;
     source_partition: number;
     source_offset: Int64;
@@ -484,7 +485,7 @@ declare namespace API {
   }
 
   interface DeadLetterPage {
-    /** Null if the group has no dead-letter topic. */
+    /** Null if the group has no dead-letter topic, and keeps its failed jobs. */
     topic: string | null;
     /** By partition and offset. */
     data: DeadLetter[];
@@ -669,7 +670,7 @@ declare namespace API {
     in_flight: Int64 | null;
     /** Since the leader has loaded the share group's state. */
     redelivered: Int64 | null;
-    /** The records that have reached the limit of deliveries since the brokers started. */
+    /** The records that are kept at the limit of deliveries. */
     given_up: Int64 | null;
     /** The offset of the last of them. */
     last_given_up: Int64 | null;

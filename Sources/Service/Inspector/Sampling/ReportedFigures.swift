@@ -48,7 +48,7 @@ extension GroupsView.Position {
             GroupsView.Delivery(
                 inFlightCount: $0.inFlightCount, finishedCount: $0.finishedCount, stalledFor: $0.stalledFor)
         }
-        self.delivery?.givenUp = position.delivery?.givenUp.map { ($0.count, $0.last.offset, $0.age) }
+        self.delivery?.keptCount = position.delivery?.givenUp?.count ?? 0
         if let jobs = position.delivery?.jobs, let topic = jobs.letterTopic,
             jobs.letterWait != nil || jobs.letterProblem != nil
         {

@@ -230,10 +230,7 @@ extension GroupRoutes {
         o.field("redelivered", .int64.orNull, "Since the leader has loaded the share group's state.") {
             $0.delivery?.redeliveredCount
         }
-        o.field(
-            "given_up", .int64.orNull,
-            "The records that have reached the limit of deliveries since the brokers started."
-        ) {
+        o.field("given_up", .int64.orNull, "The records that are kept at the limit of deliveries.") {
             $0.delivery.map { $0.givenUp?.count ?? 0 }
         }
         o.field("last_given_up", .offset.orNull, "The offset of the last of them.") {

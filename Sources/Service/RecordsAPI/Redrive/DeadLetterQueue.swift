@@ -44,7 +44,7 @@ package struct DeadLetterQueue: Sendable {
     package func list(from cursor: LetterCursor?, limit: Int) async throws -> DeadLetterPage {
         precondition(limit > 0)
         var page = DeadLetterPage(topic: try await self.topic())
-        guard let topic = page.topic else { return page }
+        guard let topic = page.topic else { return try await self.listKept(from: cursor, limit: limit) }
         let logs = try await self.logs(of: topic)
         let deadline: Instant = self.now + Self.callTimeMax
         for log in logs {
@@ -154,7 +154,7 @@ extension DeadLetterQueue.Log {
 
 /// A part of the list of dead letters. It may be empty although more letters follow.
 package struct DeadLetterPage: Sendable {
-    /// Nil if the group has no dead-letter topic.
+    /// Nil if the group has no dead-letter topic. The letters are then its kept jobs.
     package var topic: String?
     package var letters: [ListedLetter] = []
     /// Nil at the end of the list.
@@ -166,6 +166,7 @@ package struct DeadLetterPage: Sendable {
 /// A pass visits each partition once, up to the end that it found there first. A job that dies again gets its new letter
 /// beyond that end, so the pass always finishes.
 package struct LetterCursor: Hashable, Sendable {
+    /// For kept jobs, the place among the group's partitions in ascending order.
     let partition: PartitionIndex
     let rest: Range<Offset>
     /// The jobs that the pass has sent back. `text` omits them, so each HTTP request begins with none.

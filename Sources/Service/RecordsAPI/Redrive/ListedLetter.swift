@@ -6,6 +6,7 @@ import Shares
 /// A record of a dead-letter topic that names a job. Any writer of that topic can forge one.
 package struct ListedLetter: Sendable {
     package let id: LetterID
+    /// `none` for a kept job.
     package let time: Timestamp
     package let source: TopicPartition
     package let sourceOffset: Offset
@@ -46,6 +47,17 @@ package struct ListedLetter: Sendable {
         self.hasCopy = text(DeadLetterHeader.copy) == DeadLetterCopy.whole.rawValue
     }
 
+    /// A job that a group without a dead-letter topic keeps.
+    init(kept offset: Offset, of source: TopicPartition, deliveryCount: Int32) {
+        self.id = LetterID(partition: source.partition, offset: offset, topic: source.topic)
+        self.time = Timestamp.none
+        self.source = source
+        self.sourceOffset = offset
+        self.deliveryCount = deliveryCount
+        self.cause = "Kept without a dead letter."
+        self.hasCopy = false
+    }
+
     enum Choice {
         case send(QueueJob)
         case refuse(String)
@@ -74,12 +86,15 @@ package struct ListedLetter: Sendable {
     }
 }
 
-/// The place of a letter in its dead-letter topic, written as `PARTITION:OFFSET`.
+/// The place of a letter in its dead-letter topic, written as `PARTITION:OFFSET`. That of a kept job is
+/// `TOPIC:PARTITION:OFFSET`.
 package struct LetterID: Hashable, Sendable, CustomStringConvertible {
     package let partition: PartitionIndex
     package let offset: Offset
+    /// Only of a kept job.
+    var topic: String?
 
-    package var description: String { "\(self.partition):\(self.offset)" }
+    package var description: String { (self.topic.map { $0 + ":" } ?? "") + "\(self.partition):\(self.offset)" }
 
     var range: Range<Offset> { self.offset..<(self.offset + 1) }
 }
@@ -87,10 +102,11 @@ package struct LetterID: Hashable, Sendable, CustomStringConvertible {
 extension LetterID {
     /// Nil unless the text is a `description`.
     package init?(text: String) {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false)
+        var parts = text.split(separator: ":", omittingEmptySubsequences: false)
+        let topic: String? = parts.count == 3 ? String(parts.removeFirst()) : nil
         guard parts.count == 2, let index = Int32(parts[0]), index >= 0, let offset = Int64(parts[1]), offset >= 0
         else { return nil }
-        self.init(partition: PartitionIndex(index), offset: Offset(offset))
+        self.init(partition: PartitionIndex(index), offset: Offset(offset), topic: topic)
     }
 }
 

@@ -28,7 +28,7 @@ package struct RedriveOrder: Sendable {
 /// What a redrive has done.
 package struct RedriveResult: Sendable {
     /// The letters that were sent back or discarded.
-    package fileprivate(set) var doneCount = 0
+    package internal(set) var doneCount = 0
     /// The chosen ids that had left the list before.
     package fileprivate(set) var skippedCount = 0
     /// The letters that stay in the list, and the chosen ids that name no letter.
@@ -53,7 +53,7 @@ package struct RedriveResult: Sendable {
         self.fail(ids: letters.map { $0.id }, reason)
     }
 
-    fileprivate mutating func fail(ids: [LetterID], _ reason: String) {
+    mutating func fail(ids: [LetterID], _ reason: String) {
         self.failedCount += ids.count
         for id in ids.prefix(RedriveOrder.lettersMax - self.failures.count) {
             self.failures.append((id: id, reason: reason))
@@ -67,9 +67,10 @@ extension DeadLetterQueue {
     /// - Throws: `ClientError` or `APIError`. Some letters may have been sent, and another call does not repeat them.
     package func redrive(_ order: RedriveOrder) async throws -> RedriveResult {
         precondition((order.letters?.count ?? 0) <= RedriveOrder.lettersMax)
-        guard let topic = try await self.topic() else {
+        guard let topic = try await self.topic() else { return try await self.redriveKept(order) }
+        if let id = order.letters?.first(where: { $0.topic != nil }) {
             throw APIError.invalid(
-                "group '\(self.group.excerpt)' has no dead-letter topic; set its config \(DeadLetterConfigKey.topic)")
+                "the group has a dead-letter topic, so \(id) names no letter; list the letters again")
         }
         let sources = try await self.client.admin.shareOffsets(of: self.group, mayBePartial: true)
         let identity = try await self.client.takeOver()

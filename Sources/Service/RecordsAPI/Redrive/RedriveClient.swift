@@ -259,7 +259,7 @@ struct RedriveClient: Sendable {
 
     /// Appends the only batch of an attempt's epoch, with acks=all.
     ///
-    /// The batch is not part of a transaction, because workers read aborted records by default.
+    /// The batch is not part of a transaction, because workers may read aborted records.
     ///
     /// - Parameter time: when the batch was certainly not committed yet. The leader refuses it if that is too long ago.
     /// - Throws: a refusal whose code rules out an append only if no earlier request can have stored the batch.

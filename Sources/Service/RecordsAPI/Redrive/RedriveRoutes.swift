@@ -75,8 +75,8 @@ struct RedriveRoutes: Sendable {
 
     var all: [Route] { [self.list, self.redrive] }
 
-    private static let letterID: Input<LetterID> = Input<String>.text(1...32).map { text throws(APIError) in
-        guard let id = LetterID(text: text) else { throw APIError.invalid("must be PARTITION:OFFSET, such as 0:17") }
+    private static let letterID: Input<LetterID> = Input<String>.text(1...300).map { text throws(APIError) in
+        guard let id = LetterID(text: text) else { throw APIError.invalid("must be an id from the list, such as 0:17") }
         return id
     }
 
@@ -137,10 +137,12 @@ extension DeadLetterPage {
     /// The JSON of the route and of the command.
     package static let output: Output<DeadLetterPage> = .object("DeadLetterPage") { o in
         let letter = Output<ListedLetter>.object("DeadLetter") { o in
-            o.field("id", .string, "PARTITION:OFFSET in the dead-letter topic.") { $0.id.description }
+            o.field(
+                "id", .string, "PARTITION:OFFSET in the dead-letter topic, or TOPIC:PARTITION:OFFSET of a kept job."
+            ) { $0.id.description }
             o.field("partition", .partition) { $0.id.partition }
             o.field("offset", .offset) { $0.id.offset }
-            o.field("time", .time) { $0.time }
+            o.field("time", .time.orNull, "Null for a kept job.") { $0.time == Timestamp.none ? nil : $0.time }
             o.field("source_topic", .string) { $0.source.topic }
             o.field("source_partition", .partition) { $0.source.partition }
             o.field("source_offset", .offset) { $0.sourceOffset }
@@ -151,7 +153,9 @@ extension DeadLetterPage {
                 $0.isInterrupted
             }
         }
-        o.field("topic", .string.orNull, "Null if the group has no dead-letter topic.") { $0.topic }
+        o.field("topic", .string.orNull, "Null if the group has no dead-letter topic, and keeps its failed jobs.") {
+            $0.topic
+        }
         o.field("data", letter.list, "By partition and offset.") { $0.letters }
         o.field("cursor", .string.orNull) { $0.next?.text }
     }

@@ -22,6 +22,7 @@ import Testing
     @Test("A response joins small segments up to its limits of records and bytes, also to deliver them again")
     func joining() throws {
         let test = try TestNode.sharing(seed: 1)
+        #expect(try test.alter(resourceType: 32, "queue", "apus.share.retry.backoff.ms", to: "0") == .noError)
         let member = try self.makeMember(test, records: 9)
         #expect(try member.fetch { $0.maxRecords = 4 } == "0-3x1 [0, 1, 2, 3]")
         #expect(try member.fetch { $0.maxBytes = 500 } == "4-5x1 [4, 5]")

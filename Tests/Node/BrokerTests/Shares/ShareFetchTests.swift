@@ -14,6 +14,7 @@ import Testing
     @Test("A response has only the batches from the first acquired offset to the last, and both APIs count one epoch")
     func acquiring() throws {
         let test = try TestNode.sharing(seed: 1)
+        #expect(try test.alter(resourceType: 32, "queue", "apus.share.retry.backoff.ms", to: "0") == .noError)
         let member = ShareTestMember("a", test, reading: try test.queue("jobs", records: 6))
         #expect(try member.fetch { $0.maxRecords = 4 } == "0-3x1 [0, 1, 2, 3]")
         #expect(try member.acknowledge(.init(0, 1, .accept), .init(3, 3, .renew)) == .noError)

@@ -46,8 +46,7 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
     package func begin() {
         var changes = [
             SettingChange(.set, Self.resetKey, "earliest"),
-            SettingChange(
-                .set, "share.isolation.level", self.group.readsCommitted ? "read_committed" : "read_uncommitted"),
+            SettingChange(.set, "apus.share.retry.backoff.max.ms", "\(ShareLedger.pauseMax.milliseconds)"),
             SettingChange(.set, "share.delivery.count.limit", "\(self.group.deliveryCountMax)"),
         ]
         if let jobs = self.group.jobs {
@@ -55,8 +54,10 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
                 SettingChange(.set, DeadLetterConfigKey.topic, JobLedger.letterTopic),
                 SettingChange(.set, DeadLetterConfigKey.copiesRecord, "\(jobs.copiesRecords)"),
                 SettingChange(.set, "apus.share.retry.backoff.ms", "\(jobs.backoff.milliseconds)"),
-                SettingChange(.set, "apus.share.retry.backoff.max.ms", "\(ShareLedger.pauseMax.milliseconds)"),
             ]
+        }
+        if !self.group.readsCommitted {
+            changes.append(SettingChange(.set, "share.isolation.level", "read_uncommitted"))
         }
         self.configure(changes)
         self.beginWhenConfigured()

@@ -17,7 +17,7 @@ export const deliveryColumns = [
   numberColumn("In flight", ({ in_flight }) => count(in_flight)),
   minor(numberColumn("Redelivered", ({ redelivered }) => count(redelivered))),
   numberColumn(
-    "Given up",
+    "Kept",
     ({ topic, partition, given_up, last_given_up: at }) =>
       at === null ? count(given_up) : recordLink(count(given_up), topic, partition, at),
   ),
@@ -42,22 +42,15 @@ export function stalledPartitions({ offsets }) {
   const stalled = offsets.filter(({ stalled_seconds }) => (stalled_seconds ?? 0) >= STALLED_SECONDS);
   return stalled.length > 0 && notice(
     "warn",
-    stalled.slice(0, STALLED_SHOWN).map(({ topic, partition, committed, stalled_seconds, jobs }) => {
-      if (Number(jobs?.delayed) > 0 || Number(jobs?.awaiting_letter) > 0) {
-        return h(
-          "p",
-          h("strong", `${topic}-${partition} is at its limit of unfinished jobs. `),
-          `For ${duration(stalled_seconds)}, new records have waited for the retries or dead letters of older ones.`,
-        );
-      }
-      return h(
+    stalled.slice(0, STALLED_SHOWN).map(({ topic, partition, committed, stalled_seconds }) =>
+      h(
         "p",
-        h("strong", `${topic}-${partition} is at its limit of locks. `),
-        `For ${duration(stalled_seconds)}, new records have waited until a consumer finishes `,
+        h("strong", `${topic}-${partition} is at its limit of unfinished jobs. `),
+        `For ${duration(stalled_seconds)}, new records have waited for older ones, beginning with `,
         recordLink(`the record at offset ${count(committed)}`, topic, partition, committed),
-        ". If such jobs are normal, raise share.partition.max.record.locks in the configs.",
-      );
-    }),
+        ".",
+      )
+    ),
   );
 }
 

@@ -20,7 +20,7 @@ function redrive(id, letters) {
   });
   change({
     title: `Send back ${letters ?? "all letters"}`,
-    text: "Each job is appended to its topic again, so all groups that read the topic get it.",
+    text: "With a dead-letter topic, each job is appended to its topic again, for all groups.",
     fields: [
       { name: "trust", label: "Trust letters that their topic does not confirm", type: "checkbox" },
       { name: "again", label: "Allow duplicates", type: "checkbox" },
@@ -53,9 +53,10 @@ export function lettersTab(view, id) {
     Promise.all([
       get("group/dead-letters", { id, cursor: view.get("cursor") || null }),
       rightsOn("GROUP", `${id}.apus-redrive`),
+      rightsOn("GROUP", id),
     ]);
-  return live(view, load, ([{ topic, data, cursor }, allows]) => {
-    if (!topic) return card("No dead-letter topic", "Set errors.deadletterqueue.topic.name in the configs.");
+  return live(view, load, ([{ topic, data, cursor }, onLetters, onGroup]) => {
+    const allows = topic ? onLetters : onGroup;
     return card(
       plural(data.length, "letter"),
       [
@@ -63,7 +64,7 @@ export function lettersTab(view, id) {
         allows("READ") && button("Send all back", () => redrive(id)),
       ],
       table("Dead letters", data, [
-        column("Letter", (row) => record(topic, row.partition, row.offset)),
+        column("Letter", (row) => topic ? record(topic, row.partition, row.offset) : row.id),
         minor(column("Time", (row) => dateTime(row.time))),
         column("Job", (row) => record(row.source_topic, row.source_partition, row.source_offset)),
         textColumn("Cause", (row) => [row.cause, row.interrupted && " (redrive not finished)"]),
