@@ -55,6 +55,8 @@ final class PoisonJobs {
 
     var healthyGivenUpCount: Int { self.givenUp.count { self.verdicts[$0] != true } }
 
+    func hasGivenUp(in partition: TopicPartition) -> Bool { self.givenUp.contains { $0.partition == "\(partition)" } }
+
     func isGivenUp(_ offset: Offset, of partition: TopicPartition) -> Bool {
         self.givenUp.contains(Job(partition: "\(partition)", offset: "\(offset)"))
     }

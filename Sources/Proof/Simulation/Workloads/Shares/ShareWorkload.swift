@@ -3,8 +3,11 @@ import ClusterMetadata
 import EventLoop
 import KafkaAdmin
 import KafkaClient
+import KafkaPrimitives
+import KafkaProtocol
 import NodeAssembly
 import Serving
+import Shares
 
 /// A share group that reads topics of other workloads from their beginning. Its members leave, crash, and in
 /// some seeds die of poison jobs.
@@ -119,6 +122,30 @@ package final class ShareWorkload: Workload, @unchecked Sendable {
             self.configure([SettingChange(.set, "share.record.lock.duration.ms", "15000")])
             for worker in self.workers { worker.hurry() }
         }
+        self.discardKeptJobs()
+    }
+
+    /// A kept job is a finding until an operator decides about it. Workers can still fail jobs, so this goes on.
+    private func discardKeptJobs() {
+        self.context.world.schedule(after: .seconds(1), .client, label: "kept jobs are discarded") { [weak self] in
+            guard let self else { return }
+            for partition in self.group.topics.flatMap(\.partitions) where self.group.poison.hasGivenUp(in: partition) {
+                self.admin.run { self.discard(in: partition) }
+            }
+            self.discardKeptJobs()
+        }
+    }
+
+    private func discard(in partition: TopicPartition) {
+        let body = JSONValue.object([
+            "action": .string("discard"), "group": .string(self.group.id), "topic": .string(partition.topic),
+            "partition": .integer(Int64(partition.partition.rawValue)), "from": .integer(0), "to": .integer(Int64.max),
+        ])
+        var request = CommandRequest()
+        request.path = FailedJobs.commandPath
+        request.body = ByteSlice(Array(body.text.utf8))
+        let client = AdminClient(cluster: self.admin.makeCluster())
+        client.ask(request, { _ in client.cluster.close() }, code: { $0.errorCode })
     }
 
     /// The records that the brokers have reported as given up.
