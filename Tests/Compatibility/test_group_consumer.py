@@ -50,7 +50,8 @@ def test_a_limit_commits_what_was_printed(cluster, apus, tmp_path):
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_group_that_begins_at_the_end_reads_an_added_partition_from_its_start(cluster, protocol):
+def test_a_group_that_begins_at_the_end_reads_an_added_partition_from_its_start(own_cluster, protocol):
+    cluster = own_cluster
     topic, group, found = new_topic(cluster), f"g-{uuid.uuid4().hex[:8]}", []
     fill(cluster, topic, 30)
     settings = {"group.id": group, "group.protocol": protocol, "auto.offset.reset": "latest", "topic.metadata.refresh.interval.ms": 500}
